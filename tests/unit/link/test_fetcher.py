@@ -43,7 +43,12 @@ class AFetcher:
         return found
 
     def respond(
-        self, fetch: Fetch, *values: bytes, code: ErrorCode = ErrorCode.NONE, base: int | None = None
+        self,
+        fetch: Fetch,
+        *values: bytes,
+        code: ErrorCode = ErrorCode.NONE,
+        base: int | None = None,
+        session_id: int = 0,
     ) -> list[FetchedPartition]:
         """Handle a response with the same result for all partitions, from the fetch offset or `base` on."""
         partitions = []
@@ -55,7 +60,8 @@ class AFetcher:
                 PartitionData(partition_index=name.partition, error_code=code, high_watermark=9, records=data)
             )
         topic = FetchableTopicResponse(topic_id=topic_id("t"), partitions=partitions)
-        return self.core.handle_response(fetch, FetchResponse(responses=[topic]), self.now_ms)
+        response = FetchResponse(session_id=session_id, responses=[topic])
+        return self.core.handle_response(fetch, response, self.now_ms)
 
 
 def test_missing_positions_are_looked_up_by_the_reset_policy() -> None:
@@ -200,3 +206,43 @@ def test_a_fetch_can_start_within_a_batch() -> None:
     fetcher = AFetcher().reading(t0=6)
     (fetched,) = fetcher.respond(fetcher.fetch(), b"a", b"b", b"c", base=5)
     assert [record.value for record in fetched.next_records()] == [b"b", b"c"]
+
+
+def test_a_partition_that_is_assigned_again_starts_a_new_session() -> None:
+    """In the old session, the node would not send the end of the partition until it changes."""
+    fetcher = AFetcher().reading(t0=9)
+    fetcher.respond(fetcher.fetch(), session_id=7)
+    fetcher.core.assign([])
+    assert fetcher.reading(t0=9).fetch().request.session_epoch == 0
+
+
+def test_a_session_continues_when_a_partition_is_added() -> None:
+    fetcher = AFetcher().reading(t0=9)
+    fetcher.respond(fetcher.fetch(), session_id=7)
+    assert fetcher.reading(t0=9, t1=9).fetch().request.session_epoch == 1
+
+
+def test_the_end_of_a_partition_is_known_after_a_seek_during_the_fetch() -> None:
+    fetcher = AFetcher().reading(t0=5)
+    fetch = fetcher.fetch()
+    fetcher.core.seek(T0, 9)
+    fetcher.respond(fetch)
+    assert fetcher.core.end_offset(T0) == 9
+
+
+def test_a_partition_that_only_waits_for_a_response_has_no_deadline() -> None:
+    fetcher = AFetcher().reading(t0=5)
+    fetcher.core.handle_disconnect(fetcher.fetch(), fetcher.now_ms)
+    fetcher.core.assign([T0, T1])
+    fetcher.core.seek(T1, 0)
+    assert fetcher.fetch().offsets == {T1: 0}
+    fetcher.now_ms += 100
+    assert fetcher.fetches() == []
+    assert fetcher.core.next_deadline() is None
+
+
+def test_an_offset_that_is_found_after_a_seek_is_not_used() -> None:
+    fetcher = AFetcher("earliest")
+    fetcher.core.assign([T0, T1])
+    fetcher.core.seek(T0, 5)
+    assert [fetcher.core.set_looked_up(name, 0, fetcher.now_ms) for name in (T0, T1)] == [False, True]

@@ -116,8 +116,8 @@ class Fetching:
             if result.error is ErrorCode.NONE and result.offset < 0:
                 self._fetcher.seek_to_time(name, LATEST)  # all records are older
             elif result.error is ErrorCode.NONE:
-                self._fetcher.set_looked_up(name, result.offset, self._now_ms())
-                self.stream.set_position(name, CommittedOffset(result.offset))
+                if self._fetcher.set_looked_up(name, result.offset, self._now_ms()):
+                    self.stream.set_position(name, CommittedOffset(result.offset))
             elif result.error.retriable:
                 self.metadata_is_stale.set()
             else:

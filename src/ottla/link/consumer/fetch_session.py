@@ -28,6 +28,9 @@ class FetchSession:
         self.id, self.epoch = _NO_SESSION, _OPEN
         self._known: dict[TopicPartition, Position] = {}
 
+    def __contains__(self, partition: TopicPartition) -> bool:
+        return partition in self._known
+
     def update(
         self, wanted: Mapping[TopicPartition, Position]
     ) -> tuple[list[TopicPartition], list[TopicPartition]]:

@@ -148,15 +148,19 @@ class Fetcher:
                 found[name] = timestamp
         return found
 
-    def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> None:
-        """Set the offset that was found. With None, it must be looked up again after a pause."""
+    def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
+        """Set the offset that was found. With None, it must be looked up again after a pause.
+
+        Returns False if the partition was revoked or has got another offset meanwhile.
+        """
         position = self._positions.get(partition)
         if position is None or position.offset is not None:
-            return
+            return False
         if offset is None:
             position.not_before_ms = now_ms + self._settings.retry_backoff_ms
         else:
             position.offset, position.reset_to = offset, None
+        return True
 
     def fetches(self, now_ms: int) -> list[Fetch]:
         """Return the fetch requests to send now."""
@@ -164,7 +168,7 @@ class Fetcher:
         for name, position in self._positions.items():
             if not position.may_fetch or position.offset is None or position.not_before_ms > now_ms:
                 continue
-            node = self._view.leader(name)
+            node, position.not_before_ms = self._view.leader(name), 0
             if node == NO_LEADER:
                 self.needs_metadata = True
                 position.not_before_ms = now_ms + self._settings.retry_backoff_ms
@@ -234,6 +238,8 @@ class Fetcher:
         for name in offsets:
             self._positions[name].is_in_flight = True
         session = self._sessions.setdefault(node, FetchSession())
+        if any(self._positions[name].end_offset is None and name in session for name in offsets):
+            session.reset()  # within a session, the node sends the end of a partition only when it changes
         # With the epoch, a new leader without current metadata returns a retriable error instead of
         # OFFSET_OUT_OF_RANGE.
         changed, forgotten = session.update(
@@ -288,17 +294,20 @@ class Fetcher:
         self, partition: TopicPartition, data: PartitionData, fetch: Fetch, now_ms: int
     ) -> FetchedPartition | None:
         position, asked = self._positions.get(partition), fetch.offsets.get(partition)
-        if position is None or asked is None or position.offset != asked or position.unread is not None:
+        if position is None or asked is None:
             return None
         code = error_code(data.error_code)
+        if code is ErrorCode.NONE:
+            position.end_offset = (
+                data.last_stable_offset if self._settings.read_committed else data.high_watermark
+            )
+        if position.offset != asked or position.unread is not None:
+            return None
         if code is not ErrorCode.NONE:
             self._handle_error(partition, position, code, now_ms)
             return None
         if data.preferred_read_replica != _NO_REPLICA:
             position.nearest_replica = data.preferred_read_replica
-        position.end_offset = (
-            data.last_stable_offset if self._settings.read_committed else data.high_watermark
-        )
         if not data.records or position.is_paused:
             return None
         position.unread = FetchedPartition(
