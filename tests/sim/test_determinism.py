@@ -11,7 +11,7 @@ import pytest
 pytestmark = pytest.mark.integration
 
 _SOURCE = Path(__file__).parents[2] / "src"
-_RUNS = ("node 3", "node 12", "node 21", "cluster 4", "cluster 9", "security 3")
+_RUNS = ("node 3", "node 12", "node 21", "cluster 4", "cluster 9", "security 3", "streams 2")
 _OTHER_PYTHONS = ("python3.11", "python3.12", "python3.13", "python3.14")
 _RUN = """
 import logging, sys

@@ -33,7 +33,7 @@ def test_records_wait_for_a_partition_that_has_more() -> None:
     taken, offsets = both.take_ready(lambda partition: partition == PULSES)
     assert [record.timestamp for record in taken] == [0, 1, 2]
     assert offsets == {PATIENTS: 2, PULSES: 1}
-    assert both.next_offset(PULSES) == 1
+    assert both.count(PULSES) == 1
 
 
 def test_records_do_not_wait_for_a_partition_without_more_records() -> None:

@@ -42,15 +42,24 @@ class SimWorld:
 
     def run(self, work: Coroutine[Any, Any, None]) -> str:
         """Run `work` to its end in virtual time, and return the hash of all events."""
-        token = PORTS.set(Ports(self.entropy, self.wall_s))
-        asyncio.set_event_loop(self.loop)
         try:
-            self.loop.run_until_complete(work)
+            self.run_until_complete(work)
             return self.trace.digest()
         finally:
-            self._drop_tasks()
+            self.close()
+
+    def run_until_complete(self, work: Coroutine[Any, Any, None]) -> None:
+        """Run `work` to its end. All other tasks then stand still until the next call."""
+        token = PORTS.set(Ports(self.entropy, self.wall_s))
+        try:
+            self.loop.run_until_complete(work)
+        finally:
             PORTS.reset(token)
-            asyncio.set_event_loop(None)
+
+    def close(self) -> None:
+        """End the simulation, unless it has ended already."""
+        if not self.loop.is_closed():
+            self._drop_tasks()
             self.loop.close()
 
     def _uncaught(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:

@@ -7,12 +7,12 @@ from ottla.sim.cluster.plan import Fault
 from ottla.sim.cluster.scenario import ClusterOptions, ClusterRun
 from ottla.sim.cluster.secured_scenario import SecuredRun
 from ottla.sim.cluster.share_scenario import ShareRun
-from ottla.sim.cluster.streams_scenario import StreamsRun
 from ottla.sim.cluster.timeline import Timeline
 from ottla.sim.cluster.transactional_scenario import TransactionalRun
 from ottla.sim.invariants import Violation
 from ottla.sim.outcome import Outcome
 from ottla.sim.scenario import Options, run_seed
+from ottla.sim.streams.scenario import StreamsRun
 
 NODE: Final = "node"
 """One node that is controller and broker."""

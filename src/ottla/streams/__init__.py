@@ -16,7 +16,7 @@ from ottla.streams.dsl import (
     WindowedStream,
 )
 from ottla.streams.state.window_keys import Windowed, windowed
-from ottla.streams.test_driver import TopologyTestDriver
+from ottla.streams.test_driver import Driver, TopologyTestDriver
 from ottla.streams.topology import TopologyError
 from ottla.streams.windows import JoinWindows, SessionWindows, SlidingWindows, TimeWindows
 
@@ -24,6 +24,7 @@ __all__ = [
     "App",
     "CogroupedStream",
     "Context",
+    "Driver",
     "GlobalTable",
     "GroupedStream",
     "GroupedTable",

@@ -65,8 +65,8 @@ def aggregate_cogrouped(
     store, key, start = _results(steps[0].key, value, windows, ttl, values)
     topology.add_store(store)
     aggregated = [
-        step.then("COGROUPKSTREAM-AGGREGATE-", start(Aggregation(initial, add, merge)), (name,))
-        for step, (_, add) in zip(steps, parts, strict=True)
+        step.then("COGROUPKSTREAM-AGGREGATE-", start(Aggregation(initial, add, merge, number)), (name,))
+        for number, (step, (_, add)) in enumerate(zip(steps, parts, strict=True))
     ]
     merged = topology.new_name("COGROUPKSTREAM-MERGE-")
     topology.add(Processor(merged, tuple(step.name for step in aggregated), stateless.pass_through))

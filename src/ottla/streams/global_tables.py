@@ -15,10 +15,10 @@ class GlobalTables:
 
     def __init__(self, topology: Topology) -> None:
         subtopologies = [each for each in topology.subtopologies() if each.is_global]
-        self._tasks = [Task(topology, each, 0, 0, {}, MemoryState()) for each in subtopologies]
-        self._by_topic = {topic: task for task in self._tasks for topic, _ in task.inputs()}
+        self.tasks = [Task(topology, each, 0, 0, {}, MemoryState()) for each in subtopologies]
+        self._by_topic = {topic: task for task in self.tasks for topic, _ in task.inputs()}
         self.stores: Mapping[str, Any] = {
-            name: store for task in self._tasks for name, store in task.stores.items()
+            name: store for task in self.tasks for name, store in task.stores.items()
         }
         """The stores by name."""
 
@@ -40,9 +40,11 @@ class GlobalTables:
 
     async def run(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         """Apply changes until cancelled."""
-        while self._tasks:
+        while self.tasks:
             await self._update(consumer, timeout_ms=None)
 
     async def _update(self, consumer: Consumer[bytes | None, bytes | None], timeout_ms: int | None) -> None:
         for record in await consumer.poll(timeout_ms=timeout_ms):
-            self._by_topic[record.topic].process(record)
+            task = self._by_topic[record.topic]
+            task.process(record)
+            task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1

@@ -12,6 +12,7 @@ from ottla.link.admin.committed_offsets import fetch_offsets
 from ottla.link.consumer.settings import EARLIEST, LATEST
 from ottla.model.ids import TopicPartition
 from ottla.streams.group.tasks import Progress, TaskId
+from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.stored_formats import check_formats
@@ -41,8 +42,8 @@ class StateCopy:
         """The stores by changelog partition."""
         self.committed: Mapping[TopicPartition, int] = {}
         """The committed offsets of the inputs, at which the task will continue."""
-        self.stored_formats: Mapping[str, str] = {}
-        """The formats of state that were committed with these offsets."""
+        self.metadata = OffsetMetadata()
+        """The metadata that was committed with these offsets."""
         self.limits: dict[TopicPartition, int] = {}
         """Changelogs that are only read up to these offsets for now. Others are read to their end."""
         self.has_records = False
@@ -170,10 +171,9 @@ class Restorer:
             if copy.has_final_limits:
                 continue
             copy.committed = {name: committed[name] for name in copy.inputs if name in committed}
+            copy.metadata = decode_metadata(found[name].metadata for name in copy.committed)
             # Processes with other steps may have committed since this one has started.
-            copy.stored_formats = check_formats(
-                copy.topology, [found[name].metadata for name in copy.committed]
-            )
+            check_formats(copy.topology, copy.metadata.formats)
             copy.limits = {name: committed.get(name, 0) for name in copy.inputs if name in copy.stores}
 
     def _progress(self, copy: StateCopy) -> Progress:

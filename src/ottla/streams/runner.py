@@ -21,6 +21,7 @@ from ottla.streams.group.membership import Membership
 from ottla.streams.group.tasks import Endpoint, TaskId
 from ottla.streams.group.topology_description import describe_steps
 from ottla.streams.group.topology_message import topology_message
+from ottla.streams.offset_metadata import decode_metadata
 from ottla.streams.purging import purge_repartition_topics
 from ottla.streams.queries.locator import KeyLocator
 from ottla.streams.queries.server import QueryServer
@@ -28,6 +29,7 @@ from ottla.streams.restoring import Restorer
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.views import ReadableStore
 from ottla.streams.stored_formats import check_formats
+from ottla.streams.task import Task
 from ottla.streams.task_executor import TaskExecutor
 from ottla.streams.task_manager import CreateState, TaskManager, open_state
 from ottla.streams.topology import Topology, TopologyError
@@ -85,8 +87,9 @@ class Runner:
             self.endpoint = Endpoint(host, port + worker - 1)
         self.locator: KeyLocator | None = None
         """Finds the process that has a key. None before this process is a member of the group."""
-        self._global_tables = GlobalTables(topology)
+        self.global_tables = GlobalTables(topology)
         self._manager: TaskManager | None = None
+        self._executor: TaskExecutor | None = None
         self._failure: Exception | None = None
         """The error that has ended a background task."""
         self.running = asyncio.Event()
@@ -94,12 +97,21 @@ class Runner:
         self.stopped = asyncio.Event()
         """Set it to finish the current transaction and end `run`."""
 
+    @property
+    def tasks(self) -> list[Task]:
+        """The tasks that process records here."""
+        return [] if self._manager is None else list(self._manager.tasks.values())
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether this process has started, has committed all its results, and waits for records."""
+        return self.running.is_set() and self._executor is not None and not self._executor.has_work
+
     def stores(self, name: str) -> list[ReadableStore[Any, Any]]:
         """Return the parts of a store that this process has."""
-        if name in self._global_tables.stores:
-            return [self._global_tables.stores[name]]
-        tasks = () if self._manager is None else self._manager.tasks.values()
-        return [task.stores[name] for task in tasks if name in task.stores]
+        if name in self.global_tables.stores:
+            return [self.global_tables.stores[name]]
+        return [task.stores[name] for task in self.tasks if name in task.stores]
 
     def store_of(self, name: str, task: TaskId) -> ReadableStore[Any, Any] | None:
         """Return the part of a store that a task has, or None if this process does not run the task."""
@@ -139,7 +151,7 @@ class Runner:
                 self._create_state,
                 consumer,
                 restorer,
-                self._global_tables.stores,
+                self.global_tables.stores,
                 lambda: int(ports.wall_s() * 1000),
             )
             cluster = Cluster(self._settings.addresses, self._settings)
@@ -154,7 +166,7 @@ class Runner:
             stack.push_async_callback(background.stop)
             heartbeats.start(self._run_heartbeats(membership.run()))
             background.start(restorer.run())
-            background.start(self._global_tables.run(global_consumer))
+            background.start(self.global_tables.run(global_consumer))
             background.start(self._purge(consumer.cluster, self._manager))
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, f"{application_id}-{member_id}")
@@ -163,8 +175,8 @@ class Runner:
         """Restore the global tables. Return the consumers for sources, changelogs and global tables."""
         consumers = [await stack.enter_async_context(self._create_consumer()) for _ in range(3)]
         committed = await consumers[0].cluster.call(fetch_offsets(self._topology.application_id, None))
-        check_formats(self._topology, [each.metadata for each in committed.values()])
-        await self._global_tables.restore(consumers[-1])
+        check_formats(self._topology, decode_metadata(each.metadata for each in committed.values()).formats)
+        await self.global_tables.restore(consumers[-1])
         return consumers
 
     async def _purge(self, cluster: Cluster, manager: TaskManager) -> None:
@@ -193,7 +205,8 @@ class Runner:
                 transactional_id=transactional_id if self._settings.is_exactly_once else None,
                 transaction_timeout_ms=self._settings.transaction_timeout_ms,
             ) as producer:
-                await self._process(membership, TaskExecutor(consumer, producer, self._settings))
+                self._executor = TaskExecutor(consumer, producer, self._settings)
+                await self._process(membership, self._executor)
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and error.code not in _ABORTED:
                 raise

@@ -4,8 +4,7 @@ Changelogs don't say in which format they are. Therefore the metadata of each co
 stores of its task with their formats, also those that earlier versions of the application had.
 """
 
-import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -13,8 +12,6 @@ from ottla.client.serde import format_name
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology import Store, Subtopology, Topology, TopologyError
 
-_METADATA_MAX: Final = 4096
-"""The default of `offset.metadata.max.bytes`."""
 _SAME_CHANGELOGS: Final = {"ExpiringStore": "KeyValueStore"}
 """Kinds of stores whose changelogs are like those of another kind, although they are different on disk."""
 
@@ -30,31 +27,16 @@ def disk_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]
     return {name: f"{_kind(topology.stores[name])}: {format_}" for name, format_ in formats.items()}
 
 
-def offset_metadata(formats: Mapping[str, str], former: Mapping[str, str]) -> str:
-    """Return the metadata for the offsets of a task, which has stores with these `formats`.
-
-    It leaves out the `former` formats if they are too long, and is empty if the task has too many stores.
-    """
-    texts = json.dumps({**former, **formats}), json.dumps(formats)
-    return next((text for text in texts if len(text) <= _METADATA_MAX), "")
-
-
-def check_formats(topology: Topology, metadata: Iterable[str]) -> dict[str, str]:
-    """Return the formats in the metadata of committed offsets, by name of the store.
-
-    Raises TopologyError if a step needs another format.
-    """
-    formats: dict[str, str] = {}
-    for described in {each for each in metadata if each.startswith("{")}:
-        for name, stored in json.loads(described).items():
-            formats[name], store = stored, topology.stores.get(name)
-            if store is not None and (needed := _format(store)) != stored:
-                raise TopologyError(
-                    f"The step {name} does not fit its stored state: this is {stored!r}, but must be "
-                    f"{needed!r}. Give the step another name, so that it begins without state, or undo "
-                    "the change."
-                )
-    return formats
+def check_formats(topology: Topology, formats: Mapping[str, str]) -> None:
+    """Raise TopologyError if a step needs another format than its stored state has in `formats`."""
+    for name, stored in formats.items():
+        store = topology.stores.get(name)
+        if store is not None and (needed := _format(store)) != stored:
+            raise TopologyError(
+                f"The step {name} does not fit its stored state: this is {stored!r}, but must be "
+                f"{needed!r}. Give the step another name, so that it begins without state, or undo "
+                "the change."
+            )
 
 
 def _format(store: Store) -> str:

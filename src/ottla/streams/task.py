@@ -8,13 +8,24 @@ from ottla.client.topic import UndecodableRecord
 from ottla.link.consumer.record import RawRecord
 from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
+from ottla.streams.offset_metadata import OffsetMetadata
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.timers import TimerCallback, Timers
-from ottla.streams.topology import ChoosingSink, Node, Process, Processor, Sink, Source, Subtopology, Topology
+from ottla.streams.topology import (
+    ChoosingSink,
+    Node,
+    Process,
+    Processor,
+    SavedTime,
+    Sink,
+    Source,
+    Subtopology,
+    Topology,
+)
 
 
 class Output(NamedTuple):
@@ -63,21 +74,29 @@ class Task:
         now_ms: int,
         global_stores: Mapping[str, Any],
         state: TaskState,
+        metadata: OffsetMetadata | None = None,
     ) -> None:
-        """`now_ms` is the time by the wall clock. `global_stores` are those of global tables, by name."""
+        """`now_ms` is the time by the wall clock. `global_stores` are those of global tables, by name.
+
+        `metadata` is that of the committed offsets at which the task continues.
+        """
         self.id, self.partition = f"{subtopology.id}_{partition}", partition
         self.timers: dict[Literal["wall", "stream"], Timers] = {"wall": Timers(), "stream": Timers()}
         self._run_stream_timers = self.timers["stream"].run
         self.now_ms, self.headers = now_ms, tuple[Header, ...]()
-        self._topology, self._stream_time_ms = topology, -1
+        self._topology, self._metadata = topology, metadata or OffsetMetadata()
+        self._times: dict[str, SavedTime] = {}
+        self._stream_time = self.saved_time("")
+        """The latest timestamp of all records."""
+        self.initial_stream_time_ms = self._stream_time.ms
         self._outputs: list[Output] = []
         self._changes: list[Change] = []
         self._calls: list[Call] = []
         self._record: RawRecord | None = None
         """The record that is being processed."""
         self.state = state
-        self.offset_metadata = ""
-        """Committed with the offsets of its inputs. See `stored_formats.py`."""
+        self.offsets: dict[TopicPartition, int] = {}
+        """The next offset to process, for the inputs that have one. The caller of `process` updates it."""
         self.stores = {name: self._create_store(name) for name in subtopology.stores}
         self._expiring = [store for store in self.stores.values() if isinstance(store, ExpiringStore)]
         self.global_stores = global_stores
@@ -98,6 +117,21 @@ class Task:
         """Return the partitions from which its stores are restored. Some can be inputs."""
         return [TopicPartition(self._topology.changelog(name), self.partition) for name in self.stores]
 
+    def versioned_changelogs(self) -> list[TopicPartition]:
+        """Return the changelogs that need all changes of a key, not only the last one."""
+        return [
+            changelog
+            for name, changelog in zip(self.stores, self.changelogs(), strict=True)
+            if self._topology.stores[name].history_ms is not None
+        ]
+
+    def saved_time(self, name: str) -> SavedTime:
+        return self._times.setdefault(name, SavedTime(self._metadata.times.get(name, -1)))
+
+    def offset_metadata(self) -> str:
+        """Return the metadata to commit with the current `offsets`."""
+        return self._metadata._replace(times={name: time.ms for name, time in self._times.items()}).encode()
+
     def process(self, record: RawRecord) -> None:
         """Process a record. Raises UndecodableRecord or an error of a step, without results in both cases."""
         decode_key, decode_value, forward = self._sources[record.topic]
@@ -109,14 +143,14 @@ class Task:
                 record, f"Its key or value does not have the type of the Topic: {error}"
             ) from error
         try:
-            if timestamp > self._stream_time_ms:
-                self._stream_time_ms = timestamp
+            if timestamp > self._stream_time.ms:
+                self._stream_time.ms = timestamp
                 for store in self._expiring:
                     store.expire(timestamp)
             self._record, self.headers = record, record.headers
             forward(key, value, timestamp)
             self._record, self.headers = None, ()
-            self._run_stream_timers(self._stream_time_ms)
+            self._run_stream_timers(self._stream_time.ms)
         except Exception as error:
             self._discard(record, outputs, changes, error)
             raise
@@ -239,7 +273,7 @@ class _TaskContext:
     def __init__(self, task: Task, node: Node) -> None:
         self._task, self._node, self.partition = task, node, task.partition
         children = task.children(node)
-        self.call = task.call
+        self.call, self.saved_time = task.call, task.saved_time
         self.forward = children[0] if len(children) == 1 else partial(_forward_to_all, children)
 
     def child(self, name: str) -> Process:
@@ -259,7 +293,10 @@ class _TaskContext:
         self._task.headers = tuple(headers)
 
     def call_every(self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]) -> None:
-        first_ms = self._task.now_ms + interval_ms if clock == "wall" else 0
+        if clock == "wall":
+            first_ms = self._task.now_ms + interval_ms
+        else:  # the first multiple of the interval that the task had not reached before its start
+            first_ms = (self._task.initial_stream_time_ms // interval_ms + 1) * interval_ms
         self._task.timers[clock].add(first_ms, interval_ms, function)
 
 

@@ -21,11 +21,13 @@ from ottla.streams.dead_letters import record_processor
 from ottla.streams.group.membership import Membership
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.task import Change, Task
+from ottla.streams.task import Change, Output, Task
 from ottla.streams.waiting_records import WaitingRecords, partition_of
 
 _WAITING_POLL_MS: Final = 10
 """How long to poll while records wait for older ones of other partitions."""
+_WAITING_RECORDS_MAX: Final = 20_000
+"""Per partition. A lower limit would be slow, because a pause discards the rest of a fetch."""
 
 
 class TaskExecutor:
@@ -39,21 +41,22 @@ class TaskExecutor:
         self._dead_letters = settings.errors_dead_letter_queue_topic_name
         self._waiting: dict[Task, WaitingRecords] = {}
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
-        self._metadata: Mapping[TopicPartition, str] = {}
-        """The metadata to commit with the offsets of each input."""
         self._partition_counts: dict[str, int] = {}
-        self._changes: defaultdict[TopicPartition, dict[bytes, Change]] = defaultdict(dict)
-        """The last change of each key in this transaction, by changelog."""
+        self._changed_tasks: dict[Task, None] = {}
+        """The tasks that had records or results in this transaction."""
+        self._changes: defaultdict[TopicPartition, dict[bytes | int, Change]] = defaultdict(dict)
+        """By changelog: the last change of each key in this transaction, or all for a versioned store."""
+        self._versioned_changelogs: set[TopicPartition] = set()
         self._changelog_ends: dict[TopicPartition, int] = {}
+        self._changelog_failure: ApiError | None = None
+        self._is_in_transaction = False
 
     def set_tasks(self, tasks: Iterable[Task]) -> None:
         self._waiting = {task: self._waiting.get(task) or WaitingRecords(task.inputs()) for task in tasks}
         self._by_input = {
             partition: waiting for task, waiting in self._waiting.items() for partition in task.inputs()
         }
-        self._metadata = {
-            partition: task.offset_metadata for task in self._waiting for partition in task.inputs()
-        }
+        self._versioned_changelogs = {name for task in self._waiting for name in task.versioned_changelogs()}
 
     async def poll(self, timeout_ms: int) -> bool:
         """Wait for records or a timer, at most `timeout_ms`. Returns whether `run_transaction` has work."""
@@ -63,7 +66,12 @@ class TaskExecutor:
         for name, new in groupby(records, partition_of):
             partition = TopicPartition(*name)
             self._by_input[partition].add(partition, new)
-        return any(self._waiting.values()) or self._next_timer_ms() == 0
+        return self.has_work
+
+    @property
+    def has_work(self) -> bool:
+        """Whether records wait, a timer is due, or results are not committed yet."""
+        return self._is_in_transaction or any(self._waiting.values()) or self._next_timer_ms() == 0
 
     def _next_timer_ms(self) -> int:
         """Return how long to wait for the next timer, or a long time."""
@@ -75,22 +83,23 @@ class TaskExecutor:
         """Process all records that wait or arrive during the commit interval, in one transaction."""
         now_s = asyncio.get_running_loop().time
         ends_s = now_s() + self._interval_s
-        next_offsets: dict[TopicPartition, int] = {}
-        async with self._committing(membership, next_offsets):
-            await self._process(next_offsets)
+        self._is_in_transaction = True
+        async with self._committing(membership):
+            await self._process()
             while (left_ms := int((ends_s - now_s()) * 1000)) > 0:
                 await self.poll(left_ms)
-                await self._process(next_offsets)
+                await self._process()
+            await self._write_changes()
         # If the process ends here, the next start restores the missing changes from the changelogs.
-        ends = self._changelog_ends | next_offsets
-        for task in self._waiting:
+        for task in self._changed_tasks:
+            ends = self._changelog_ends | task.offsets
             task.state.commit({name: ends[name] for name in task.changelogs() if name in ends})
+        self._changed_tasks.clear()
         self._changelog_ends.clear()
+        self._is_in_transaction = False
 
     @asynccontextmanager
-    async def _committing(
-        self, membership: Membership, next_offsets: Mapping[TopicPartition, int]
-    ) -> AsyncIterator[None]:
+    async def _committing(self, membership: Membership) -> AsyncIterator[None]:
         """Commit results, changes of stores and offsets in one transaction.
 
         With `at_least_once`, there is no transaction, and the offsets are committed last.
@@ -98,62 +107,77 @@ class TaskExecutor:
         if self._producer.has_transactions:
             async with self._producer.transaction():
                 yield
-                await self._write_changes()
-                # If only timers had results, no offset is new. Sending an old one lets the coordinator refuse
-                # the transaction of a process that has lost its tasks.
-                offsets = self._with_metadata(next_offsets or self._some_position())
-                await self._producer.send_offsets(membership.identity, offsets)
+                if offsets := self._offsets_to_commit():
+                    await self._producer.send_offsets(membership.identity, offsets)
             return
         yield
-        await self._write_changes()
         await self._producer.flush()
-        group_id, generation, member_id, instance_id = membership.identity
-        offsets = self._with_metadata(next_offsets)
-        call = commit_offsets(
-            group_id, offsets, generation=generation, member_id=member_id, instance_id=instance_id
-        )
-        for code in (await self._consumer.cluster.call(call)).values() if offsets else ():
-            raise_error(code)
+        if self._changelog_failure is not None:
+            raise self._changelog_failure
+        if offsets := self._offsets_to_commit():
+            group_id, generation, member_id, instance_id = membership.identity
+            call = commit_offsets(
+                group_id, offsets, generation=generation, member_id=member_id, instance_id=instance_id
+            )
+            for code in (await self._consumer.cluster.call(call)).values():
+                raise_error(code)
 
-    def _with_metadata(self, offsets: Mapping[TopicPartition, int]) -> dict[TopicPartition, CommittedOffset]:
+    def _offsets_to_commit(self) -> dict[TopicPartition, CommittedOffset]:
+        """Return all offsets of the tasks that have changed, so that those of a task have the same metadata.
+
+        A task commits an offset even if only its timers had results. This lets the coordinator refuse the
+        transaction of a process that has lost the task.
+        """
         return {
-            partition: CommittedOffset(offset, metadata=self._metadata[partition])
-            for partition, offset in offsets.items()
+            partition: CommittedOffset(offset, metadata=task.offset_metadata())
+            for task in self._changed_tasks
+            for partition, offset in (task.offsets or {task.inputs()[0]: 0}).items()
         }
 
-    def _some_position(self) -> dict[TopicPartition, int]:
-        """Return the next offset of one of the inputs."""
-        partition, waiting = next(iter(self._by_input.items()))
-        offset = waiting.next_offset(partition)
-        return {partition: (self._consumer.position(partition) or 0) if offset is None else offset}
-
-    async def _process(self, next_offsets: dict[TopicPartition, int]) -> None:
+    async def _process(self) -> None:
         """Process the records that can be processed now, and call the timers that are due."""
         for task, waiting in self._waiting.items():
             process = record_processor(task, self._dead_letters)
             records, offsets = waiting.take_ready(self._is_at_end)
             for record in records:
                 process(record)
-            next_offsets |= offsets
+            task.offsets |= offsets
             task.advance(int(self._wall_s() * 1000))
             await finish_calls(task, self._dead_letters)
-            await self._write_results(task)
+            outputs, changes = task.take_results()
+            if records or outputs or changes:
+                self._changed_tasks[task] = None
+                self._collect_changes(changes)
+                await self._write_outputs(outputs)
+        self._limit_waiting_records()
+
+    def _limit_waiting_records(self) -> None:
+        """Pause partitions that are far ahead of the other inputs of their task, until these catch up."""
+        paused = self._consumer.paused()
+        for partition, waiting in self._by_input.items():
+            count = waiting.count(partition)
+            if count > _WAITING_RECORDS_MAX and partition not in paused:
+                self._consumer.pause([partition])
+            elif count < _WAITING_RECORDS_MAX // 2 and partition in paused:
+                self._consumer.resume([partition])
 
     def _is_at_end(self, partition: TopicPartition) -> bool:
         return self._consumer.current_lag(partition) == 0
 
-    async def _write_results(self, task: Task) -> None:
-        """Write the results. Changes of stores are collected, and written at the end of the transaction."""
-        outputs, changes = task.take_results()
+    def _collect_changes(self, changes: list[Change]) -> None:
+        versioned = self._versioned_changelogs
         for change in changes:
-            self._changes[change[0]][change[1]] = change
+            collected = self._changes[change[0]]
+            collected[len(collected) if change[0] in versioned else change[1]] = change
+
+    async def _write_outputs(self, outputs: list[Output]) -> None:
         enqueue = self._producer.enqueue
         for topic, chosen, key, value, timestamp, headers, partition_key in outputs:
             partition = chosen if partition_key is None else await self._partition(topic, partition_key)
             await enqueue(topic, value, key=key, partition=partition, timestamp_ms=timestamp, headers=headers)
 
     async def _write_changes(self) -> None:
-        """Write the last change of each key in this transaction."""
+        """Write the changes of stores that this transaction has collected."""
         for changes in self._changes.values():
             last = next(reversed(changes.values()))
             for change in changes.values():
@@ -169,8 +193,10 @@ class TaskExecutor:
         self._changes.clear()
 
     def _on_delivery(self, result: RecordMetadata | ApiError) -> None:
-        """Remember the end offset of a changelog."""
-        if isinstance(result, RecordMetadata) and result.offset >= 0:
+        """Remember the end offset of a changelog, or the error. `flush` does not raise this one."""
+        if isinstance(result, ApiError):
+            self._changelog_failure = result
+        elif result.offset >= 0:
             self._changelog_ends[TopicPartition(result.topic, result.partition)] = result.offset + 1
 
     async def _partition(self, topic: str, key: bytes) -> int:

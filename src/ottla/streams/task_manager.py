@@ -13,7 +13,7 @@ from ottla.streams.state.disk import DiskState
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
-from ottla.streams.stored_formats import disk_formats, offset_metadata, store_formats
+from ottla.streams.stored_formats import disk_formats, store_formats
 from ottla.streams.task import Task
 from ottla.streams.topology import Subtopology, Topology
 
@@ -124,12 +124,17 @@ class TaskManager:
         self._states[copy.id] = state
         if self._settings.errors_dead_letter_queue_topic_name is not None:
             state = Journal(state)
+        metadata = copy.metadata.with_formats(store_formats(self._topology, subtopology))
         task = Task(
-            self._topology, subtopology, copy.id.partition, self._now_ms(), self._global_stores, state
+            self._topology,
+            subtopology,
+            copy.id.partition,
+            self._now_ms(),
+            self._global_stores,
+            state,
+            metadata,
         )
-        task.offset_metadata = offset_metadata(
-            store_formats(self._topology, subtopology), copy.stored_formats
-        )
+        task.offsets.update(copy.committed)
         return task
 
     def _read_inputs(self) -> None:

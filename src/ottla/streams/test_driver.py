@@ -1,8 +1,9 @@
 """Runs an application in a test: the real tasks, without a broker, in virtual time."""
 
 import asyncio
+from abc import ABC, abstractmethod
 from collections import defaultdict, deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -23,13 +24,67 @@ if TYPE_CHECKING:
     from ottla.streams.app import App
 
 
-class TopologyTestDriver:
-    """Processes each record at once. All topics have one partition.
+class Driver(ABC):
+    """The methods with which a test runs an application. All topics have one partition.
 
     Time only passes when a record has a later timestamp, or by `advance`.
     """
 
+    def __init__(self) -> None:
+        self._read: defaultdict[str, int] = defaultdict(int)
+        self.now_ms = 0
+        """The wall-clock time of this test. It is also the default timestamp of records."""
+
+    def send(
+        self,
+        topic: Topic[Key, Value],
+        value: Value,
+        *,
+        key: Key | None = None,
+        timestamp_ms: int | None = None,
+        headers: Sequence[Header] = (),
+    ) -> None:
+        """Write a record to a topic. Raises TypeError if it does not have the topic's types."""
+        check_is_topic(topic)
+        value_bytes, key_bytes = topic.serialize(value, key)
+        timestamp = self.now_ms if timestamp_ms is None else timestamp_ms
+        self._write(Output(topic.name, 0, key_bytes, value_bytes, timestamp, headers))
+
+    def read(self, topic: Topic[Key, Value]) -> list[tuple[Key, Value]]:
+        """Return key and value of the records that were written to a topic since the last call."""
+        return [(record.key, record.value) for record in self.read_records(topic)]
+
+    def read_records(self, topic: Topic[Key, Value]) -> list[ConsumerRecord[Key, Value]]:
+        """Like `read`, with timestamps and headers."""
+        check_is_topic(topic)
+        written, start = self._records(topic.name), self._read[topic.name]
+        self._read[topic.name] = len(written)
+        return [topic.deserialize(record) for record in written[start:]]
+
+    @abstractmethod
+    def advance(self, duration: timedelta) -> None:
+        """Let time pass, and call the timers that are due by the wall clock."""
+
+    @abstractmethod
+    def query(
+        self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
+    ) -> Mapping[Key, Value]:
+        """Return the state of a table, now or at an earlier time, which needs a table with a `history`."""
+
+    @abstractmethod
+    def _write(self, record: Output) -> None:
+        """Pass a record to the application."""
+
+    @abstractmethod
+    def _records(self, topic: str) -> Sequence[RawRecord]:
+        """Return all records of a topic, after the application has processed its input."""
+
+
+class TopologyTestDriver(Driver):
+    """A driver without a broker. `send` processes each record at once, and raises the errors of steps."""
+
     def __init__(self, app: "App") -> None:
+        super().__init__()
         topology, subtopologies = app.topology, app.topology.subtopologies()
         self._dead_letters = dead_letters = app.settings.errors_dead_letter_queue_topic_name
         self._tasks: list[Task] = []
@@ -46,31 +101,18 @@ class TopologyTestDriver:
             for topic, _ in task.inputs()
         }
         self.written: defaultdict[str, list[RawRecord]] = defaultdict(list)
-        self._read: defaultdict[str, int] = defaultdict(int)
-        self.now_ms = 0
-        """The time of this test, which records have that are sent without a timestamp."""
-
-    def send(
-        self,
-        topic: Topic[Key, Value],
-        value: Value,
-        *,
-        key: Key | None = None,
-        timestamp_ms: int | None = None,
-        headers: Sequence[Header] = (),
-    ) -> None:
-        """Write a record to a topic, and process it."""
-        check_is_topic(topic)
-        value_bytes, key_bytes = topic.serialize(value, key)
-        timestamp = self.now_ms if timestamp_ms is None else timestamp_ms
-        self._process([Output(topic.name, 0, key_bytes, value_bytes, timestamp, headers)])
 
     def advance(self, duration: timedelta) -> None:
-        """Let time pass, and call the timers that are due by the wall clock."""
         self.now_ms += milliseconds(duration)
         for task in self._tasks:
             task.advance(self.now_ms)
             self._process(self._results(task))
+
+    def _write(self, record: Output) -> None:
+        self._process([record])
+
+    def _records(self, topic: str) -> Sequence[RawRecord]:
+        return self.written[topic]
 
     def _process(self, outputs: list[Output]) -> None:
         """Process records, and the results that other tasks read."""
@@ -88,21 +130,9 @@ class TopologyTestDriver:
         outputs, changes = task.take_results()
         return outputs + [Output(name.topic, 0, key, value, time) for name, key, value, time in changes]
 
-    def read(self, topic: Topic[Key, Value]) -> list[tuple[Key, Value]]:
-        """Return key and value of the records that were written to a topic since the last call."""
-        return [(record.key, record.value) for record in self.read_records(topic)]
-
-    def read_records(self, topic: Topic[Key, Value]) -> list[ConsumerRecord[Key, Value]]:
-        """Like `read`, with timestamps and headers."""
-        check_is_topic(topic)
-        written, start = self.written[topic.name], self._read[topic.name]
-        self._read[topic.name] = len(written)
-        return [topic.deserialize(record) for record in written[start:]]
-
     def query(
         self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
     ) -> StoreView[Key, Value]:
-        """Return the state of a table, now or at an earlier time, which needs a table with a `history`."""
         check_is_table(table)
         stores = [task.stores[table.store] for task in self._tasks if table.store in task.stores]
         return view(stores, as_of_ms)

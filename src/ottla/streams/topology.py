@@ -25,6 +25,16 @@ class TopologyError(ValueError):
     """The topology can't run. The message names the step."""
 
 
+@dataclass(slots=True)
+class SavedTime:
+    """A time that a task commits with its offsets, such as the latest timestamp that a step has seen.
+
+    The task continues with it after a restart. Otherwise, closed windows would accept records again.
+    """
+
+    ms: int
+
+
 class ProcessorContext(Protocol):
     """What a task offers to each of its processors: their children, stores, timers and headers."""
 
@@ -38,6 +48,9 @@ class ProcessorContext(Protocol):
 
     def store(self, name: str) -> Any:
         """Return a state store of the processor."""
+
+    def saved_time(self, name: str) -> SavedTime:
+        """Return the task's time of this name, which begins with the name of a store. A new time is -1."""
 
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         """Call an asynchronous function after the current records, and then `finish` with its result."""

@@ -55,7 +55,6 @@ class WaitingRecords:
                 break
         return taken
 
-    def next_offset(self, partition: TopicPartition) -> int | None:
-        """Return the offset of the next record, if one is waiting."""
-        records = self._waiting[partition]
-        return records[0].offset if records else None
+    def count(self, partition: TopicPartition) -> int:
+        """Return how many records of a partition wait."""
+        return len(self._waiting[partition])

@@ -1,16 +1,35 @@
 """Fixtures for pytest, which are available when the package is installed.
 
 `kafka` is a broker in this process, `kafka_process` one in its own process. Each starts once for all tests.
-`kafka_topic` is a new topic for each test.
+`kafka_topic` is a new topic for each test. `streams_driver` runs an application of `ottla.streams`.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 import pytest
 
 if TYPE_CHECKING:
+    from ottla.streams import App, Driver
     from ottla.testing.kafka import Kafka
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.getgroup("ottla").addoption(
+        "--streams-seeds",
+        type=int,
+        default=3,
+        metavar="COUNT",
+        help="how often tests with `streams_driver` run in the simulator, each time with other faults (3)",
+    )
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    if "streams_driver" in metafunc.fixturenames:
+        seeds = range(1, metafunc.config.getoption("--streams-seeds") + 1)
+        ids = ["no-faults", *(f"seed-{seed}" for seed in seeds)]
+        metafunc.parametrize("streams_driver", [None, *seeds], ids=ids, indirect=True)
 
 
 @pytest.fixture(scope="session")
@@ -35,3 +54,17 @@ def kafka_process() -> "Iterator[Kafka]":
 def kafka_topic(kafka: "Kafka") -> str:
     """The name of a new topic on `kafka`."""
     return kafka.topic()
+
+
+@pytest.fixture
+def streams_driver(request: pytest.FixtureRequest) -> "Iterator[Callable[[App], Driver]]":
+    """Creates a driver for an application. The test runs once without faults, and then in the simulator."""
+    if request.param is None:
+        from ottla.streams import TopologyTestDriver
+
+        yield TopologyTestDriver
+        return
+    from ottla.testing.streams import SimulatedTestDriver
+
+    with ExitStack() as stack:
+        yield lambda app: stack.enter_context(SimulatedTestDriver(app, seed=request.param))

@@ -21,6 +21,8 @@ class Aggregation(NamedTuple):
     combine: Combine
     merge: Combine | None = None
     """Combines the aggregates of two sessions that become one."""
+    stream: int = 0
+    """The number of the stream in a `cogroup`. As in Java, each closes windows by its own records."""
 
     def add(self, found: Timestamped[Any] | None, value: Any, timestamp: int) -> Timestamped[Any]:
         """Return the new aggregate, with the timestamp of the latest record."""

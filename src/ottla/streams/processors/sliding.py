@@ -20,14 +20,14 @@ def aggregate_sliding(values: StoredValues, windows: SlidingWindows, aggregation
     difference_ms, grace_ms = milliseconds(windows.difference), milliseconds(windows.grace)
 
     def start(context: ProcessorContext) -> Process:
-        sliding, latest_ms = _SlidingAggregate(context, values, difference_ms, aggregation), -1
+        sliding = _SlidingAggregate(context, values, difference_ms, aggregation)
+        latest = context.saved_time(f"{values.store}/{aggregation.stream}")
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            nonlocal latest_ms
             if key is None or value is None:
                 return
-            latest_ms = max(latest_ms, timestamp)
-            sliding.closed_ms = latest_ms - grace_ms
+            latest.ms = max(latest.ms, timestamp)
+            sliding.closed_ms = latest.ms - grace_ms
             if timestamp + difference_ms < sliding.closed_ms:
                 return
             if timestamp < difference_ms:

@@ -4,7 +4,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from ottla.streams.state.unmatched import NEVER, TimestampedKey, UnmatchedStore
+from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.unmatched import TimestampedKey, UnmatchedStore
 from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology import Process, ProcessorContext, Start
 
@@ -73,21 +74,25 @@ class _Side:
             (join.before_ms, join.after_ms) if is_left else (join.after_ms, join.before_ms)
         )
         self._others: WindowStore[Any, Any] = context.store(others)
-        self._unmatched: UnmatchedStore[Any] | None = (
-            None if join.unmatched is None else context.store(join.unmatched)
-        )
+        self._unmatched: UnmatchedStore[Any] | None = None
+        if join.unmatched is not None:
+            self._unmatched = context.store(join.unmatched)
+            self._latest = context.saved_time(f"{join.unmatched}/latest")
+            """The latest timestamp of both streams."""
+            self._earliest = context.saved_time(f"{join.unmatched}/earliest")
+            """The timestamp of the unmatched record that expires next, or TIME_MAX if there is none."""
 
     def process(self, key: Any, value: Any, timestamp: int) -> None:
         unmatched = self._unmatched
         if unmatched is not None:
-            unmatched.latest_ms = max(unmatched.latest_ms, timestamp)
+            self._latest.ms = max(self._latest.ms, timestamp)
         if value is None:
             return
         if key is None:
             if self._keeps_unmatched:
                 self._forward(None, self._combine(value, None), timestamp)
             return
-        if unmatched is not None and timestamp == unmatched.latest_ms:
+        if unmatched is not None and timestamp == self._latest.ms:
             self._forward_expired(unmatched, timestamp)
         last_ms = max(0, timestamp + self._after_ms)
         found = list(self._others.fetch(key, timestamp - self._before_ms, last_ms))
@@ -97,25 +102,25 @@ class _Side:
             self._forward(key, self._combine(value, other.value), max(timestamp, other_ms))
         if found or not self._keeps_unmatched or unmatched is None:
             return
-        if last_ms < unmatched.latest_ms:
+        if last_ms < self._latest.ms:
             self._forward(key, self._combine(value, None), timestamp)
         else:
-            unmatched.earliest_ms = min(unmatched.earliest_ms, timestamp)
+            self._earliest.ms = min(self._earliest.ms, timestamp)
             unmatched.add(TimestampedKey(timestamp, self._is_left, key), value, timestamp)
 
     def _forward_expired(self, unmatched: UnmatchedStore[Any], now_ms: int) -> None:
         """Forward the records of both streams that can no longer find a match."""
-        if unmatched.earliest_ms + self._after_ms + self._join.grace_ms >= unmatched.latest_ms:
+        if self._earliest.ms + self._after_ms + self._join.grace_ms >= self._latest.ms:
             return
-        unmatched.earliest_ms = NEVER
+        self._earliest.ms = TIME_MAX
         waiting: set[bool] = set()
         for record, values in unmatched.items():
             # Like Kafka Streams, stop when both streams have a record that can still find a match.
-            unmatched.earliest_ms = record.timestamp
+            self._earliest.ms = record.timestamp
             if len(waiting) == 2:
                 return
             after_ms = self._join.after_ms if record.is_left else self._join.before_ms
-            if record.timestamp + after_ms + self._join.grace_ms >= unmatched.latest_ms:
+            if record.timestamp + after_ms + self._join.grace_ms >= self._latest.ms:
                 waiting.add(record.is_left)
                 continue
             for value in values:

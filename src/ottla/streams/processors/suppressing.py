@@ -3,7 +3,6 @@
 from typing import Any
 
 from ottla.streams.state.pending import PendingStore
-from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology import Process, ProcessorContext, Start
 
 
@@ -26,8 +25,7 @@ class _Suppression:
     ) -> None:
         self._context, self._wait_ms, self._is_final = context, wait_ms, is_final
         self._pending: PendingStore[Any, Any] = context.store(store_name)
-        restored = (change.timestamp for _, change in self._pending.until(TIME_MAX - 1))
-        self._latest_ms = max(restored, default=-1)
+        self._latest = context.saved_time(store_name)
         """The latest timestamp of all records."""
         self._silent_ms = -1
         """How long no record has arrived, or -1 if one arrived since the last call of `_pass_time`."""
@@ -36,12 +34,12 @@ class _Suppression:
             context.call_every(idle_ms, self._pass_time, "wall")
 
     def process(self, key: Any, change: tuple[Any, Any], timestamp: int) -> None:
-        self._latest_ms, self._silent_ms = max(self._latest_ms, timestamp), -1
+        self._latest.ms, self._silent_ms = max(self._latest.ms, timestamp), -1
         if not self._is_final:
             self._pending.put(key, change, timestamp, timestamp, self._context.headers())
         elif key.end_ms > self._pending.closed_ms:
             self._pending.put(key, (change[0], None), key.end_ms, timestamp, self._context.headers())
-        self._pass_on(self._latest_ms - self._wait_ms, timestamp)
+        self._pass_on(self._latest.ms - self._wait_ms, timestamp)
 
     def _pass_on(self, until_ms: int, now_ms: int) -> None:
         """Pass on the changes whose waiting time started at `until_ms` or earlier."""
@@ -59,7 +57,7 @@ class _Suppression:
             self._silent_ms = 0
             return
         self._silent_ms += self._idle_ms
-        now_ms = self._latest_ms + self._silent_ms
+        now_ms = self._latest.ms + self._silent_ms
         until_ms = now_ms - self._wait_ms
         if any(self._pending.until(until_ms)):
             if self._is_final:

@@ -21,15 +21,14 @@ def aggregate_windows(values: StoredValues, windows: TimeWindows, aggregation: A
     def start(context: ProcessorContext) -> Process:
         forward, sends_old = context.forward, values.sends_old
         store: WindowStore[Any, Any] = context.store(values.store)
-        latest_ms = -1
+        latest = context.saved_time(f"{values.store}/{aggregation.stream}")
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            nonlocal latest_ms
             if key is None:
                 return
-            latest_ms = max(latest_ms, timestamp)
+            latest.ms = max(latest.ms, timestamp)
             for start_ms in windows.starts(timestamp):
-                if start_ms + size_ms > latest_ms - grace_ms:
+                if start_ms + size_ms > latest.ms - grace_ms:
                     window = Windowed(key, start_ms, start_ms + size_ms)
                     old = aggregation.old_value(store.get(window)) if sends_old else None
                     new, at = aggregation.add(store.get(window), value, timestamp)
@@ -53,19 +52,18 @@ def aggregate_sessions(values: StoredValues, windows: SessionWindows, aggregatio
     def start(context: ProcessorContext) -> Process:
         forward = context.forward
         store: SessionStore[Any, Any] = context.store(values.store)
-        latest_ms = -1
+        latest = context.saved_time(f"{values.store}/{aggregation.stream}")
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            nonlocal latest_ms
             if key is None:
                 return
-            latest_ms = max(latest_ms, timestamp)
+            latest.ms = max(latest.ms, timestamp)
             total, start_ms, end_ms = aggregation.initial(), timestamp, timestamp
             near = list(store.find(key, timestamp - gap_ms, timestamp + gap_ms))
             for session, found in near:
                 total = merge(total, found)
                 start_ms, end_ms = min(start_ms, session.start_ms), max(end_ms, session.end_ms)
-            if end_ms < latest_ms - grace_ms - gap_ms:
+            if end_ms < latest.ms - grace_ms - gap_ms:
                 return
             if start_ms < end_ms:
                 for session, found in near:

@@ -8,6 +8,8 @@ from ottla.streams.state.storage import Storage
 
 _SEGMENT: Final = Struct(">q")
 _SEGMENT_MS_MIN = 60_000
+_LATEST: Final = b""
+"""The key of the latest time of all entries. The keys of entries are not empty."""
 TIME_MAX: Final = 2**63 - 1
 
 
@@ -17,8 +19,8 @@ class Segments:
     def __init__(self, storage: Storage, retention_ms: int) -> None:
         self._storage, self._retention_ms = storage, retention_ms
         self._segment_ms = max(retention_ms // 2, _SEGMENT_MS_MIN)
-        last = storage.last_key()
-        self._latest_ms = -1 if last is None else _SEGMENT.unpack_from(last)[0] * self._segment_ms
+        latest = storage.get(_LATEST)
+        self._latest_ms = -1 if latest is None else int.from_bytes(latest)
         self._first_live_ms = max(0, self._latest_ms - retention_ms + 1)
 
     def get(self, time_ms: int, key: bytes) -> bytes | None:
@@ -28,6 +30,7 @@ class Segments:
         """Set a value, or delete it with None."""
         if time_ms > self._latest_ms:
             before, self._latest_ms = self._first_live_ms, time_ms
+            self._storage.put(_LATEST, time_ms.to_bytes(8))
             self._first_live_ms = max(0, time_ms - self._retention_ms + 1)
             if before // self._segment_ms < self._first_live_ms // self._segment_ms:
                 self._expire()
@@ -55,5 +58,5 @@ class Segments:
         return _SEGMENT.pack(time_ms // self._segment_ms)
 
     def _expire(self) -> None:
-        for key_bytes, _ in self._storage.range(b"", self._prefix(self._first_live_ms)):
+        for key_bytes, _ in self._storage.range(self._prefix(0), self._prefix(self._first_live_ms)):
             self._storage.delete(key_bytes)

@@ -7,11 +7,9 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 from ottla.client.serde import Serde
 from ottla.streams.state.key_value import Log
 from ottla.streams.state.logged import LoggedStore
-from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.storage import Storage
 
 K = TypeVar("K")
-NEVER: Final = TIME_MAX
 _PREFIX: Final = Struct(">q?")
 """Timestamp and side of a record. Its key follows."""
 _LENGTH: Final = Struct(">i")
@@ -35,10 +33,6 @@ class UnmatchedStore(LoggedStore, Generic[K]):
     ) -> None:
         super().__init__(storage, log)
         self._key, self._values = key, (right, left)
-        self.latest_ms = -1
-        """The latest timestamp of both streams."""
-        self.earliest_ms = 0
-        """A lower limit for the timestamps in the store: `NEVER` if it is empty, 0 after a restart."""
 
     def add(self, key: TimestampedKey[K], value: Any, timestamp: int) -> None:
         key_bytes, data = self._bytes(key), self._values[key.is_left].serialize(value) or b""

@@ -1,0 +1,1 @@
+"""Simulation of applications of `ottla.streams`, whose processes and brokers fail."""

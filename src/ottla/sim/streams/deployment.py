@@ -1,0 +1,197 @@
+"""Any application on a simulated cluster, with faults while it processes the records of a test."""
+
+import asyncio
+import logging
+import sys
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from ottla.client.producer import Producer
+from ottla.link.admin.topics import create_topic
+from ottla.sim.checkers.delivery import DeliveryChecker
+from ottla.sim.cluster.fault_injector import FaultInjector
+from ottla.sim.cluster.features import enable_feature
+from ottla.sim.cluster.log_start_checker import LogStartChecker
+from ottla.sim.cluster.members import create_cluster
+from ottla.sim.cluster.plan import Fault, Kind
+from ottla.sim.streams.observer import Observer
+from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, SimProcess, unless_failed
+from ottla.sim.streams.rounds import split_into_rounds
+from ottla.sim.world import SimWorld
+from ottla.streams.settings import StreamsSettings
+from ottla.streams.state.views import ReadableStore
+from ottla.streams.task import Output
+from ottla.streams.topology import Topology
+
+_FOREVER_MS: Final = str(2**50)
+_SETTINGS: Final = BROKER_SETTINGS | {
+    "broker.session.timeout.ms": "3000",
+    "replica.lag.time.max.ms": "4000",
+    "offsets.topic.num.partitions": "1",
+    "transaction.state.log.num.partitions": "1",
+    "log.flush.interval.messages": "1",
+    # Tests use any timestamps, such as 0. Brokers must neither refuse these records nor delete them.
+    "log.message.timestamp.after.max.ms": _FOREVER_MS,
+    "log.retention.check.interval.ms": _FOREVER_MS,
+    "log.cleaner.enable": "false",
+}
+_BROKER_FAULTS: Final = (
+    Kind.KILL,
+    Kind.POWER,
+    Kind.DISK,
+    Kind.RESTART,
+    Kind.FREEZE,
+    Kind.ISOLATE,
+    Kind.BREAK,
+)
+_BROKER_FAULT_PROBABILITY: Final = 0.4
+_FAULTY_ROUNDS: Final = 8
+"""How many rounds have faults in one call of `process`, at most. This limits the duration of long tests."""
+_ROUND_S: Final = 0.2
+"""A round takes about this long without faults. Its faults begin at random times in this period."""
+_TIMEOUT_S: Final = 120
+_CHECK_INTERVAL_S: Final = 0.1
+_log = logging.getLogger("ottla.simulation")
+
+
+class Deployment:
+    """A controller, three brokers and two processes of an application. Each topic has one partition.
+
+    The coroutines raise the error that has ended the application, or TimeoutError if it makes no progress.
+    """
+
+    def __init__(
+        self, world: SimWorld, topology: Topology, settings: StreamsSettings, wall_s: Callable[[], float]
+    ) -> None:
+        """`wall_s` is the wall clock of the application, in seconds since 1970."""
+        self._world, self._random, self._wall_s = world, world.random, wall_s
+        world.loop.iterations_max = sys.maxsize  # tests can have any length
+        self._topology = replace(topology, repartition_topics=dict.fromkeys(topology.repartition_topics))
+        standby = {"group.streams.num.standby.replicas": world.random.choice(["0", "1"])}
+        self._members = members = create_cluster(world, 1, 3, _SETTINGS | standby)
+        self._settings = StreamsSettings(
+            processing_guarantee=settings.processing_guarantee,
+            errors_dead_letter_queue_topic_name=settings.errors_dead_letter_queue_topic_name,
+            state_dir=settings.state_dir,
+            group_instance_id=settings.group_instance_id,
+            transaction_timeout_ms=settings.transaction_timeout_ms,
+            **members.settings(topology.application_id),
+        )
+        self._timeout_s = _TIMEOUT_S + settings.transaction_timeout_ms // 1000
+        self._injector = FaultInjector(world, members, LogStartChecker((), ()), DeliveryChecker())
+        self._processes: list[SimProcess] = []
+        self._is_stable = False
+        """Whether the group has recovered from the last fault."""
+
+    async def start(self) -> None:
+        """Start the cluster, create the input topics, and start the application."""
+        members, topology = self._members, self._topology
+        await asyncio.gather(*(machine.start() for machine in members.machines))
+        self._producer = Producer(**members.settings("test"))
+        self.observer = Observer(members, topology, 2 * self._timeout_s * 1000)
+        await self._producer.start()
+        await self.observer.start()
+        await enable_feature(self._producer.cluster, "streams.version")
+        for subtopology in topology.subtopologies():
+            for topic in subtopology.topics:
+                if topic not in topology.repartition_topics:
+                    await self._producer.cluster.call(create_topic(topic, 1, len(members.brokers)))
+        await asyncio.sleep(1)  # all brokers then know the feature and the topics
+        self._processes = [
+            SimProcess(self._world, name, topology, self._settings, self._wall_s)
+            for name in ("process-1", "process-2")
+        ]
+        await self.wait_until_stable()
+
+    async def process(self, records: Sequence[Output]) -> None:
+        """Write records while faults occur, and wait until the observer has read all results."""
+        rounds = split_into_rounds(records, self._topology, self._random, _FAULTY_ROUNDS)
+        faulty = self._random.sample(range(len(rounds)), min(len(rounds), _FAULTY_ROUNDS))
+        for number, each in enumerate(rounds):
+            await self._supervise(self._run_round(each, has_faults=number in faulty))
+
+    async def wait_until_stable(self) -> None:
+        """Wait until each task runs in exactly one process, and stays there."""
+        if not self._is_stable:
+            await asyncio.sleep(2 * SESSION_S)  # the group removes killed processes, and moves their tasks
+            await self._supervise(self._wait_until_idle())
+            self._is_stable = True
+
+    async def run_timers(self) -> None:
+        """Wait until the observer has read the results of the timers that are due by the wall clock."""
+        await self._supervise(self._wait_until_idle())
+        await self._supervise(self._run_round((), has_faults=False))
+
+    def store(self, name: str) -> ReadableStore[Any, Any]:
+        """Return a store from the process that has it. Call `wait_until_stable` first."""
+        return next(store for process in self._processes for store in process.runner.stores(name))
+
+    async def _supervise(self, work: Awaitable[None]) -> None:
+        """Await `work`, unless the application fails or makes no progress."""
+        working = asyncio.create_task(unless_failed(self._processes, work))
+        await asyncio.wait([working], timeout=self._timeout_s)
+        if not working.done():
+            raise TimeoutError(
+                f"{self._topology.application_id} has not processed its records in {self._timeout_s} "
+                "simulated seconds. Does a step take longer than transaction_timeout_ms, or do results "
+                "become input again without end?"
+            )
+        working.result()
+
+    # --- rounds ------------------------------------------------------------------------------------
+
+    async def _run_round(self, records: Sequence[Output], *, has_faults: bool) -> None:
+        work = [self._write(records)]
+        if has_faults:
+            self._is_stable = False
+            work.append(self._fail_process())
+            if self._random.random() < _BROKER_FAULT_PROBABILITY:
+                work.append(self._fail_broker())
+        await asyncio.gather(*work)
+        await self.observer.read_all_results()
+        await self._wait_until_idle()
+
+    async def _write(self, records: Sequence[Output]) -> None:
+        for topic, _, key, value, timestamp, headers, _ in records:
+            await self._producer.enqueue(topic, value, key=key, timestamp_ms=timestamp, headers=headers)
+        await self._producer.flush()
+
+    async def _wait_until_idle(self) -> None:
+        while not self._is_idle():  # noqa: ASYNC110  # applications have no event for this
+            await asyncio.sleep(_CHECK_INTERVAL_S)
+
+    def _is_idle(self) -> bool:
+        """Return whether all tasks run, and neither they nor the global tables have any work."""
+        runners = [process.runner for process in self._processes]
+        tasks = [task for runner in runners for task in runner.tasks]
+        expected = [f"{each.id}_0" for each in self._topology.subtopologies() if not each.is_global]
+        return (
+            all(runner.is_idle for runner in runners)
+            and sorted(task.id for task in tasks) == sorted(expected)
+            and all(
+                self.observer.is_at_end(partition, task.offsets)
+                for runner in runners
+                for task in (*runner.tasks, *runner.global_tables.tasks)
+                for partition in task.inputs()
+            )
+        )
+
+    # --- faults ------------------------------------------------------------------------------------
+
+    async def _fail_process(self) -> None:
+        await asyncio.sleep(self._random.uniform(0, _ROUND_S))
+        working = [process for process in self._processes if process.runner.tasks]
+        process = self._random.choice(working or self._processes)
+        fault, lasts_s = self._random.choice(list(ProcessFault)), self._random.uniform(0, 2 * SESSION_S)
+        _log.warning(
+            "%6.2f s  %s %s, for %.2f s", self._world.loop.time(), fault.value, process.name, lasts_s
+        )
+        await process.inject(fault, lasts_s)
+
+    async def _fail_broker(self) -> None:
+        await asyncio.sleep(self._random.uniform(0, _ROUND_S))
+        kind, broker = self._random.choice(_BROKER_FAULTS), self._random.choice(self._members.brokers)
+        fault = Fault(0, kind, broker.host, self._random.uniform(0, 2 * SESSION_S))
+        _log.warning("%s", fault._replace(at_s=self._world.loop.time()))
+        await self._injector.inject_all([fault])

@@ -1,0 +1,78 @@
+"""Reads all topics of a simulated application, and finds out when it has processed its input."""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Final
+
+from ottla.client.consumer import Consumer
+from ottla.client.offsets import find_offsets
+from ottla.link.admin.committed_offsets import fetch_offsets
+from ottla.link.consumer.record import RawRecord
+from ottla.link.consumer.settings import LATEST
+from ottla.model.ids import TopicPartition
+from ottla.sim.cluster.members import Members
+from ottla.streams.topology import Topology
+
+_POLL_MS: Final = 50
+
+
+class Observer:
+    """A `read_committed` consumer of all topics. Each topic has one partition."""
+
+    def __init__(self, members: Members, topology: Topology, timeout_ms: int) -> None:
+        self._members, self._group_id = members, topology.application_id
+        self._inputs = [
+            TopicPartition(topology.topic(topic), 0)
+            for subtopology in topology.subtopologies()
+            if not subtopology.is_global
+            for topic in subtopology.topics
+        ]
+        self._consumer: Consumer[bytes | None, bytes | None] = Consumer(
+            (),
+            auto_offset_reset="earliest",
+            isolation_level="read_committed",
+            default_api_timeout_ms=timeout_ms,
+            **members.settings("observer"),
+        )
+        self.records: defaultdict[str, list[RawRecord]] = defaultdict(list)
+        """The committed records that were read so far, by topic."""
+
+    async def start(self) -> None:
+        await self._consumer.start()
+
+    async def read_all_results(self) -> None:
+        """Read until the application has committed all its input, including its repartition topics."""
+        call = fetch_offsets(self._group_id, self._inputs, require_stable=True)
+        while True:
+            # The offsets are fetched first, so that the results of all records below them are read next.
+            committed = await self._consumer.cluster.call(call)
+            await self._read_to_end()
+            offsets = {name: each.offset for name, each in committed.items()}
+            if all(self.is_at_end(name, offsets) for name in self._inputs):
+                return
+            await self._poll()
+
+    def is_at_end(self, partition: TopicPartition, offsets: Mapping[TopicPartition, int]) -> bool:
+        """Return whether the partition's entry in `offsets` is after all records that were read so far."""
+        records = self.records[partition.topic]
+        return not records or offsets.get(partition, 0) > records[-1].offset
+
+    async def _read_to_end(self) -> None:
+        """Read up to the high watermarks. This waits for open transactions."""
+        consumer, partitions = self._consumer, [TopicPartition(topic, 0) for topic in self._topics()]
+        if set(partitions) != set(consumer.assignment):
+            consumer.assign(partitions)
+        ends = (await find_offsets(consumer.cluster, dict.fromkeys(partitions, LATEST))).complete()
+        while any((consumer.position(name) or 0) < end.offset for name, end in ends.items()):
+            await self._poll()
+
+    async def _poll(self) -> None:
+        for record in await self._consumer.poll(timeout_ms=_POLL_MS):
+            self.records[record.topic].append(record)
+
+    def _topics(self) -> list[str]:
+        """Return the topics that any broker knows. A single broker may not know the newest ones yet."""
+        replicas = [machine.running.replica for machine in self._members.brokers]
+        images = [each.metadata.image for each in replicas if each is not None]
+        names = {topic.name for image in images for topic in image.topics.sorted_by_name()}
+        return sorted(name for name in names if not name.startswith("__"))

@@ -1,0 +1,156 @@
+"""A simulated process of an application, and its faults."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from contextvars import Context
+from dataclasses import replace
+from enum import Enum
+from itertools import product
+from typing import Any, Final
+
+from ottla.client.ports import PORTS, Ports
+from ottla.model.errors import ApiError, ErrorCode
+from ottla.sim.loop import context_of
+from ottla.sim.streams.state_directory import SimStateDirectory
+from ottla.sim.world import SimWorld
+from ottla.streams.runner import Runner, Work
+from ottla.streams.settings import StreamsSettings
+from ottla.streams.topology import Topology
+
+SESSION_S: Final = 2.0
+"""After this time without heartbeats, other processes get the tasks."""
+BROKER_SETTINGS: Final = {
+    "default.replication.factor": "3",
+    "min.insync.replicas": "2",
+    "group.streams.initial.rebalance.delay.ms": "0",
+    "group.streams.min.session.timeout.ms": "1000",
+    "group.streams.session.timeout.ms": str(int(SESSION_S * 1000)),
+    "group.streams.min.heartbeat.interval.ms": "300",
+    "group.streams.heartbeat.interval.ms": "300",
+    "group.streams.assignment.interval.ms": "0",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
+}
+"""Topics survive the loss of a broker, and tasks move soon after a fault."""
+
+
+class ProcessFault(Enum):
+    """A kind of fault of a process. The value is its text in the log."""
+
+    RESTART = "restart"
+    """Stop the process, like SIGTERM, and start it again."""
+    KILL = "kill"
+    """End the process, like SIGKILL, and start it again with its state directory."""
+    REPLACE = "replace the machine of"
+    """Cut the power, and start the process again with an empty state directory."""
+    FREEZE = "freeze"
+    """Suspend the process, like SIGSTOP, and resume it later."""
+    BLOCK = "block a step of"
+    """Suspend the tasks, while the heartbeats continue."""
+    ISOLATE = "isolate"
+    """Cut the network in both directions. Data in flight arrives when it is restored."""
+
+
+class SimProcess:
+    """Runs an application with the real `Runner`. Only the disk, the network and the clocks are simulated."""
+
+    def __init__(
+        self,
+        world: SimWorld,
+        name: str,
+        topology: Topology,
+        settings: StreamsSettings,
+        wall_s: Callable[[], float],
+    ) -> None:
+        """Start the process. `wall_s` is its wall clock, in seconds since 1970."""
+        self._world, self.name, self._topology = world, name, topology
+        self._settings = replace(settings, group_instance_id=settings.group_instance_id and name)
+        self._ports, self._directory = Ports(world.entropy, wall_s), SimStateDirectory()
+        self._starts = 0
+        self.failure: asyncio.Future[Exception] = world.loop.create_future()
+        """Gets the error that has ended the application."""
+        self._start()
+
+    async def inject(self, fault: ProcessFault, lasts_s: float) -> None:
+        """Inject a fault, and return when the process runs again. A process has one fault at a time."""
+        match fault:
+            case ProcessFault.FREEZE:
+                await self._freeze([self._main_thread, self._heartbeat_thread], lasts_s)
+            case ProcessFault.BLOCK:
+                await self._freeze([self._main_thread], lasts_s)
+            case ProcessFault.ISOLATE:
+                await self._isolate(lasts_s)
+            case _:
+                await self._end(fault)
+                await asyncio.sleep(lasts_s)
+                self._start()
+
+    async def stop(self) -> None:
+        """Finish the current transaction, and leave the group."""
+        self.runner.stopped.set()
+        await self._running
+
+    def _start(self) -> None:
+        # Each thread is a host of the simulation, so that it can be frozen alone.
+        self._starts += 1
+        self._main_thread = f"{self.name}.{self._starts}"
+        self._heartbeat_thread = f"{self._main_thread}.heartbeats"
+        create_state = None if self._settings.state_dir is None else self._directory.open
+        self.runner = Runner(
+            self._topology, self._settings, self._directory.id, 1, create_state, self._run_heartbeats
+        )
+        self._running = self._world.loop.create_task(self._run(), context=self._context(self._main_thread))
+
+    async def _run(self) -> None:
+        """Run the application. Like a service manager, start it again if it finds no broker at its start."""
+        while not self.runner.stopped.is_set() and not self.failure.done():
+            try:
+                await self.runner.run()
+            except Exception as error:  # noqa: BLE001  # functions of the application can raise anything
+                has_no_broker = isinstance(error, ApiError) and error.code is ErrorCode.NETWORK_EXCEPTION
+                has_started = self.runner.locator is not None
+                if (has_started or not has_no_broker) and not self.failure.done():
+                    self.failure.set_result(error)
+
+    async def _run_heartbeats(self, work: Work) -> None:
+        await self._world.loop.create_task(work, context=self._context(self._heartbeat_thread))
+
+    def _context(self, thread: str) -> Context:
+        context = context_of(thread)
+        context.run(PORTS.set, self._ports)
+        return context
+
+    async def _end(self, fault: ProcessFault) -> None:
+        if fault is ProcessFault.RESTART:
+            await self.stop()
+        for thread in (self._main_thread, self._heartbeat_thread):
+            self._world.loop.freeze(thread)
+            if fault is ProcessFault.KILL:
+                self._world.network.break_all(thread)
+            self._world.network.power_off(thread)
+        if fault is ProcessFault.REPLACE or self._settings.state_dir is None:
+            self._directory = SimStateDirectory()
+
+    async def _freeze(self, threads: list[str], lasts_s: float) -> None:
+        for thread in threads:
+            self._world.loop.freeze(thread)
+        await asyncio.sleep(lasts_s)
+        for thread in threads:
+            self._world.loop.thaw(thread)
+
+    async def _isolate(self, lasts_s: float) -> None:
+        threads, nodes = (self._main_thread, self._heartbeat_thread), self._world.machines
+        routes = [*product(threads, nodes), *product(nodes, threads)]
+        self._world.network.cut(routes)
+        await asyncio.sleep(lasts_s)
+        self._world.network.restore(routes)
+
+
+async def unless_failed(processes: Sequence[SimProcess], work: Awaitable[None]) -> None:
+    """Await `work`. As soon as an error has ended one of the processes, raise this error instead."""
+    working = asyncio.ensure_future(work)
+    awaited: list[asyncio.Future[Any]] = [working, *(process.failure for process in processes)]
+    await asyncio.wait(awaited, return_when=asyncio.FIRST_COMPLETED)
+    for process in processes:
+        if process.failure.done():
+            raise process.failure.result()
+    working.result()

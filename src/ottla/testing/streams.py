@@ -1,0 +1,146 @@
+"""Runs a test of an application of `ottla.streams` in the simulator, where brokers and processes fail."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from datetime import timedelta
+from typing import Any, Final, Self
+
+from ottla.client.topic import Key, Value
+from ottla.link.consumer.record import RawRecord
+from ottla.sim.streams.deployment import Deployment
+from ottla.sim.world import SimWorld
+from ottla.streams.app import App
+from ottla.streams.dsl import GlobalTable, Table, check_is_table
+from ottla.streams.state.views import view
+from ottla.streams.task import Output
+from ottla.streams.test_driver import Driver
+from ottla.streams.windows import milliseconds
+
+_MUTED_LOGGERS: Final = ("kafka", "org.apache.kafka", "ottla.server", "ottla.coordinators", "ottla.client")
+"""Nodes and clients log many errors because of the faults. These would hide the log of the application."""
+
+
+class SimulatedTestDriver(Driver):
+    """Like `TopologyTestDriver`, but the application runs in two processes on three brokers, which all fail.
+
+    Everything is simulated in this thread, in virtual time. The same `seed` gives the same faults, which are
+    logged to `ottla.simulation`. Use the driver with `with`, or call `close`.
+
+    `send` only collects records. The next call of another method processes them. It raises the error of a
+    step, or TimeoutError if the application makes no progress. Either ends the simulation.
+    """
+
+    def __init__(self, app: App, *, seed: int = 1) -> None:
+        super().__init__()
+        _check_no_loop_runs()
+        self._world = SimWorld(seed)
+        self._deployment = Deployment(self._world, app.topology, app.settings, self._wall_s)
+        self._unprocessed: list[Output] = []
+        self._run(self._deployment.start)
+
+    def advance(self, duration: timedelta) -> None:
+        """Let time pass, and call the timers that are due by the wall clock. No faults occur meanwhile."""
+        self._process()
+        self._run(self._deployment.wait_until_stable)
+        self.now_ms += milliseconds(duration)
+        self._run(self._deployment.run_timers)
+
+    def query(
+        self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
+    ) -> Mapping[Key, Value]:
+        check_is_table(table)
+
+        def current() -> Mapping[Key, Value]:
+            self._process()
+            self._run(self._deployment.wait_until_stable)
+            return view([self._deployment.store(table.store)], as_of_ms)
+
+        current()
+        return _MovingView(current)
+
+    def close(self) -> None:
+        """Process the remaining records, and end the simulation."""
+        if self._unprocessed and not self._world.loop.is_closed():
+            self._process()
+        self._end()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, error_type: type[BaseException] | None, *error: object) -> None:
+        if error_type is not None:
+            self._unprocessed.clear()
+        self.close()
+
+    def _write(self, record: Output) -> None:
+        self._check_is_open()
+        self._unprocessed.append(record)
+
+    def _records(self, topic: str) -> Sequence[RawRecord]:
+        self._process()
+        return self._deployment.observer.records[topic]
+
+    def _process(self) -> None:
+        records, self._unprocessed = self._unprocessed, []
+        self._run(lambda: self._deployment.process(records))
+
+    def _run(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        self._check_is_open()
+        try:
+            with _muted_logs():
+                self._world.run_until_complete(work())
+        except BaseException:
+            self._end()
+            raise
+
+    def _end(self) -> None:
+        with _muted_logs("ottla.streams"):
+            self._world.close()
+
+    def _check_is_open(self) -> None:
+        if self._world.loop.is_closed():
+            raise RuntimeError("The simulation was ended by an error or by `close`. Create another driver.")
+
+    def _wall_s(self) -> float:
+        return (self.now_ms + 0.5) / 1000  # the middle of the millisecond, which survives rounding
+
+
+class _MovingView(Mapping[Key, Value]):
+    """The state of a table whose task moves between processes. Each access finds its store again."""
+
+    def __init__(self, current: Callable[[], Mapping[Key, Value]]) -> None:
+        self._current = current
+
+    def __getitem__(self, key: Key) -> Value:
+        return self._current()[key]
+
+    def __iter__(self) -> Iterator[Key]:
+        return iter(self._current())
+
+    def __len__(self) -> int:
+        return len(self._current())
+
+    def __repr__(self) -> str:
+        return repr(self._current())
+
+
+def _check_no_loop_runs() -> None:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return
+    raise RuntimeError("The simulator has its own event loop. Use the driver in a function without `async`.")
+
+
+@contextmanager
+def _muted_logs(*others: str) -> Iterator[None]:
+    levels = {logger: logger.level for logger in map(logging.getLogger, (*_MUTED_LOGGERS, *others))}
+    for logger in levels:
+        logger.setLevel(logging.CRITICAL + 1)
+    try:
+        yield
+    finally:
+        for logger, level in levels.items():
+            logger.setLevel(level)

@@ -1,0 +1,41 @@
+"""Runs the compared topologies in the simulator, and without faults."""
+
+from collections.abc import Sequence
+
+from ottla.streams import App, Topic, TopologyTestDriver
+from ottla.streams.test_driver import Driver
+from ottla.streams.topology import Topology
+from ottla.testing.streams import SimulatedTestDriver
+from tests.streams.comparison.inputs import Input, inputs
+from tests.streams.comparison.topologies import LEFT, RIGHT, TOPOLOGIES
+
+Results = list[tuple[str, bytes | None, bytes | None, int]]
+"""Topic, key, value and timestamp of records."""
+
+
+def results_with_and_without_faults(name: str, seed: int) -> tuple[Results, Results]:
+    """Run a topology twice with the same input. With an even seed, its state is on disk."""
+    app = App("app", state_dir=None if seed % 2 else "state")
+    TOPOLOGIES[name](app)
+    records, plain = list(inputs(seed, count=40)), TopologyTestDriver(app)
+    _send(plain, app.topology, records)
+    topics = sorted(topic for topic in {"out", *plain.written} if not topic.startswith("app-"))
+    with SimulatedTestDriver(app, seed=seed) as simulated:
+        _send(simulated, app.topology, records)
+        return _results(simulated, topics), _results(plain, topics)
+
+
+def _send(driver: Driver, topology: Topology, records: Sequence[Input]) -> None:
+    read = {topic for each in topology.subtopologies() for topic in each.topics}
+    for topic, key, value, timestamp in records:
+        driver.send(
+            RIGHT if topic == "right" and topic in read else LEFT, value, key=key, timestamp_ms=timestamp
+        )
+
+
+def _results(driver: Driver, topics: Sequence[str]) -> Results:
+    return [
+        (topic, record.key, record.value, record.timestamp)
+        for topic in topics
+        for record in driver.read_records(Topic(topic))
+    ]
