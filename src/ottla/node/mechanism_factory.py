@@ -21,18 +21,6 @@ if TYPE_CHECKING:
     from ottla.node.node import Node
 
 _SESSION_MAX: Final = "connections.max.reauth.ms"
-_CLASSES: Final = (
-    "sasl.login.callback.handler.class",
-    "sasl.login.class",
-    "sasl.server.callback.handler.class",
-)
-_KNOWN_CLASSES: Final = (
-    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
-    "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
-    "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
-    "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
-)
-"""Kafka's classes that get and validate access tokens, as Ottla always does."""
 
 
 class MechanismFactory:
@@ -73,7 +61,6 @@ class MechanismFactory:
 
     async def _server(self, mechanism: str) -> Callable[[], SaslServer]:
         """Return the function that starts a login with a mechanism."""
-        self._check_classes(mechanism)
         match mechanism:
             case "PLAIN":
                 return partial(PlainServer, users_of(login_module(mechanism, self._listener, self._values)))
@@ -89,13 +76,6 @@ class MechanismFactory:
                     f"SASL mechanism {mechanism} of listener {self._listener} is not supported. Choose "
                     "others in sasl.enabled.mechanisms."
                 )
-
-    def _check_classes(self, mechanism: str) -> None:
-        """Raise ConfigException if the configuration names a Java class of the user."""
-        for key in _CLASSES:
-            name = mechanism_text(self._values, mechanism, key)
-            if name is not None and name not in _KNOWN_CLASSES:
-                raise ConfigException(f"{key} can't be {name}: Java classes can't be loaded. Remove it.")
 
     def _gssapi(self) -> Callable[[], SaslServer]:
         from ottla.dial.kerberos import KerberosKeys, KerberosService

@@ -80,6 +80,27 @@ def test_keys_of_encryption_and_logins_can_be_set_for_single_listeners() -> None
     check_supported({"listener.name.internal.ssl.keystore.location": "/x"})
 
 
+@pytest.mark.parametrize("prefix", ["listener.name.x.", "listener.name.x.plain.", "scram-sha-256."])
+@pytest.mark.parametrize("key", [key.name for key in BROKER if key.type == "CLASS" and "sasl." in key.name])
+def test_a_java_class_for_logins_is_refused_with_any_prefix(prefix: str, key: str) -> None:
+    with pytest.raises(ConfigException, match=f"^{prefix}{key} can't be set: Java classes can't be loaded"):
+        check_supported({prefix + key: "com.acme.Ldap"})
+
+
+@pytest.mark.parametrize(
+    ("mechanism", "handler"),
+    [
+        ("plain", "internals.PlainServerCallbackHandler"),
+        ("oauthbearer", "OAuthBearerValidatorCallbackHandler"),
+    ],
+)
+def test_a_handler_of_kafka_is_accepted_only_for_its_own_mechanism(mechanism: str, handler: str) -> None:
+    name = f"org.apache.kafka.common.security.{mechanism}.{handler}"
+    check_supported({f"listener.name.x.{mechanism}.sasl.server.callback.handler.class": name})
+    with pytest.raises(ConfigException):
+        check_supported({"listener.name.x.gssapi.sasl.server.callback.handler.class": name})
+
+
 def test_ignored_keys_are_returned_with_the_reason() -> None:
     given = {"num.io.threads": "8", "num.network.threads": "3", "num.partitions": "1", "made.up": "x"}
     assert list(ignored_keys(given)) == [
