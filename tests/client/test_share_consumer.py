@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ottla.client import Acknowledgement, Admin, Producer, ShareConsumer, Topic
+from ottla.client import Acknowledgement, Admin, Producer, ShareConsumer, Topic, UndecodableRecord, blocking
 from ottla.client.share_consumer import AcknowledgedOffsets
 from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.errors import ApiError
@@ -123,6 +123,45 @@ def test_an_unknown_kind_of_acknowledgement_is_refused(share_servers: str, topic
             consumer.acknowledge(record)
 
     run(work)
+
+
+def test_records_before_an_undecodable_one_are_delivered(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        numbers = await prepare(ottla_servers, topic, 1)
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.send(topic, "not a number")
+            await producer.send(numbers, 3)
+        async with ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
+            assert [record.value for record in await consumer.poll()] == [1]
+            with pytest.raises(UndecodableRecord):
+                await consumer.poll()
+            assert [record.value for record in await consumer.poll()] == [3]
+
+    run(work)
+
+
+def test_the_blocking_consumer_gets_a_released_record_again(share_servers: str, topic: str) -> None:
+    numbers = asyncio.run(prepare(share_servers, topic, 1))
+    with blocking.ShareConsumer(numbers, group_id=topic, bootstrap_servers=share_servers) as consumer:
+        outcomes: list[AcknowledgedOffsets] = []
+        consumer.on_acknowledged = outcomes.extend
+        consumer.acknowledge(next(consumer), Acknowledgement.RELEASE)
+        consumer.commit()
+        assert outcomes == [(TopicPartition(topic, 0), [0], None)]
+        assert [record.delivery_count for record in consumer.poll(timeout_ms=60_000)] == [2]
+
+
+def test_an_exception_releases_only_the_current_record_of_the_blocking_consumer(
+    ottla_servers: str, topic: str
+) -> None:
+    numbers = asyncio.run(prepare(ottla_servers, topic, 1, 0))
+    first, second = (
+        blocking.ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) for _ in range(2)
+    )
+    with pytest.raises(ZeroDivisionError), first:
+        sum(1 / record.value for record in first)
+    with second:
+        assert [record.value for record in second.poll(timeout_ms=60_000)] == [0]
 
 
 def test_a_cluster_without_share_groups_is_told_how_to_enable_them() -> None:

@@ -144,7 +144,7 @@ class ShareConsumer(Generic[Key, Value]):
             async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
                 while not self._arrived:
                     await self._fetch()
-        return [await self._deliver() for _ in range(min(max_records, len(self._arrived)))]
+        return await self._deliver_arrived(max_records)
 
     @property
     def assignment(self) -> list[TopicPartition]:
@@ -175,15 +175,28 @@ class ShareConsumer(Generic[Key, Value]):
 
     # --- records ---------------------------------------------------------------------------------
 
-    async def _deliver(self) -> ConsumerRecord[Key, Value]:
-        delivery = self._arrived.popleft()
+    async def _deliver_arrived(self, max_records: int) -> list[ConsumerRecord[Key, Value]]:
+        """Return the next records that can be decoded. Raises the error if the first one can't."""
+        records: list[ConsumerRecord[Key, Value]] = []
+        while self._arrived and len(records) < max_records:
+            delivery = self._arrived.popleft()
+            try:
+                records.append(await self._deliver(delivery))
+            except Exception as error:
+                if records:  # the next poll accepts them, so the application must get them first
+                    self._arrived.appendleft(delivery)
+                    break
+                if isinstance(error, UndecodableRecord):
+                    delivery.session.acknowledge(
+                        delivery.partition, delivery.record.offset, Acknowledgement.REJECT
+                    )
+                raise
+        return records
+
+    async def _deliver(self, delivery: _Delivery) -> ConsumerRecord[Key, Value]:
         record = delivery.record
         if self._topic is not None:
-            try:
-                decoded = await self._topic.look_up_and_deserialize(record)
-            except UndecodableRecord:
-                delivery.session.acknowledge(delivery.partition, record.offset, Acknowledgement.REJECT)
-                raise
+            decoded = await self._topic.look_up_and_deserialize(record)
         else:
             decoded = record  # type: ignore[assignment]  # without types, keys and values are bytes
         place = TopicPartition(record.topic, record.partition)

@@ -4,6 +4,7 @@ Methods have the names, arguments and results of those in `ottla.client`, and re
 One background thread serves all connections of a process.
 """
 
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from ottla.client.blocking.consumer import Consumer
@@ -11,14 +12,15 @@ from ottla.client.blocking.producer import Producer
 
 if TYPE_CHECKING:
     from ottla.client.blocking.admin import Admin
+    from ottla.client.blocking.share_consumer import ShareConsumer
 
-__all__ = ["Admin", "Consumer", "Producer"]
+__all__ = ["Admin", "Consumer", "Producer", "ShareConsumer"]
+
+_MODULES = {"Admin": "admin", "ShareConsumer": "share_consumer"}
+"""Clients that few applications need. Each is imported when it is first used."""
 
 
 def __getattr__(name: str) -> Any:
-    """Import the admin client when it is first used, because few applications need it."""
-    if name != "Admin":
+    if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from ottla.client.blocking.admin import Admin
-
-    return Admin
+    return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)
