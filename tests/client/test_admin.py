@@ -2,11 +2,24 @@
 
 import pytest
 
-from ottla.client import Admin
+from ottla.client import Admin, Consumer, Topic, TopicPartition
+from ottla.client.admin import (
+    Acl,
+    AclFilter,
+    GroupState,
+    Operation,
+    PatternType,
+    PermissionType,
+    ResourceType,
+)
 from ottla.client.blocking import Admin as BlockingAdmin
+from ottla.model.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.errors import ApiError, ErrorCode
+from ottla.streams import App
+from ottla.testing import broker
 from tests.client.running import run
+from tests.e2e.served import eventually
 
 
 async def retention_ms(admin: Admin, topic: ConfigResource) -> str | None:
@@ -55,6 +68,85 @@ def test_a_user_gets_a_password(apache_servers: str) -> None:
                 pass
 
     run(work)
+
+
+def test_acls_are_created_described_and_deleted() -> None:
+    of_ana = Acl(
+        ResourceType.TOPIC,
+        "vitals",
+        PatternType.LITERAL,
+        "User:ana",
+        "*",
+        Operation.READ,
+        PermissionType.ALLOW,
+    )
+    of_luis = of_ana._replace(principal="User:luis")
+    with (
+        broker(authorizer_class_name=STANDARD_AUTHORIZER, super_users="User:ANONYMOUS") as node,
+        BlockingAdmin(bootstrap_servers=node.bootstrap) as admin,
+    ):
+        admin.create_acls([of_ana, of_luis])
+        eventually(lambda: sorted(admin.describe_acls(AclFilter())) == [of_ana, of_luis])
+        admin.delete_acls([AclFilter(principal="User:ana")])
+        eventually(lambda: admin.describe_acls(AclFilter()) == [of_luis])
+
+
+def test_offsets_of_a_share_group_are_altered_and_deleted(ottla_servers: str, topic: str) -> None:
+    partition = TopicPartition(topic, 0)
+    with BlockingAdmin(bootstrap_servers=ottla_servers) as admin:
+        admin.create_topic(topic, 1)
+        eventually(lambda: topic in admin.list_config_resources(ConfigResourceType.TOPIC))
+        admin.alter_share_group_offsets(topic, {partition: 7})
+        assert admin.describe_share_group(topic).state is GroupState.EMPTY
+        offset = admin.fetch_share_group_offsets(topic)[partition]
+        assert offset is not None
+        assert offset.start_offset == 7
+        assert admin.delete_share_group_offsets(topic, [topic]) == {topic: None}
+        assert admin.fetch_share_group_offsets(topic) == {}
+
+
+def test_a_streams_group_is_described_with_its_topics(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        app = App(topic, bootstrap_servers=ottla_servers)
+        app.stream(Topic(topic, value=str)).to(Topic(f"{topic}-copy", value=str))
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.create_topic(topic, 1)
+            async with app:
+                described = await admin.describe_streams_group(topic)
+        assert [list(each.source_topics) for each in described.subtopologies] == [[topic]]
+
+    run(work)
+
+
+def test_a_static_member_is_removed_from_its_group(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        async with Consumer(
+            topic, bootstrap_servers=ottla_servers, group_id=topic, group_instance_id="one"
+        ) as consumer:
+            while not consumer.assignment:
+                await consumer.poll(timeout_ms=50)
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            [member] = (await admin.describe_group(topic)).members
+            await admin.remove_group_members(topic, [member])
+            assert not (await admin.describe_group(topic)).members
+
+    run(work)
+
+
+def test_a_topic_is_described_by_its_id(ottla_servers: str, topic: str) -> None:
+    with BlockingAdmin(bootstrap_servers=ottla_servers) as admin:
+        admin.create_topic(topic)
+        eventually(lambda: topic in {each.name for each in admin.list_topics()})
+        ids = [each.id for each in admin.list_topics() if each.name == topic]
+        assert [each.name for each in admin.describe_topic_ids(ids)] == [topic]
+
+
+def test_the_active_controller_can_not_be_unregistered(ottla_servers: str) -> None:
+    with (
+        BlockingAdmin(bootstrap_servers=ottla_servers) as admin,
+        pytest.raises(ApiError, match="cannot unregister itself"),
+    ):
+        admin.unregister_controller(1)
 
 
 def test_the_blocking_client_creates_a_topic(bootstrap: str, topic: str) -> None:

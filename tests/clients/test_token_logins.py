@@ -8,6 +8,8 @@ from uuid import uuid4
 
 import pytest
 
+from ottla.client.blocking import Admin
+from tests.e2e.served import eventually
 from tests.oracle.apache_kafka import run_tool
 from tests.secured import Secured, secured_node
 
@@ -66,3 +68,20 @@ def test_a_token_cannot_create_another(node: Secured, token_properties: str) -> 
     done = run(node, "delegation-tokens", token_properties, "--create", "--max-life-time-period", "-1")
     assert done.returncode == 1
     assert "Delegation Token requests are not allowed" in done.stderr + done.stdout
+
+
+def test_the_admin_client_creates_renews_and_expires_a_token(node: Secured) -> None:
+    with Admin(
+        bootstrap_servers=node.sasl,
+        security_protocol="SASL_SSL",
+        sasl_mechanism="PLAIN",
+        sasl_username="ana",
+        sasl_password="secret",
+        **node.trust,
+    ) as admin:
+        token = admin.create_delegation_token()
+        assert repr(token.hmac) not in repr(token)
+        eventually(lambda: token in admin.describe_delegation_tokens())
+        assert token.issue_ms < admin.renew_delegation_token(token.hmac, 600_000) < token.expiry_ms
+        admin.expire_delegation_token(token.hmac)
+        eventually(lambda: token.id not in {each.id for each in admin.describe_delegation_tokens()})

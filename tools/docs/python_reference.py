@@ -109,7 +109,12 @@ def _schemas() -> Iterator[str]:
 
 def _types_of_admin() -> Iterator[str]:
     """Describe the classes in the signatures of `Admin`, except those that `ottla.client` exports."""
-    found = set[type]()
+    found: set[type] = {
+        admin.Operation,
+        admin.PatternType,
+        admin.PermissionType,
+        admin.ResourceType,
+    }  # of ACLs
     for method in _members(ottla.client.Admin).values():
         for hint in get_type_hints(inspect.unwrap(method)).values():
             _collect(hint, found)

@@ -1,4 +1,4 @@
-"""The admin client: topics, configurations, groups, transactions, brokers and users."""
+"""The admin client: topics, configurations, groups, transactions, brokers, users and ACLs."""
 
 from collections.abc import Callable, Coroutine
 from functools import wraps
@@ -11,9 +11,11 @@ from ottla.client.connecting import connect
 from ottla.client.leaders import PartitionResults
 from ottla.client.telemetry import Telemetry
 from ottla.link.admin import (
+    acls,
     cluster,
     committed_offsets,
     configs,
+    delegation_tokens,
     elections,
     features,
     log_dirs,
@@ -21,6 +23,8 @@ from ottla.link.admin import (
     quotas,
     reassignments,
     scram,
+    share_groups,
+    streams_groups,
     topics,
 )
 from ottla.link.admin import groups as group_calls
@@ -28,6 +32,7 @@ from ottla.link.admin import transactions as transaction_calls
 from ottla.link.admin.cluster import DescribedCluster
 from ottla.link.admin.committed_offsets import CommittedOffset
 from ottla.link.admin.configs import ConfigEntry, ConfigSource, Synonym
+from ottla.link.admin.delegation_tokens import Token
 from ottla.link.admin.features import Direction, Features
 from ottla.link.admin.groups import (
     DescribedGroup,
@@ -43,16 +48,28 @@ from ottla.link.admin.quorum import DescribedQuorum, VoterEndpoint
 from ottla.link.admin.quotas import Component
 from ottla.link.admin.reassignments import Reassignment
 from ottla.link.admin.records import DeletedRecords
+from ottla.link.admin.share_groups import DescribedShareGroup, ShareMember, ShareOffset
+from ottla.link.admin.streams_groups import (
+    DescribedStreamsGroup,
+    DescribedSubtopology,
+    MemberTasks,
+    StreamsMember,
+)
 from ottla.link.admin.topics import DescribedPartition, DescribedTopic, TopicListing, TopicPage
 from ottla.link.admin.transactions import ActiveProducer, DescribedTransaction, TransactionListing
 from ottla.link.call import Call
 from ottla.link.cluster_view import NodeAddress
 from ottla.link.settings import ClientSettings
+from ottla.model.acls import Acl, AclFilter, PatternType, PermissionType
+from ottla.model.authorization import Operation, Principal, ResourceType
 from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.election_type import ElectionType
 from ottla.model.ids import ProducerIdAndEpoch
+from ottla.model.topology_description import DescriptionStatus
 
 __all__ = [
+    "Acl",
+    "AclFilter",
     "ActiveProducer",
     "Admin",
     "CommittedOffset",
@@ -67,8 +84,12 @@ __all__ = [
     "DescribedMember",
     "DescribedPartition",
     "DescribedQuorum",
+    "DescribedShareGroup",
+    "DescribedStreamsGroup",
+    "DescribedSubtopology",
     "DescribedTopic",
     "DescribedTransaction",
+    "DescriptionStatus",
     "Direction",
     "ElectionType",
     "Features",
@@ -78,12 +99,22 @@ __all__ = [
     "GroupType",
     "LastRebalance",
     "LogDir",
+    "MemberTasks",
     "NodeAddress",
+    "Operation",
     "PartitionResults",
+    "PatternType",
+    "PermissionType",
+    "Principal",
     "ProducerIdAndEpoch",
     "Reassignment",
     "ReplicaInfo",
+    "ResourceType",
+    "ShareMember",
+    "ShareOffset",
+    "StreamsMember",
     "Synonym",
+    "Token",
     "TopicListing",
     "TopicPage",
     "TransactionListing",
@@ -152,16 +183,25 @@ class Admin:
     delete_topics = _makes(topics.delete_topics)
     create_partitions = _makes(topics.create_partitions)
     describe_topics = _makes(topics.describe_topics)
+    describe_topic_ids = _makes(topics.describe_topic_ids)
 
     describe_configs = _makes(configs.describe_configs)
     alter_configs = _makes(configs.alter_configs)
+    list_config_resources = _makes(configs.list_config_resources)
 
     list_groups = _uses(groups.all_groups)
     describe_group = _uses(groups.described_group)
     delete_group = _makes(group_calls.delete_group)
+    remove_group_members = _makes(group_calls.remove_members)
     fetch_group_offsets = _makes(committed_offsets.fetch_offsets)
     alter_group_offsets = _makes(committed_offsets.commit_offsets)
     delete_group_offsets = _makes(committed_offsets.delete_offsets)
+
+    describe_share_group = _makes(share_groups.describe_share_group)
+    fetch_share_group_offsets = _makes(share_groups.fetch_share_offsets)
+    alter_share_group_offsets = _makes(share_groups.alter_share_offsets)
+    delete_share_group_offsets = _makes(share_groups.delete_share_offsets)
+    describe_streams_group = _makes(streams_groups.describe_streams_group)
 
     find_offsets = _uses(offsets.find_offsets)
     delete_records = _uses(offsets.delete_before)
@@ -174,6 +214,7 @@ class Admin:
 
     describe_cluster = _makes(cluster.describe_cluster)
     unregister_broker = _makes(cluster.unregister_broker)
+    unregister_controller = _makes(cluster.unregister_controller)
     describe_features = _makes(features.describe_features)
     update_features = _makes(features.update_features)
     describe_quorum = _makes(quorum.describe_quorum)
@@ -191,3 +232,12 @@ class Admin:
     delete_password = _uses(passwords.delete_password)
     describe_quotas = _makes(quotas.describe_quotas)
     alter_quotas = _makes(quotas.alter_quotas)
+
+    describe_acls = _makes(acls.describe_acls)
+    create_acls = _makes(acls.create_acls)
+    delete_acls = _makes(acls.delete_acls)
+
+    describe_delegation_tokens = _makes(delegation_tokens.describe_tokens)
+    create_delegation_token = _makes(delegation_tokens.create_token)
+    renew_delegation_token = _makes(delegation_tokens.renew_token)
+    expire_delegation_token = _makes(delegation_tokens.expire_token)

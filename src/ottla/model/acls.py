@@ -54,7 +54,7 @@ SUPPORTED_OPERATIONS: Final = {
 class Acl(NamedTuple):
     """An ACL: allows or denies a principal one operation on a resource.
 
-    The numbers are those of Kafka's ResourceType, PatternType, AclOperation and AclPermissionType.
+    The numbers are those of `ResourceType`, `PatternType`, `Operation` and `PermissionType`.
     """
 
     resource_type: int
@@ -67,17 +67,18 @@ class Acl(NamedTuple):
 
 
 class AclFilter(NamedTuple):
-    """Selects ACLs. None, `ANY` and `MATCH` select several values of a field."""
+    """Selects ACLs. A field with its default matches all values."""
 
-    resource_type: int
-    resource_name: str | None
-    pattern_type: int
-    principal: str | None
-    host: str | None
-    operation: int
-    permission_type: int
+    resource_type: int = ANY
+    resource_name: str | None = None
+    pattern_type: int = ANY
+    principal: str | None = None
+    host: str | None = None
+    operation: int = ANY
+    permission_type: int = ANY
 
     def matches(self, acl: Acl) -> bool:
+        """Return whether the filter selects this ACL."""
         return (
             self.resource_type in (ANY, acl.resource_type)
             and self.pattern_type in (ANY, MATCH, acl.pattern_type)

@@ -30,16 +30,25 @@ class Admin(Blocking[admin.Admin]):
     delete_topics = waiting(admin.Admin.delete_topics)
     create_partitions = waiting(admin.Admin.create_partitions)
     describe_topics = waiting(admin.Admin.describe_topics)
+    describe_topic_ids = waiting(admin.Admin.describe_topic_ids)
 
     describe_configs = waiting(admin.Admin.describe_configs)
     alter_configs = waiting(admin.Admin.alter_configs)
+    list_config_resources = waiting(admin.Admin.list_config_resources)
 
     list_groups = waiting(admin.Admin.list_groups)
     describe_group = waiting(admin.Admin.describe_group)
     delete_group = waiting(admin.Admin.delete_group)
+    remove_group_members = waiting(admin.Admin.remove_group_members)
     fetch_group_offsets = waiting(admin.Admin.fetch_group_offsets)
     alter_group_offsets = waiting(admin.Admin.alter_group_offsets)
     delete_group_offsets = waiting(admin.Admin.delete_group_offsets)
+
+    describe_share_group = waiting(admin.Admin.describe_share_group)
+    fetch_share_group_offsets = waiting(admin.Admin.fetch_share_group_offsets)
+    alter_share_group_offsets = waiting(admin.Admin.alter_share_group_offsets)
+    delete_share_group_offsets = waiting(admin.Admin.delete_share_group_offsets)
+    describe_streams_group = waiting(admin.Admin.describe_streams_group)
 
     find_offsets = waiting(admin.Admin.find_offsets)
     delete_records = waiting(admin.Admin.delete_records)
@@ -52,6 +61,7 @@ class Admin(Blocking[admin.Admin]):
 
     describe_cluster = waiting(admin.Admin.describe_cluster)
     unregister_broker = waiting(admin.Admin.unregister_broker)
+    unregister_controller = waiting(admin.Admin.unregister_controller)
     describe_features = waiting(admin.Admin.describe_features)
     update_features = waiting(admin.Admin.update_features)
     describe_quorum = waiting(admin.Admin.describe_quorum)
@@ -69,3 +79,12 @@ class Admin(Blocking[admin.Admin]):
     delete_password = waiting(admin.Admin.delete_password)
     describe_quotas = waiting(admin.Admin.describe_quotas)
     alter_quotas = waiting(admin.Admin.alter_quotas)
+
+    describe_acls = waiting(admin.Admin.describe_acls)
+    create_acls = waiting(admin.Admin.create_acls)
+    delete_acls = waiting(admin.Admin.delete_acls)
+
+    describe_delegation_tokens = waiting(admin.Admin.describe_delegation_tokens)
+    create_delegation_token = waiting(admin.Admin.create_delegation_token)
+    renew_delegation_token = waiting(admin.Admin.renew_delegation_token)
+    expire_delegation_token = waiting(admin.Admin.expire_delegation_token)

@@ -37,8 +37,13 @@ class Token(NamedTuple):
     expiry_ms: int
     max_ms: int
 
+    def __repr__(self) -> str:
+        return f"Token(id={self.id!r}, hmac=[hidden], owner={self.owner}, expiry_ms={self.expiry_ms})"
 
-def create_token(renewers: Sequence[Principal], max_lifetime_ms: int, owner: Principal | None) -> Call[Token]:
+
+def create_token(
+    renewers: Sequence[Principal] = (), max_lifetime_ms: int = -1, owner: Principal | None = None
+) -> Call[Token]:
     """Create a token for the owner, by default the client itself. -1 means the longest lifetime."""
     request = CreateDelegationTokenRequest(
         owner_principal_type=owner.type if owner is not None else None,
@@ -71,13 +76,13 @@ def renew_token(hmac: bytes, period_ms: int) -> Call[int]:
     return Call("renewDelegationToken", ANYONE, request, _expiry_ms)
 
 
-def expire_token(hmac: bytes, period_ms: int) -> Call[int]:
+def expire_token(hmac: bytes, period_ms: int = -1) -> Call[int]:
     """Let the token with this secret expire after a time, and return when. -1 means now."""
     request = ExpireDelegationTokenRequest(hmac=hmac, expiry_time_period_ms=period_ms)
     return Call("expireDelegationToken", ANYONE, request, _expiry_ms)
 
 
-def describe_tokens(owners: Sequence[Principal]) -> Call[list[Token]]:
+def describe_tokens(owners: Sequence[Principal] = ()) -> Call[list[Token]]:
     """List the tokens of these owners. No `owners` means all that the client may see."""
     wanted = [DescribeDelegationTokenOwner(principal_type=kind, principal_name=name) for kind, name in owners]
     request = DescribeDelegationTokenRequest(owners=wanted or None)

@@ -60,7 +60,7 @@ class ShareOffset(NamedTuple):
 
 
 def describe_share_group(group: str) -> Call[DescribedShareGroup]:
-    """Describe a group. Raises ApiError, such as GROUP_ID_NOT_FOUND."""
+    """Describe a share group. Raises ApiError, such as GROUP_ID_NOT_FOUND."""
     request = ShareGroupDescribeRequest(group_ids=[group])
     return Call("describeShareGroups", Coordinator(group), request, _described)
 

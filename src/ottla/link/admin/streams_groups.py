@@ -74,7 +74,7 @@ class DescribedStreamsGroup(NamedTuple):
 
 
 def describe_streams_group(group: str, *, with_description: bool = False) -> Call[DescribedStreamsGroup]:
-    """Describe a group. Raises ApiError, such as GROUP_ID_NOT_FOUND.
+    """Describe a streams group. Raises ApiError, such as GROUP_ID_NOT_FOUND.
 
     Brokers before Apache Kafka 4.4 have no description of the topology, which raises UnsupportedVersion.
     """
