@@ -2,10 +2,11 @@
 
 import asyncio
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 
-from ottla.client import Consumer, Producer
+from ottla.client import Admin, ApiError, Consumer, ErrorCode, Producer
 from ottla.link.admin.topics import create_topic
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
@@ -109,3 +110,61 @@ def test_a_static_member_can_read_other_topics_after_a_restart(groups: GroupBrok
                 assert (await anext(aiter(consumer))).value == name.encode()
 
     run(work)
+
+
+@pytest.mark.parametrize(
+    ("assignor", "expected"),
+    [
+        ("range", [[0, 1], [2, 3]]),
+        ("roundrobin", [[0, 2], [1, 3]]),
+        ("sticky", ANY),
+        ("cooperative-sticky", ANY),
+    ],
+)
+def test_a_classic_group_uses_the_chosen_assignor(
+    ottla_servers: str, topic: str, assignor: str, expected: list[list[int]]
+) -> None:
+    def member() -> Consumer:
+        return group_member(
+            GroupBroker(ottla_servers, "classic"), topic, partition_assignment_strategy=[assignor]
+        )
+
+    async def work() -> None:
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.create_topic(topic, 4)
+            async with member() as first, member() as second:
+                while {len(first.assignment), len(second.assignment)} != {2}:
+                    await asyncio.gather(first.poll(timeout_ms=50), second.poll(timeout_ms=50))
+                assert len({*first.assignment, *second.assignment}) == 4
+                assigned = [sorted(index for _, index in each.assignment) for each in (first, second)]
+                assert sorted(assigned) == expected
+                assert (await admin.describe_group(f"readers of {topic}")).assignor == assignor
+
+    run(work)
+
+
+@pytest.mark.parametrize("assignor", ["uniform", "range"])
+def test_the_coordinator_uses_the_chosen_remote_assignor(bootstrap: str, topic: str, assignor: str) -> None:
+    async def work() -> None:
+        async with Admin(bootstrap_servers=bootstrap) as admin:
+            await admin.create_topic(topic)
+            async with group_member(
+                GroupBroker(bootstrap, "consumer"), topic, group_remote_assignor=assignor
+            ) as consumer:
+                while not consumer.assignment:
+                    await consumer.poll(timeout_ms=50)
+                assert (await admin.describe_group(f"readers of {topic}")).assignor == assignor
+
+    run(work)
+
+
+def test_an_unknown_remote_assignor_is_refused(bootstrap: str, topic: str) -> None:
+    async def work() -> None:
+        async with group_member(
+            GroupBroker(bootstrap, "consumer"), topic, group_remote_assignor="fair"
+        ) as consumer:
+            await consumer.poll()
+
+    with pytest.raises(ApiError) as refused:
+        run(work)
+    assert refused.value.code is ErrorCode.UNSUPPORTED_ASSIGNOR

@@ -246,3 +246,32 @@ def test_an_offset_that_is_found_after_a_seek_is_not_used() -> None:
     fetcher.core.assign([T0, T1])
     fetcher.core.seek(T0, 5)
     assert [fetcher.core.set_looked_up(name, 0, fetcher.now_ms) for name in (T0, T1)] == [False, True]
+
+
+def redirected_to_node_2() -> AFetcher:
+    fetcher = AFetcher().reading(t0=5)
+    topic = FetchableTopicResponse(
+        topic_id=topic_id("t"), partitions=[PartitionData(preferred_read_replica=2)]
+    )
+    fetcher.core.handle_response(fetcher.fetch(), FetchResponse(responses=[topic]), fetcher.now_ms)
+    return fetcher
+
+
+def test_the_preferred_read_replica_is_used_also_after_a_seek() -> None:
+    fetcher = redirected_to_node_2()
+    fetcher.core.seek(T0, 0)
+    assert fetcher.fetch().node == 2
+
+
+def test_the_leader_is_used_after_an_error_of_the_preferred_read_replica() -> None:
+    fetcher = redirected_to_node_2()
+    fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)
+    fetch = fetcher.fetch()
+    assert (fetch.node, fetch.offsets) == (1, {T0: 5})
+
+
+def test_the_leader_is_used_if_the_preferred_read_replica_is_unreachable() -> None:
+    fetcher = redirected_to_node_2()
+    fetcher.core.handle_disconnect(fetcher.fetch(), fetcher.now_ms)
+    fetcher.now_ms += 100
+    assert fetcher.fetch().node == 1

@@ -114,6 +114,7 @@ class Fetcher:
         before = self._positions.get(partition)
         if before is not None:
             position.is_paused, position.end_offset = before.is_paused, before.end_offset
+            position.nearest_replica = before.nearest_replica
         self._positions[partition] = position
 
     def pause(self, partition: TopicPartition, *, is_paused: bool) -> None:
@@ -210,7 +211,7 @@ class Fetcher:
         return fetched
 
     def handle_disconnect(self, fetch: Fetch, now_ms: int) -> None:
-        """Handle a failed request: retry after a pause with new metadata."""
+        """Handle a failed request: retry at the leader after a pause, with new metadata."""
         self._finish(fetch)
         self._sessions[fetch.node].reset()
         self.needs_metadata = True
@@ -340,3 +341,4 @@ class Fetcher:
         position = self._positions.get(partition)
         if position is not None:
             position.not_before_ms = now_ms + self._settings.retry_backoff_ms
+            position.nearest_replica = None
