@@ -16,6 +16,7 @@ from tests.secured import SCRAM, Secured, secured_node
 pytestmark = pytest.mark.needs("openssl")
 HERE = Path(__file__).parent
 MECHANISMS = ("PLAIN", *SCRAM, "OAUTHBEARER")
+TOKEN_HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
 MODULES = {
     "PLAIN": "plain.Plain",
     "SCRAM-SHA-256": "scram.Scram",
@@ -74,6 +75,7 @@ def write_properties(node: Secured, mechanism: str, directory: Path) -> str:
         f"ssl.truststore.type=PEM\nssl.truststore.location={node.certificates.authority}\n"
         f"sasl.oauthbearer.token.endpoint.url={token.as_uri()}\n"
         f'sasl.jaas.config={module} required username="ana" password="secret";\n'
+        + (f"sasl.login.callback.handler.class={TOKEN_HANDLER}\n" if mechanism == "OAUTHBEARER" else "")
     )
     return str(config)
 
@@ -92,8 +94,12 @@ def test_tools_log_in(node: Secured, mechanism: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.needs("kafka")
-@pytest.mark.parametrize("mechanism", ["PLAIN", *SCRAM])
-def test_java_clients_log_in(node: Secured, mechanism: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("mechanism", MECHANISMS)
+def test_java_clients_log_in(
+    node: Secured, mechanism: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    token_url = (tmp_path / "token").as_uri()
+    monkeypatch.setenv("JDK_JAVA_OPTIONS", f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={token_url}")
     config, topic = write_properties(node, mechanism, tmp_path), f"logins-{uuid4()}"
     options = ("--bootstrap-server", node.sasl, "--command-config", config, "--topic", topic)
     written = run_tool("org.apache.kafka.tools.ConsoleProducer", *options, stdin="secret\n")

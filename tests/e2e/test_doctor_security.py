@@ -1,12 +1,16 @@
 """`ottla doctor` explains why a client can't log in, or may not use a topic."""
 
 import json
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from ottla.cli.main import run
+from ottla.dial.tls.issuing import Authority
+from tests.e2e.ottla_node import ottla_node
+from tests.oracle.ports import free_ports
 from tests.secured import Secured, secured_node
 
 pytestmark = pytest.mark.needs("openssl")
@@ -75,6 +79,26 @@ def test_an_unknown_authority_is_explained(node: Secured, doctor: Doctor) -> Non
     [(what, advice)] = doctor.findings(node.sasl, security_protocol="SSL")
     assert "is not trusted" in what
     assert advice == "Set ssl.truststore.location to the certificate of the authority that signed it."
+
+
+def test_an_expired_certificate_is_explained(doctor: Doctor, tmp_path: Path) -> None:
+    authority = Authority.create(int(time.time() * 1000))
+    trust, expired = tmp_path / "authority.pem", tmp_path / "node.pem"
+    trust.write_bytes(authority.certificate)
+    expired.write_bytes(authority.issue("node", ["127.0.0.1"], wall_ms=0))
+    plain, tls, controller = free_ports(3)
+    overrides = [
+        f"listeners=PLAINTEXT://127.0.0.1:{plain},SSL://127.0.0.1:{tls},CONTROLLER://127.0.0.1:{controller}",
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+        f"controller.quorum.bootstrap.servers=127.0.0.1:{controller}",
+        f"ssl.keystore.location={expired}",
+    ]
+    with ottla_node(tmp_path, port=plain, overrides=overrides):
+        [(what, advice)] = doctor.findings(
+            f"127.0.0.1:{tls}", security_protocol="SSL", ssl_truststore_location=str(trust)
+        )
+    assert "certificate has expired" in what
+    assert advice.startswith("Create a new certificate for the node")
 
 
 def test_a_missing_client_certificate_is_explained(node: Secured, doctor: Doctor) -> None:

@@ -1,11 +1,15 @@
-"""Passwords never appear in logs, responses and the output of tools. Each contains the word `canary`."""
+"""Secrets never appear in logs, responses and the output of tools. Configured ones contain `canary`."""
 
 import subprocess
+from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from ottla.client import ApiError
+from ottla.client.blocking import Admin
 from ottla.wire.messages.describe_configs_request import DescribeConfigsRequest, DescribeConfigsResource
 from ottla.wire.messages.metadata_request import MetadataRequest
 from ottla.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
@@ -13,6 +17,8 @@ from ottla.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 from tests.certificates import create_certificates
 from tests.differential.recorder import Connection
 from tests.e2e.ottla_node import OttlaNode, ottla_node
+from tests.e2e.served import eventually
+from tests.identity_provider import IdentityProvider
 from tests.oracle.ports import free_ports
 from tests.tools import our_tools
 
@@ -20,17 +26,17 @@ pytestmark = pytest.mark.needs("openssl")
 MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 NODE = 'username="node" password="canary-node" user_node="canary-node" user_ana="canary-ana"'
 BROKER = 4
+PROVIDER = IdentityProvider()
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[OttlaNode]:
     directory = tmp_path_factory.mktemp("secrets")
     files = create_certificates(directory)
-    store = files.server.with_suffix(".p12")
-    password = ("-passout", "pass:canary-store")
-    subprocess.run(
-        ["openssl", "pkcs12", "-export", "-in", files.server, "-out", store, *password], check=True
-    )
+    store, trusted = files.server.with_suffix(".p12"), files.authority.with_suffix(".p12")
+    export = ("openssl", "pkcs12", "-export", "-passout", "pass:canary-store")
+    subprocess.run([*export, "-in", files.server, "-out", store], check=True)
+    subprocess.run([*export, "-nokeys", "-in", files.authority, "-out", trusted], check=True)
     clients, encrypted, controller = free_ports(3)
     properties = {
         "listeners": (
@@ -40,10 +46,19 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[OttlaNode]:
         "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT,ENCRYPTED:SSL,CONTROLLER:SASL_SSL",
         "inter.broker.listener.name": "CLIENTS",
         "controller.quorum.bootstrap.servers": f"127.0.0.1:{controller}",
-        "ssl.keystore.location": str(store),
-        "ssl.keystore.password": "canary-store",
-        "ssl.truststore.location": str(files.authority),
-        "sasl.enabled.mechanisms": "PLAIN",
+        "listener.name.controller.ssl.keystore.location": str(store),
+        "listener.name.controller.ssl.keystore.password": "canary-store",
+        "ssl.truststore.location": str(trusted),
+        "ssl.truststore.password": "canary-store",
+        "listener.name.encrypted.ssl.keystore.type": "PEM",
+        # PEM allows any text before the key.
+        "listener.name.encrypted.ssl.keystore.key": "canary\n" + files.server.with_suffix(".key").read_text(),
+        "listener.name.encrypted.ssl.keystore.certificate.chain": files.server.with_suffix(
+            ".crt"
+        ).read_text(),
+        "delegation.token.secret.key": "canary-tokens",
+        **PROVIDER.properties(directory / "keys.json"),
+        "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
         "sasl.mechanism.inter.broker.protocol": "PLAIN",
         "sasl.mechanism.controller.protocol": "PLAIN",
         "plain.sasl.jaas.config": f"{MODULE} {NODE};",
@@ -65,6 +80,14 @@ def logged_in(node: OttlaNode) -> Connection:
     connection.send("sasl_authenticate", 1, SaslAuthenticateRequest(auth_bytes=b"\0ana\0canary-ana"))
     assert not connection.receive("sasl_authenticate", 1).error_code
     return connection
+
+
+def logs_of(node: OttlaNode) -> str:
+    return node.output.read_text() + (node.directory / "audit.log").read_text()
+
+
+def admin_of(node: OttlaNode, **login: Any) -> Admin:
+    return Admin(bootstrap_servers=node.bootstrap, security_protocol="SASL_PLAINTEXT", **login)
 
 
 def test_responses_have_no_values_of_secret_configurations(node: OttlaNode) -> None:
@@ -99,6 +122,8 @@ def test_tools_do_not_print_passwords(node: OttlaNode, tmp_path: Path) -> None:
         output(right, "--describe", *ana),
         output(right, "--describe", "--all", *broker),
         output(right, "--alter", *broker, "--add-config", f"{key}=canary"),
+        output(right, "--alter", *broker, "--add-config", "listener.name.encrypted.ssl.keystore.key=canary"),
+        output(right, "--alter", *broker, "--add-config", "delegation.token.secret.key=canary"),
         output(wrong, "--describe", *ana),
         output(f'{right} broken="canary', "--describe", *ana),
     ]
@@ -116,6 +141,31 @@ def test_the_log_has_no_passwords_at_any_level(node: OttlaNode) -> None:
     wrong.send("sasl_authenticate", 1, SaslAuthenticateRequest(auth_bytes=b"\0ana\0canary-wrong"))
     wrong.receive("sasl_authenticate", 1)
     wrong.close()
-    logs = node.output.read_text() + (node.directory / "audit.log").read_text()
+    logs = logs_of(node)
     assert "DEBUG" in logs
     assert [line for line in logs.splitlines() if "canary" in line] == []
+
+
+def test_logs_and_errors_have_no_access_tokens(node: OttlaNode) -> None:
+    valid, expired = PROVIDER.new_token(), PROVIDER.new_token(exp=1)
+    with admin_of(node, sasl_mechanism="OAUTHBEARER", sasl_oauth_token=valid) as admin:
+        admin.list_topics()
+    with pytest.raises(ApiError, match="invalid_token") as refused:
+        admin_of(node, sasl_mechanism="OAUTHBEARER", sasl_oauth_token=expired).start()
+    for token in (valid, expired):
+        signature = token.rpartition(".")[2]
+        assert signature not in logs_of(node) + str(refused.value)
+
+
+def test_the_log_has_no_secrets_of_delegation_tokens(node: OttlaNode) -> None:
+    with admin_of(node, sasl_mechanism="PLAIN", sasl_username="ana", sasl_password="canary-ana") as owner:
+        token = owner.create_delegation_token()
+        eventually(owner.describe_delegation_tokens)
+        password = b64encode(token.hmac).decode()
+        login = {"sasl_username": token.id, "sasl_password": password, "sasl_tokenauth": True}
+        with admin_of(node, sasl_mechanism="SCRAM-SHA-256", **login) as admin:
+            admin.list_topics()
+        owner.renew_delegation_token(token.hmac, 600_000)
+        owner.expire_delegation_token(token.hmac)
+    logs = logs_of(node)
+    assert [text for text in ("canary", password, token.hmac.hex(), repr(token.hmac)) if text in logs] == []

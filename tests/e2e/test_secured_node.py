@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 from confluent_kafka import Consumer, Producer
 
+from ottla.client.admin import ConfigResource, ConfigResourceType
+from ottla.client.blocking import Admin
 from ottla.model.errors import ErrorCode
 from ottla.wire.message import Message
 from ottla.wire.messages.api_versions_request import ApiVersionsRequest
@@ -17,6 +19,7 @@ from ottla.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 from tests.certificates import create_certificates
 from tests.differential.recorder import Connection, ConnectionClosed
 from tests.e2e.ottla_node import OttlaNode, ottla_node
+from tests.e2e.served import eventually
 from tests.oracle.ports import free_ports
 
 pytestmark = pytest.mark.needs("openssl")
@@ -186,3 +189,21 @@ def test_logins_are_in_the_audit_log(node: OttlaNode, connection: Connection) ->
     assert {"login", "failed login"} <= {event["event"] for event in events}
     assert "User:ana" in {event.get("principal") for event in events}
     assert "eve" in {event.get("user") for event in events}
+
+
+def test_the_time_before_a_kerberos_relogin_can_be_changed(node: OttlaNode) -> None:
+    broker, key = ConfigResource(ConfigResourceType.BROKER, "1"), "sasl.kerberos.min.time.before.relogin"
+    with Admin(
+        bootstrap_servers=node.bootstrap,
+        security_protocol="SASL_PLAINTEXT",
+        sasl_mechanism="PLAIN",
+        sasl_username="ana",
+        sasl_password="secret",
+    ) as admin:
+        admin.alter_configs(broker, {key: "30000"}, [])
+        eventually(
+            lambda: (
+                (key, "30000")
+                in {(each.name, each.value) for each in admin.describe_configs([broker])[broker]}
+            )
+        )

@@ -3,6 +3,7 @@
 import pytest
 
 from ottla.cli.tools.passwords import without_passwords
+from ottla.model.config.definitions import BROKER
 
 
 @pytest.mark.parametrize(
@@ -22,3 +23,21 @@ from ottla.cli.tools.passwords import without_passwords
 )
 def test_passwords_are_hidden(text: str, shown: str) -> None:
     assert without_passwords(text) == shown
+
+
+@pytest.mark.parametrize(
+    "key", [key.name for key in BROKER if key.is_sensitive and "certificate" not in key.name]
+)
+def test_the_value_of_each_secret_configuration_is_hidden(key: str) -> None:
+    assert without_passwords(f"{key}=canary,a=1") == f"{key}=[hidden],a=1"
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        ("ssl.keystore.key", "-----BEGIN KEY-----\ncanary\n-----END KEY-----"),
+        ("plain.sasl.jaas.config", '[Module required user_ana="a,b=c";]'),
+    ],
+)
+def test_a_secret_of_several_words_is_hidden_completely(key: str, value: str) -> None:
+    assert without_passwords(f"{key}={value} --alter") == f"{key}=[hidden] --alter"
