@@ -6,7 +6,18 @@ with broker() as kafka:
     assert [record.value for record in kafka.read(topic, 1)] == [b"hello"]
 """
 
-from ottla.testing.brokers import broker, broker_process
-from ottla.testing.kafka import Kafka
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ottla.testing.brokers import broker, broker_process
+    from ottla.testing.kafka import Kafka
 
 __all__ = ["Kafka", "broker", "broker_process"]
+
+
+def __getattr__(name: str) -> Any:
+    """Import the broker at its first use: pytest loads this package also in projects with only the client."""
+    if name not in __all__:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module("ottla.testing.brokers"), name)

@@ -1,0 +1,45 @@
+"""The examples of the Python client have correct types."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from tests.conftest import ROOT
+from tests.docs.page import blocks
+
+PAGES = ("python-client", "python-tutorial")
+TYPED_RECORDS = """
+from typing import assert_type
+
+from ottla.client import Consumer, ConsumerRecord, Producer, ShareConsumer, Topic, blocking, nullable
+
+pulses = Topic("pulses", key=str, value=int)
+Pulse = ConsumerRecord[str, int]
+
+
+async def main() -> None:
+    assert_type(await anext(aiter(Consumer(pulses))), Pulse)
+    assert_type(await anext(ShareConsumer(pulses, group_id="ward")), Pulse)
+    assert_type(next(blocking.Consumer(pulses)), Pulse)
+    assert_type(next(blocking.ShareConsumer(pulses, group_id="ward")), Pulse)
+    assert_type(next(blocking.Consumer("pulses")).value, bytes | None)
+    assert_type(next(blocking.Consumer(Topic("pulses", value=nullable(int)))).value, int | None)
+    # --strict reports these comments if the wrong values are accepted.
+    await Producer().send(pulses, "fast", key="ana")  # type: ignore
+    blocking.Producer().send(pulses, "fast", key="ana")  # type: ignore
+"""
+
+
+def test_mypy_accepts_each_example_and_records_have_the_types_of_their_topic(tmp_path: Path) -> None:
+    (tmp_path / "typed_records.py").write_text(TYPED_RECORDS)
+    for page in PAGES:
+        for block in blocks(ROOT / f"docs/{page}.md"):
+            if block.language == "python":
+                name = block.note.partition("saved as ")[2] or f"{page}-line-{block.line}.py"
+                (tmp_path / name).write_text(block.text)
+    # On PYTHONPATH, mypy treats Ottla as an installed package, which needs `py.typed`.
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "src")}
+    command = [sys.executable, "-m", "mypy", "--strict", "."]
+    checked = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
+    assert checked.returncode == 0, checked.stdout + checked.stderr
