@@ -20,7 +20,7 @@ _Records = Iterator[tuple[bytes | None, bytes]]
 """Keys and values to write."""
 
 
-def _records(count: int, size: int, *, has_keys: bool) -> _Records:
+def new_records(count: int, size: int, *, has_keys: bool) -> _Records:
     value = bytes(size)
     for number in range(count):
         yield _KEYS[number % 1_000] if has_keys else None, value
@@ -200,7 +200,7 @@ _MODULES = {
 
 def main() -> None:
     library, verb, bootstrap, topic, count, size, keys = sys.argv[1:]
-    records = _records(int(count), int(size), has_keys=keys == "keys")
+    records = new_records(int(count), int(size), has_keys=keys == "keys")
     work = WORK[library][verb]
     import_module(_MODULES.get(library, library))  # not part of the measurement
 
