@@ -11,7 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from ottla.client import Admin
 from ottla.client.blocking import Consumer, Producer
+from ottla.link.admin.groups import GroupState
+from ottla.link.admin.streams_groups import DescribedStreamsGroup, describe_streams_group
+from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, TimeWindows, Topic, Windowed
 from tests.e2e.ottla_node import OttlaNode, ottla_node
 from tests.e2e.our_cluster import wait_for
@@ -24,6 +28,7 @@ SETTINGS = [
     "group.streams.session.timeout.ms=3000",
     "group.streams.min.heartbeat.interval.ms=500",
     "group.streams.heartbeat.interval.ms=500",
+    "group.streams.min.task.offset.interval.ms=500",
 ]
 COMMAND = "streams.StreamsGroupCommand"
 OUR_RESET = [sys.executable, "-m", "ottla", "streams-application-reset"]
@@ -86,6 +91,33 @@ def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, t
             first.kill()
             producer.send("lines", "b c", key="another partition")
             expect_counts(node, {b"a": b"2", b"b": b"2", b"c": b"2"})
+
+
+def test_a_process_that_joins_warms_up_a_task_before_it_gets_it(node: OttlaNode, tmp_path: Path) -> None:
+    async def describe() -> DescribedStreamsGroup:
+        async with Admin(bootstrap_servers=node.bootstrap) as admin:
+            return await admin.cluster.call(describe_streams_group("words"))
+
+    async def report_offsets_every(interval_ms: int) -> None:
+        settings = {
+            "streams.task.offset.interval.ms": str(interval_ms),
+            "streams.session.timeout.ms": "60000",
+        }
+        async with Admin(bootstrap_servers=node.bootstrap) as admin:
+            await admin.alter_configs(ConfigResource(ConfigResourceType.GROUP, "words"), settings, [])
+
+    words = b"a b c d e f g h"
+    asyncio.run(report_offsets_every(500))
+    with Producer(bootstrap_servers=node.bootstrap) as producer, application(node, tmp_path / "first"):
+        producer.send("lines", words)
+        expect_counts(node, dict.fromkeys(words.split(), b"1"))
+        wait_for(lambda: not asyncio.run(describe()).members[0].lags, 60, "the state still counts as empty")
+        asyncio.run(report_offsets_every(3_600_000))  # the coordinator then waits this long for a lag
+        with application(node, tmp_path / "second"):
+            wait_for(lambda: asyncio.run(describe()).state is GroupState.STABLE, 60, "the tasks did not move")
+            wait_for(lambda: b"after a warm-up" in node.output.read_bytes(), 60, "no task was warmed up")
+            producer.send("lines", words)
+            expect_counts(node, dict.fromkeys(words.split(), b"2"))
 
 
 def test_an_application_moves_from_java_to_python_and_back_with_its_windows(

@@ -23,6 +23,7 @@ from ottla.wire.messages.streams_group_describe_request import StreamsGroupDescr
 from tests.e2e.features import enable_share_groups, enable_streams_groups
 from tests.e2e.our_cluster import OurCluster, our_cluster
 from tests.e2e.replicated import Replicated, until
+from tests.interchange.moving_tasks import MovingTasks
 from tests.interchange.random_directories.broker import Broker
 from tests.interchange.random_directories.groups import HEARTBEATS
 
@@ -56,6 +57,7 @@ def cluster(tmp_path: Path) -> Iterator[OurCluster]:
         compacted = {"cleanup.policy": "compact"}
         topics = [
             NewTopic("t", 4, replica_assignment=[[OURS, APACHE]] * 4),
+            NewTopic("changelog", 4, replica_assignment=[[OURS, APACHE]] * 4),
             NewTopic("__consumer_offsets", 3, replica_assignment=[[OURS, APACHE]] * 3, config=compacted),
         ]
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
@@ -77,12 +79,17 @@ def move_groups(cluster: OurCluster, old: int, new: int) -> None:
     with closing(Broker(cluster.nodes[old].port)) as broker:
         groups = Groups(broker, f"of-{old}")
         before = groups.described(broker)
+        moving = MovingTasks(f"moving-of-{old}")
+        warmups = 2 if old == OURS else 0
+        assert moving.beat(broker, is_restored=False) == [[4, 0, 0], [0, 0, warmups]]
+        moving.beat(broker, is_restored=False)
     cluster.nodes[old].stop()
     with closing(Broker(cluster.nodes[new].port)) as broker:
         until(lambda: groups.are_served(broker), "the new coordinator")
         assert groups.described(broker) == before
         groups.check_offsets(broker)
         groups.settle(broker)
+        until(lambda: moving.beat(broker, is_restored=True) == [[2, 0, 0]] * 2, "balanced tasks")
 
 
 class Groups:

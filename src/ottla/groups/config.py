@@ -58,6 +58,8 @@ class StreamsGroupsConfig(ModernGroupsConfig):
     """How long a new group waits for more members before it assigns tasks."""
     standby_replicas: GroupSetting
     """How many copies of its state each task has."""
+    warmup_replicas: GroupSetting
+    """How many warm-up tasks a group may have at a time. With 0, tasks move immediately."""
     task_offset_interval_ms: GroupSetting
     """How often members report how far they have restored their state."""
     acceptable_recovery_lag: GroupSetting
@@ -74,6 +76,7 @@ STREAMS_DEFAULTS = StreamsGroupsConfig(
     assignors=("sticky",),
     initial_rebalance_delay_ms=GroupSetting("streams.initial.rebalance.delay.ms", 3_000, 0, 2**31 - 1),
     standby_replicas=GroupSetting("streams.num.standby.replicas", 0, 0, 2),
+    warmup_replicas=GroupSetting("streams.num.warmup.replicas", 2, 0, 20),
     task_offset_interval_ms=GroupSetting("streams.task.offset.interval.ms", 60_000, 15_000, 2**31 - 1),
     acceptable_recovery_lag=GroupSetting("streams.acceptable.recovery.lag", 10_000, 0, 2**63 - 1),
 )

@@ -104,6 +104,9 @@ def _streams_groups_config(values: BrokerValues) -> StreamsGroupsConfig:
         standby_replicas=setting(
             "num.standby.replicas", highest=values.number("group.streams.max.standby.replicas")
         ),
+        warmup_replicas=setting(
+            "num.warmup.replicas", highest=values.number("group.streams.max.warmup.replicas")
+        ),
         task_offset_interval_ms=setting("task.offset.interval.ms", lowest=shortest_ms),
         acceptable_recovery_lag=setting("acceptable.recovery.lag"),
         stores_topology_descriptions=bool(

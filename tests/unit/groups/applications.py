@@ -10,6 +10,9 @@ from ottla.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.groups.tasks.task import NO_TASKS, TaskId, TaskIds, Tasks
 from ottla.groups.tasks.topology import InternalTopic, Subtopology, Topology
 from ottla.groups.types.streams import StreamsGroup
+from ottla.metadata.replay import apply
+from ottla.model.config_resource import ConfigResourceType
+from ottla.wire.messages.config_record import ConfigRecord
 
 
 def internal(name: str, partitions: int = 0) -> InternalTopic:
@@ -61,32 +64,42 @@ def with_changelog(partitions: int = 4) -> Coordinator:
     return Coordinator(image=with_topics(t=partitions, changelog=partitions))
 
 
+def override(coordinator: Coordinator, name: str, value: int) -> None:
+    record = ConfigRecord(
+        resource_type=ConfigResourceType.GROUP, resource_name="g", name=f"streams.{name}", value=str(value)
+    )
+    coordinator.image = apply(coordinator.image, record)
+
+
 class Application:
     """Members of streams groups. They start and stop the tasks that the coordinator assigns."""
 
     def __init__(self, coordinator: Coordinator) -> None:
-        self._coordinator = coordinator
+        self.coordinator = coordinator
         self.epochs: dict[str, int] = {}
         self.tasks: dict[str, Tasks] = {}
 
     def join(self, member_id: str, **fields: Any) -> None:
-        self._accept(self._coordinator.ask(join(member_id, **fields)))
+        self._accept(self.coordinator.ask(join(member_id, **fields)))
 
     def leave(self, member_id: str, epoch: int = LEAVING, **fields: Any) -> None:
-        response = self._coordinator.ask(heartbeat(member_id, epoch, **fields))
+        response = self.coordinator.ask(heartbeat(member_id, epoch, **fields))
         assert response == HeartbeatResponse(member_id, epoch)
         del self.epochs[member_id], self.tasks[member_id]
 
-    def settle(self) -> dict[str, Tasks]:
+    def beat(self, member_id: str, **fields: Any) -> None:
+        request = heartbeat(member_id, self.epochs[member_id], self.tasks[member_id], **fields)
+        self._accept(self.coordinator.ask(request))
+
+    def settle(self, expected_state: str = "Stable") -> dict[str, Tasks]:
         """Send heartbeats until nothing changes, and return the tasks of each member."""
         while True:
-            self._coordinator.advance(self._coordinator.config.group_streams.heartbeat_interval_ms.default)
+            self.coordinator.advance(self.coordinator.config.group_streams.heartbeat_interval_ms.default)
             before = dict(self.epochs), dict(self.tasks)
             for member_id in sorted(self.epochs):
-                beat = heartbeat(member_id, self.epochs[member_id], self.tasks[member_id])
-                self._accept(self._coordinator.ask(beat))
+                self.beat(member_id)
             if (self.epochs, self.tasks) == before:
-                assert streams_group(self._coordinator).state_name == "Stable"
+                assert streams_group(self.coordinator).state_name == expected_state
                 return self.tasks
 
     def _accept(self, response: HeartbeatResponse) -> None:

@@ -3,14 +3,15 @@
 Members join, run tasks, commit, crash and leave. Topics grow, the application gets a new topology, appends
 fail, responses get lost, and the coordinator moves. After each step these invariants are checked. One member
 processes a task at a time, and only this one commits. The members of one process never share a task. Epochs
-only rise. At the end, the members share all tasks, and no commit is lost.
+only rise. Tasks with state warm up before they move, only some at a time. At the end, the members share all
+tasks, and no commit is lost.
 """
 
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-from tests.unit.groups.applications import heartbeat, internal, join, subtopology
+from tests.unit.groups.applications import heartbeat, internal, join, override, subtopology
 from tests.unit.groups.consumers import with_topics
 from tests.unit.groups.coordinator import FAILED, Coordinator
 from tests.unit.groups.members import commits, fetches
@@ -27,10 +28,7 @@ from ottla.groups.tasks.topology import Topology
 from ottla.groups.types.streams import StreamsGroup
 from ottla.groups.types.streams_records import epoch_record, target_epoch_record, target_record
 from ottla.machine.decision import Refused
-from ottla.metadata.replay import apply
-from ottla.model.config_resource import ConfigResourceType
 from ottla.model.errors import ErrorCode
-from ottla.wire.messages.config_record import ConfigRecord
 
 _REPARTITION = subtopology("0", "t", repartition_sink_topics=("words",))
 _COUNT = subtopology(
@@ -41,6 +39,8 @@ VERSIONS = ((_REPARTITION, _COUNT), (_LATEST,))
 """The topology of the application alternates between these."""
 SOURCES = {"0": "t", "1": "words", "2": "t"}
 """The topic that each subtopology reads."""
+_END = 100_000
+"""The end offset of all changelogs."""
 
 
 def topology_of(version: int) -> Topology:
@@ -55,6 +55,8 @@ class Member:
     process: str
     instance: str | None
     """Set for static members."""
+    reports_offsets: bool
+    knows_ends: bool
     lives: int = 0
     member_id: str = ""
     epoch: int = JOINING
@@ -62,6 +64,8 @@ class Member:
     """The tasks of the last response."""
     running: Tasks = NO_TASKS
     """The member takes time to stop and start tasks."""
+    restored: dict[TaskId, int] = field(default_factory=dict)
+    """The offsets of its copies of state."""
     paused_until_ms: int = 0
     is_removed: bool = False
     """Whether the coordinator has removed the member, which notices this later."""
@@ -75,6 +79,19 @@ class Member:
         """Join again with the same id."""
         self.epoch, self.is_removed = JOINING, False
         self.assigned = self.running = NO_TASKS
+        self.restored = {}
+
+    def restore(self) -> None:
+        """Read more of the changelogs."""
+        self.restored = {
+            task: min(_END, self.restored.get(task, 0) + _END // 4) for task in self.running.copied
+        }
+
+    def with_offsets(self, request: StreamsHeartbeat) -> StreamsHeartbeat:
+        if not self.reports_offsets:
+            return request
+        ends = dict.fromkeys(self.restored, _END) if self.knows_ends else {}
+        return request._replace(restored_offsets=self.restored, end_offsets=ends)
 
 
 @dataclass
@@ -84,6 +101,7 @@ class StreamsHistory:
     coordinator: Coordinator = field(init=False)
     members: list[Member] = field(init=False)
     replicas: int = field(init=False)
+    warmup_replicas: int = field(init=False)
     partitions: int = 3
     version: int = 0
     """Epoch of the application's topology."""
@@ -99,32 +117,28 @@ class StreamsHistory:
     started: int = 0
     """How many active tasks were started."""
     warmups: int = 0
+    """How many of them were warm-up tasks before."""
 
     def __post_init__(self) -> None:
         self.chance = Random(self.seed)
         self.replicas = self.chance.randint(0, 2)
         self.coordinator = Coordinator(GroupsConfig(), image=with_topics(t=self.partitions))
-        self._configure("num.standby.replicas", self.replicas)
-        self._configure("assignment.interval.ms", self.chance.choice((0, 1_000)))
+        self.warmup_replicas = self.chance.randint(0, 3)
+        override(self.coordinator, "num.warmup.replicas", self.warmup_replicas)
+        override(self.coordinator, "num.standby.replicas", self.replicas)
+        override(self.coordinator, "assignment.interval.ms", self.chance.choice((0, 1_000)))
         self.members = [
             Member(
                 f"m{at}",
                 f"process-{self.chance.randint(0, 2)}",
                 f"i{at}" if self.chance.random() < 0.3 else None,
+                reports_offsets=self.chance.random() < 0.8,
+                knows_ends=self.chance.random() < 0.9,
             )
             for at in range(self.chance.randint(1, 5))
         ]
         for member in self.members:
             member.restart()
-
-    def _configure(self, name: str, value: int) -> None:
-        record = ConfigRecord(
-            resource_type=ConfigResourceType.GROUP,
-            resource_name="g",
-            name=f"streams.{name}",
-            value=str(value),
-        )
-        self.coordinator.image = apply(self.coordinator.image, record)
 
     @property
     def group(self) -> StreamsGroup | None:
@@ -184,12 +198,11 @@ class StreamsHistory:
         self.coordinator = self.coordinator.reload()
 
     def _warm_up(self, group: StreamsGroup) -> None:
-        """Write targets with warm-up tasks, as a coordinator of a newer version does."""
+        """Write targets with warm-up tasks, as another assignor may do."""
         records = [epoch_record("g", group.epoch + 1, group.epochs)]
         for member_id, _ in group.members.sorted_items():
             target = group.target(member_id)
             target = Tasks(target.active, target.warmup, target.standby)
-            self.warmups += len(target.warmup)
             records.append(target_record("g", member_id, target))
         records.append(target_epoch_record("g", group.epoch + 1, self.coordinator.now.wall_ms))
         self.coordinator.log += map(encode_record, records)
@@ -220,10 +233,15 @@ class StreamsHistory:
             started = member.assigned.active - member.running.active
             self.processors |= dict.fromkeys(started, member.member_id)
             self.started += len(started)
+            self.warmups += len(started & member.running.warmup)
         member.running = member.assigned
+        member.restore()
 
     def _send_heartbeat(self, member: Member) -> None:
-        response = self._ask(self._heartbeat(member))
+        before = (self.group or StreamsGroup()).assignment(member.member_id).assigned
+        response = self._ask(member.with_offsets(self._heartbeat(member)))
+        if self.group is not None and member.epoch != JOINING and member.member_id in self.group.members:
+            self._check_warmups(self.group, member, before)
         match response:
             case None | Refused(error=ErrorCode.UNRELEASED_INSTANCE_ID):
                 pass  # the member sends another heartbeat
@@ -302,6 +320,22 @@ class StreamsHistory:
                 other = directories.setdefault((member.process, task), member.member_id)
                 must(other == member.member_id, "processes run a task once", task, other, member.member_id)
 
+    def _check_warmups(self, group: StreamsGroup, member: Member, before: Tasks) -> None:
+        """Check how a heartbeat has changed the tasks of a member."""
+        after = group.assignment(member.member_id).assigned
+        if (after.warmup - before.warmup) & group.target(member.member_id).active:
+            warming = [
+                task
+                for member_id, assignment in group.assignments.sorted_items()
+                for task in assignment.assigned.warmup & group.target(member_id).active
+            ]
+            must(len(warming) <= self.warmup_replicas, "warm-up tasks are limited", warming)
+        for other in self.members:
+            moved = (before.active - after.active) & group.target(other.member_id).active
+            lagging = [task for task in moved if other.restored.get(task, _END) < _END]
+            if self.warmup_replicas and other.reports_offsets and other.knows_ends:
+                must(not lagging, "tasks warm up before they move", lagging)
+
     def _settle(self) -> None:
         self._create_topics("t", "words", "counts", "latest")
         for _ in range(60):
@@ -309,7 +343,7 @@ class StreamsHistory:
                 self._send_heartbeat(member)
                 self._follow_assignment(member)
                 self._check()
-            self.coordinator.advance(2_000)
+            self.coordinator.advance(10_000)
         group = self.group
         assert group is not None, "it has members"
         must(group.state_name == "Stable", "assignments converge", group.state_name)
@@ -322,7 +356,7 @@ class StreamsHistory:
         must(sorted(active) == sorted(tasks), "the members share all tasks", active)
         stateful = {task for task in tasks if task.subtopology != "0"}
         processes = len({member.process for member in self.members})
-        copies = [task for each in self.members for task in each.running.standby | each.running.warmup]
+        copies = [task for each in self.members for task in each.running.copied]
         expected = min(self.replicas, processes - 1)
         must(sorted(copies) == sorted([*stateful] * expected), "all copies of state exist", copies)
         for task, offset in self.committed.items():

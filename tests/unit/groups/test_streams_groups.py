@@ -11,6 +11,7 @@ from tests.unit.groups.applications import (
     Application,
     heartbeat,
     join,
+    override,
     streams_group,
     tasks,
     with_changelog,
@@ -27,10 +28,7 @@ from ottla.groups.offsets.delete import DeleteOffsets
 from ottla.groups.tasks.task import Tasks
 from ottla.groups.tasks.topic_plan import Status
 from ottla.groups.types.classic import ClassicGroup
-from ottla.metadata.replay import apply
-from ottla.model.config_resource import ConfigResourceType
 from ottla.model.errors import ErrorCode
-from ottla.wire.messages.config_record import ConfigRecord
 
 
 @pytest.fixture
@@ -41,13 +39,6 @@ def coordinator() -> Coordinator:
 @pytest.fixture
 def application(coordinator: Coordinator) -> Application:
     return Application(coordinator)
-
-
-def override(coordinator: Coordinator, name: str, value: int) -> None:
-    record = ConfigRecord(
-        resource_type=ConfigResourceType.GROUP, resource_name="g", name=f"streams.{name}", value=str(value)
-    )
-    coordinator.image = apply(coordinator.image, record)
 
 
 def configure(coordinator: Coordinator, **values: Any) -> None:

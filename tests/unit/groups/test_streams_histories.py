@@ -8,9 +8,10 @@ from tests.unit.seeded import PlantedBug
 
 from ottla.groups import machine
 from ottla.groups.offsets.commit import CommitOffsets
-from ottla.groups.streams import heartbeat, members
+from ottla.groups.streams import assignment, members, warmup
 from ottla.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.groups.tasks import reconcile
+from ottla.groups.tasks.progress import TaskOffsets
 from ottla.groups.types.streams import StreamsGroup
 
 
@@ -30,7 +31,7 @@ def test_random_histories_keep_the_invariants(block: int) -> None:
 
 def a_task_starts_before_its_last_member_has_stopped_it(patch: pytest.MonkeyPatch) -> None:
     rule: Any = reconcile.reconcile
-    patch.setattr(heartbeat, "reconcile", lambda *given: rule(*given[:-1], lambda task, is_active: False))
+    patch.setattr(assignment, "reconcile", lambda *given: rule(*given[:-1], lambda task, is_active: False))
 
 
 def members_of_one_process_share_a_task(patch: pytest.MonkeyPatch) -> None:
@@ -40,7 +41,7 @@ def members_of_one_process_share_a_task(patch: pytest.MonkeyPatch) -> None:
         *others, is_taken = given
         return rule(*others, lambda task, is_active: is_active and is_taken(task, is_active))
 
-    patch.setattr(heartbeat, "reconcile", check_active_only)
+    patch.setattr(assignment, "reconcile", check_active_only)
 
 
 def a_revocation_is_not_awaited(patch: pytest.MonkeyPatch) -> None:
@@ -77,15 +78,30 @@ def loaded_members_have_no_session(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(machine, "start_streams_timers", lambda *given: None)
 
 
+def every_lag_is_acceptable(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(TaskOffsets, "lag", lambda offsets, task: 0 if task in (offsets.ends or {}) else None)
+
+
+def warmup_tasks_are_not_counted(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(StreamsGroup, "warmup_count", 0)
+
+
+def a_lag_is_awaited_for_ever(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(warmup, "_expects_lag", lambda editor, member_id: True)
+
+
 PLANTED = [
-    PlantedBug(a_task_starts_before_its_last_member_has_stopped_it, "one member processes a task", 3),
-    PlantedBug(members_of_one_process_share_a_task, "processes run a task once", 12),
-    PlantedBug(a_revocation_is_not_awaited, "one member processes a task", 3),
-    PlantedBug(a_member_leaves_without_a_rebalance, "the members share all tasks", 1),
-    PlantedBug(every_client_may_commit, "only the last processor of a task commits", 6),
-    PlantedBug(members_commit_in_any_epoch, "only the last processor of a task commits", 18),
-    PlantedBug(tasks_of_a_lost_response_are_not_repeated, "the members share all tasks", 30),
+    PlantedBug(a_task_starts_before_its_last_member_has_stopped_it, "one member processes a task", 0),
+    PlantedBug(members_of_one_process_share_a_task, "processes run a task once", 44),
+    PlantedBug(a_revocation_is_not_awaited, "one member processes a task", 33),
+    PlantedBug(a_member_leaves_without_a_rebalance, "the members share all tasks", 0),
+    PlantedBug(every_client_may_commit, "only the last processor of a task commits", 0),
+    PlantedBug(members_commit_in_any_epoch, "only the last processor of a task commits", 0),
+    PlantedBug(tasks_of_a_lost_response_are_not_repeated, "the members share all tasks", 2),
     PlantedBug(loaded_members_have_no_session, "assignments converge", 0),
+    PlantedBug(every_lag_is_acceptable, "tasks warm up before they move", 5),
+    PlantedBug(warmup_tasks_are_not_counted, "warm-up tasks are limited", 8),
+    PlantedBug(a_lag_is_awaited_for_ever, "assignments converge", 4),
 ]
 
 

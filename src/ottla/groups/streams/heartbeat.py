@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ottla.groups.consumer.members import revocation_timer
 from ottla.groups.context import GroupsContext
 from ottla.groups.modern.checks import check_epoch, check_instance, check_size
 from ottla.groups.modern.member_assignment import JOINING, LEAVING_FOR_RESTART
 from ottla.groups.modern.topic_hash import hash_of_topics
+from ottla.groups.streams.assignment import update_assignment
 from ottla.groups.streams.endpoints import EndpointTasks, endpoint_tasks
 from ottla.groups.streams.leave import leave
 from ottla.groups.streams.members import (
@@ -15,19 +15,17 @@ from ottla.groups.streams.members import (
     edit,
     find_streams_group,
     increment_epoch,
-    limit_revocation,
     replace_member,
     start_session,
 )
 from ottla.groups.streams.target import delay_first_target, update_target
 from ottla.groups.streams.topology_description import request_description
-from ottla.groups.tasks.progress import TaskOffsets
-from ottla.groups.tasks.reconcile import reconcile
-from ottla.groups.tasks.task import NOT_ASSIGNED, MemberState, TaskAssignment, TaskId, Tasks
+from ottla.groups.tasks.progress import NO_REPORT
+from ottla.groups.tasks.task import TaskAssignment, TaskId, Tasks
 from ottla.groups.tasks.topic_plan import Problem, Status, plan_topics
 from ottla.groups.tasks.topology import InternalTopic, Topology
 from ottla.groups.types.streams import NO_EPOCH, StreamsGroup, StreamsMember
-from ottla.groups.types.streams_records import assignment_record, member_record, topology_record
+from ottla.groups.types.streams_records import member_record, topology_record
 from ottla.machine.decision import Refused
 from ottla.model.errors import ApiError, ErrorCode
 
@@ -96,7 +94,7 @@ class StreamsHeartbeat(NamedTuple):
             delay_first_target(editor)
         _update_epoch(editor, needs_target=needs_target)
         delayed = update_target(editor)
-        assignment = self._reconcile(editor)
+        assignment = update_assignment(editor, self.member_id, self.owned)
         start_session(context, self.group_id, self.member_id)
         has_new_tasks = assignment.assigned != before.assignment(self.member_id).assigned
         self._update_endpoint_epoch(editor, before, has_new_tasks=has_new_tasks)
@@ -239,13 +237,13 @@ class StreamsHeartbeat(NamedTuple):
                 _check_task(task, plan.task_counts)
 
     def _update_progress(self, editor: Editor) -> None:
-        progress = editor.progress
-        if self.restored_offsets is not None or self.end_offsets is not None:
-            known = progress.offsets.get(self.member_id, TaskOffsets())
-            offsets = TaskOffsets(
-                known.restored if self.restored_offsets is None else self.restored_offsets,
-                known.ends if self.end_offsets is None else self.end_offsets,
-            )
+        group, progress = editor.group, editor.progress
+        warming_up = group.assignment(self.member_id).assigned.copied & group.target(self.member_id).active
+        known = progress.offsets.get(self.member_id)
+        offsets = (known or NO_REPORT).after_heartbeat(
+            self.restored_offsets, self.end_offsets, warming_up, editor.context.now.mono_ms
+        )
+        if offsets != known:
             progress = progress._replace(offsets=progress.offsets.set(self.member_id, offsets))
         if self.stops_application and progress.stopped_by is None:
             progress = progress._replace(stopped_by=self.member_id)
@@ -258,34 +256,6 @@ class StreamsHeartbeat(NamedTuple):
         if before.topology is not None and (new != old or (has_new_tasks and new is not None)):
             progress = editor.progress
             editor.progress = progress._replace(endpoint_epoch=progress.endpoint_epoch + 1)
-
-    # Assignment
-
-    def _reconcile(self, editor: Editor) -> TaskAssignment:
-        """Compute and store the next assignment of the member."""
-        group, member_id = editor.group, self.member_id
-        before, process_id = group.assignment(member_id), group.members[member_id].process_id
-
-        def is_taken(task: TaskId, is_active: bool) -> bool:
-            return any(
-                (is_active and _is_active(group, other, task))
-                or group.members[other].process_id == process_id
-                for other in group.holders.get(task, frozenset())
-                if other != member_id
-            )
-
-        after = reconcile(before, group.target_epoch, group.target(member_id), self.owned, is_taken)
-        if after != before:
-            editor.write(assignment_record(self.group_id, member_id, after))
-            if after.state is MemberState.UNREVOKED_TASKS:
-                limit_revocation(editor.context, self.group_id, member_id, editor.group)
-            else:
-                editor.context.cancel_timer(revocation_timer(self.group_id, member_id))
-        return after
-
-
-def _is_active(group: StreamsGroup, member_id: str, task: TaskId) -> bool:
-    return task in group.assignments.get(member_id, NOT_ASSIGNED).epochs
 
 
 def _relevant(member: StreamsMember) -> tuple[object, ...]:

@@ -66,6 +66,5 @@ def _demand(editor: Editor) -> Demand:
     """Return the tasks of the topology, or none while its topics are missing."""
     topology, plan = editor.group.topology, editor.progress.plan
     assert topology is not None, "the first member has sent it"
-    stateful = frozenset([each.id for each in topology.subtopologies if each.state_changelog_topics])
     replicas = editor.context.setting(editor.id, editor.context.config.group_streams.standby_replicas)
-    return Demand(plan.task_counts if plan.problem is None else {}, stateful, replicas)
+    return Demand(plan.task_counts if plan.problem is None else {}, topology.stateful, replicas)

@@ -25,7 +25,7 @@ def reconcile(
     """
     epoch = current.epoch
     match current.state:
-        case MemberState.STABLE if epoch == target_epoch:
+        case MemberState.STABLE if epoch == target_epoch and current.assigned == target:
             return current
         case MemberState.UNREVOKED_TASKS:
             if _may_run(current.revoking, owned):

@@ -73,7 +73,7 @@ class _Assignment:
         for member_id, process_id, tasks in clients:
             self._members_of[process_id].append(member_id)
             self._last_active |= dict.fromkeys(tasks.active, member_id)
-            for task in tasks.standby | tasks.warmup:
+            for task in tasks.copied:
                 self._last_standby[task].append(member_id)
 
     def tasks_of(self, member_id: str) -> Tasks:

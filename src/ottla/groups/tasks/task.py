@@ -32,6 +32,11 @@ class Tasks(NamedTuple):
         return any(own & others for own, others in zip(self, other, strict=True))
 
     @property
+    def copied(self) -> TaskIds:
+        """Tasks of which the member only copies the state."""
+        return self.standby | self.warmup
+
+    @property
     def is_empty(self) -> bool:
         return not any(self)
 
@@ -47,7 +52,7 @@ class MemberState(IntEnum):
     UNREVOKED_TASKS = 2
     """The member must stop tasks before it moves to the next epoch."""
     UNRELEASED_TASKS = 3
-    """The member waits for tasks that other members have not released yet."""
+    """The member waits for tasks that other members have not released yet, or are still warming up."""
     UNKNOWN = 127
     """A newer version has written another state."""
 

@@ -68,6 +68,11 @@ class Topology(NamedTuple):
     subtopologies: tuple[Subtopology, ...]
 
     @property
+    def stateful(self) -> frozenset[str]:
+        """Ids of the subtopologies with state."""
+        return frozenset([each.id for each in self.subtopologies if each.state_changelog_topics])
+
+    @property
     def topics(self) -> set[str]:
         """The names of all topics that the application needs."""
         return {

@@ -82,6 +82,10 @@ class StreamsGroup:
     """Member ids by instance id."""
     holders: PersistentMap[TaskId, frozenset[str]] = _EMPTY
     """The members that have each task in any role, or have not released it yet."""
+    target_owners: PersistentMap[TaskId, str] = _EMPTY
+    """The member in whose target each task is active."""
+    warming_members: frozenset[str] = frozenset()
+    """The members with warm-up tasks."""
 
     def target(self, member_id: str) -> Tasks:
         return self.targets.get(member_id, NO_TASKS)
@@ -98,6 +102,23 @@ class StreamsGroup:
             )
         return member
 
+    def owner(self, task: TaskId) -> str | None:
+        """Return the member at which a task is active, unless it has been asked to stop it."""
+        holders = self.holders.get(task, frozenset())
+        return next((each for each in holders if task in self.assignment(each).assigned.active), None)
+
+    def share_process(self, member_id: str, other_id: str) -> bool:
+        """Return whether two members are in one process, and so have the same state directory."""
+        return self.members[member_id].process_id == self.members[other_id].process_id
+
+    @property
+    def warmup_count(self) -> int:
+        """Number of warm-up tasks, except permanent ones that another assignor has put into targets."""
+        return sum(
+            len(self.assignment(each).assigned.warmup - self.target(each).warmup)
+            for each in self.warming_members
+        )
+
     # Changes
 
     def with_epoch(self, epoch: int, epochs: Epochs) -> Self:
@@ -112,7 +133,13 @@ class StreamsGroup:
     def with_target(self, member_id: str, target: Tasks | None) -> Self:
         """Set the target of a member. None removes it."""
         targets = self.targets.remove(member_id) if target is None else self.targets.set(member_id, target)
-        return replace(self, targets=targets)
+        before, after, owners = self.target(member_id).active, (target or NO_TASKS).active, self.target_owners
+        for task in before - after:
+            if owners.get(task) == member_id:  # the target of the next owner may have been set first
+                owners = owners.remove(task)
+        for task in after:
+            owners = owners.set(task, member_id)
+        return replace(self, targets=targets, target_owners=owners)
 
     def with_member(self, member_id: str, member: StreamsMember | None) -> Self:
         """Set what a member has sent about itself. None removes the member."""
@@ -134,9 +161,12 @@ class StreamsGroup:
             holders = holders.set(task, others) if others else holders.remove(task)
         for task in after - before:
             holders = holders.set(task, holders.get(task, frozenset()) | {member_id})
-        if assignment is None:
-            return replace(self, assignments=self.assignments.remove(member_id), holders=holders)
-        return replace(self, assignments=self.assignments.set(member_id, assignment), holders=holders)
+        assignments, warming = self.assignments.remove(member_id), self.warming_members - {member_id}
+        if assignment is not None:
+            assignments = assignments.set(member_id, assignment)
+            if assignment.assigned.warmup:
+                warming |= {member_id}
+        return replace(self, assignments=assignments, holders=holders, warming_members=warming)
 
     # The interface of all group types
 

@@ -104,11 +104,13 @@ BROKER_SUPPORTED: Final = (
     "group.streams.max.session.timeout.ms",
     "group.streams.max.size",
     "group.streams.max.standby.replicas",
+    "group.streams.max.warmup.replicas",
     "group.streams.min.assignment.interval.ms",
     "group.streams.min.heartbeat.interval.ms",
     "group.streams.min.session.timeout.ms",
     "group.streams.min.task.offset.interval.ms",
     "group.streams.num.standby.replicas",
+    "group.streams.num.warmup.replicas",
     "group.streams.session.timeout.ms",
     "group.streams.task.offset.interval.ms",
     "group.streams.topology.description.plugin.class",
@@ -430,10 +432,6 @@ BROKER_IGNORED: Final[Reasons] = {
         "group.streams.assignors",
         "group.streams.rack.aware.assignment.tags",
     ),
-    "tasks move without a warm-up, as in Apache Kafka 4.4": (
-        "group.streams.max.warmup.replicas",
-        "group.streams.num.warmup.replicas",
-    ),
     "no background task runs immediately after the start": ("log.initial.task.delay.ms",),
 }
 
@@ -511,6 +509,7 @@ GROUP_SUPPORTED: Final = (
     "streams.heartbeat.interval.ms",
     "streams.initial.rebalance.delay.ms",
     "streams.num.standby.replicas",
+    "streams.num.warmup.replicas",
     "streams.session.timeout.ms",
     "streams.task.offset.interval.ms",
 )
@@ -524,7 +523,6 @@ GROUP_IGNORED: Final[Reasons] = {
         "streams.assignor.name",
         "streams.rack.aware.assignment.tags",
     ),
-    "tasks move without a warm-up, as in Apache Kafka 4.4": ("streams.num.warmup.replicas",),
 }
 CLIENT_METRICS_IGNORED: Final[Reasons] = {
     "client metrics are not collected yet": ("interval.ms", "match", "metrics"),

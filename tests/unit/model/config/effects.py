@@ -411,6 +411,9 @@ BROKER_EFFECTS: Final[Effects] = {
     "unit/groups/test_streams_groups.py::test_copies_of_the_state_are_on_other_processes": (
         "group.streams.num.standby.replicas",
     ),
+    "unit/groups/test_warmup.py::test_only_some_tasks_warm_up_at_a_time": (
+        "group.streams.num.warmup.replicas",
+    ),
     "unit/groups/test_streams_groups.py::test_without_an_initial_delay_tasks_are_assigned_at_once": (
         "group.streams.initial.rebalance.delay.ms",
     ),
@@ -425,6 +428,7 @@ BROKER_EFFECTS: Final[Effects] = {
         "group.streams.max.heartbeat.interval.ms",
         "group.streams.max.session.timeout.ms",
         "group.streams.max.standby.replicas",
+        "group.streams.max.warmup.replicas",
         "group.streams.min.assignment.interval.ms",
         "group.streams.min.heartbeat.interval.ms",
         "group.streams.min.session.timeout.ms",
@@ -642,6 +646,7 @@ GROUP_EFFECTS: Final[Effects] = {
     "unit/groups/test_streams_groups.py::test_copies_of_the_state_are_on_other_processes": (
         "streams.num.standby.replicas",
     ),
+    "unit/groups/test_warmup.py::test_only_some_tasks_warm_up_at_a_time": ("streams.num.warmup.replicas",),
     "unit/groups/test_streams_groups.py::test_without_an_initial_delay_tasks_are_assigned_at_once": (
         "streams.initial.rebalance.delay.ms",
     ),

@@ -9,7 +9,7 @@ Permissions: DESCRIBE on the group and on all topics of the topology.
 from collections.abc import Iterable, Mapping
 
 from ottla.groups.streams.describe import DescribedStreamsGroup, DescribeStreamsGroup
-from ottla.groups.tasks.progress import TaskOffsets
+from ottla.groups.tasks.progress import NO_REPORT
 from ottla.groups.tasks.task import TaskId, Tasks, by_subtopology
 from ottla.groups.tasks.topology import InternalTopic, Topology
 from ottla.machine.decision import Refused
@@ -132,7 +132,7 @@ def _topic_infos(topics: Iterable[InternalTopic], counts: Mapping[str, int]) -> 
 def _member(described: DescribedStreamsGroup, member_id: str) -> Member:
     group = described.group
     member, assignment = group.members[member_id], group.assignment(member_id)
-    offsets = described.progress.offsets.get(member_id, TaskOffsets())
+    offsets = described.progress.offsets.get(member_id, NO_REPORT)
     return Member(
         member_id=member_id,
         member_epoch=assignment.epoch,
@@ -146,8 +146,8 @@ def _member(described: DescribedStreamsGroup, member_id: str) -> Member:
         if member.endpoint is None
         else Endpoint(host=member.endpoint[0], port=member.endpoint[1]),
         client_tags=_key_values(member.client_tags),
-        task_offsets=_task_offsets(offsets.restored),
-        task_end_offsets=_task_offsets(offsets.ends),
+        task_offsets=_task_offsets(offsets.restored or {}),
+        task_end_offsets=_task_offsets(offsets.ends or {}),
         assignment=_assignment(assignment.assigned),
         target_assignment=_assignment(group.target(member_id)),
     )
