@@ -64,7 +64,7 @@ class Restorer:
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
         """The copies whose changelogs are read now."""
         self.progress: Mapping[TaskId, Progress] = {}
-        """How far each copy is restored. Replaced every second, so that other threads can read it."""
+        """How far each copy is restored, if known. Replaced as a whole, so that other threads can read it."""
         self._failure: Exception | None = None
         self._background = Background(self._on_error)
         self._changed = asyncio.Event()
@@ -82,6 +82,7 @@ class Restorer:
         copy = self.copies.pop(id_)
         self._by_changelog = {name: each for name, each in self._by_changelog.items() if each is not copy}
         self._consumer.assign(self._by_changelog)
+        self._update_progress()
         return copy
 
     def take_restored(self) -> list[StateCopy]:
@@ -156,7 +157,6 @@ class Restorer:
         """
         while True:
             await asyncio.sleep(_LIMITS_INTERVAL_S)
-            self.progress = {id_: self._progress(copy) for id_, copy in self.copies.items()}
             await self._update_limits([copy for copy in self.copies.values() if not copy.becomes_active])
             self._consumer.resume(self._consumer.paused())
 
@@ -176,9 +176,19 @@ class Restorer:
             check_formats(copy.topology, copy.metadata.formats)
             copy.limits = {name: committed.get(name, 0) for name in copy.inputs if name in copy.stores}
 
-    def _progress(self, copy: StateCopy) -> Progress:
-        offset = sum(map(self._position, copy.stores))
-        return Progress(offset, offset + sum(self._consumer.current_lag(name) or 0 for name in copy.stores))
+    def _update_progress(self) -> None:
+        progress = {}
+        for copy in dict.fromkeys(self._by_changelog.values()):
+            ends = [self._end(copy, name) for name in copy.stores]
+            if None not in ends:
+                restored = sum(copy.state.offsets.get(name, 0) for name in copy.stores)
+                progress[copy.id] = Progress(restored, sum(filter(None, ends)))
+        self.progress = progress
+
+    def _end(self, copy: StateCopy, changelog: TopicPartition) -> int | None:
+        """Return the offset up to which a changelog can be read now, or None if unknown."""
+        lag = self._consumer.current_lag(changelog)
+        return copy.limits.get(changelog, None if lag is None else self._position(changelog) + lag)
 
     def _position(self, changelog: TopicPartition) -> int:
         """Return the next offset to read. It is also after the control records at the end of transactions."""
@@ -209,6 +219,7 @@ class Restorer:
             copy.state.commit(
                 {name: offset for name, offset in offsets.items() if copy.state.offsets.get(name) != offset}
             )
+        self._update_progress()
 
     def _on_error(self, error: Exception) -> None:
         self._failure = error

@@ -155,7 +155,7 @@ class Runner:
                 lambda: int(ports.wall_s() * 1000),
             )
             cluster = Cluster(self._settings.addresses, self._settings)
-            membership = Membership(cluster, description, lambda: restorer.progress)
+            membership = Membership(cluster, description, self._manager.progress)
             self.locator = KeyLocator(self._topology, consumer.cluster, lambda: membership.endpoints)
             if self.endpoint is not None:
                 server = QueryServer(self._topology, self.endpoint, self.locator, self.store_of)

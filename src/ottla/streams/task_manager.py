@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from ottla.client.consumer import Consumer
-from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks
+from ottla.streams.group.tasks import NO_TASKS, Progress, TaskId, Tasks
 from ottla.streams.restoring import Restorer, StateCopy
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.disk import DiskState
@@ -65,6 +65,15 @@ class TaskManager:
     def is_restoring(self) -> bool:
         """Whether an assigned task can't process records yet."""
         return self.assigned.active != self.tasks.keys()
+
+    def progress(self) -> dict[TaskId, Progress]:
+        """Return how much state the running tasks and the copies have. Other threads may call this."""
+        running = {
+            id_: Progress(None, sum(dict(state.offsets).values()))
+            for id_, state in dict(self._states).items()
+            if self._subtopologies[id_.subtopology].stores
+        }
+        return {**self._restorer.progress, **running}
 
     def assign(self, assigned: Tasks) -> None:
         """Stop the tasks that are no longer assigned, and begin to restore the state of new ones."""

@@ -12,6 +12,7 @@ from ottla.link.producer.transactions import ConsumerGroupMetadata
 from ottla.model.errors import ApiError, ErrorCode
 from ottla.model.ids import TopicPartition
 from ottla.streams.group.problems import Problem, read_problems
+from ottla.streams.group.progress_reports import ProgressReports
 from ottla.streams.group.tasks import NO_TASKS, Endpoint, Progress, TaskId, Tasks, read_tasks, write_tasks
 from ottla.wire.messages import streams_group_heartbeat_request as messages
 from ottla.wire.messages.streams_group_heartbeat_request import (
@@ -30,6 +31,8 @@ _LEAVE: Final = -1
 _LEAVE_FOR_RESTART: Final = -2
 _MEMBERSHIP_LOST: Final = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 _FIRST_INTERVAL_MS: Final = 100
+_WARMUP_INTERVAL_MS: Final = 500
+"""A task pauses from its stop at the owner until the next heartbeat of the member that has warmed it up."""
 
 
 class MemberDescription(NamedTuple):
@@ -68,8 +71,7 @@ class StreamsMember:
         self.endpoints: Mapping[TopicPartition, Endpoint] = {}
         """The members that answer queries, by the partitions that they process."""
         self._endpoints_epoch = -1
-        self.offsets_interval_ms = 0
-        """How often to report the progress of copies of state."""
+        self.progress_reports = ProgressReports()
         self.must_describe = False
         """Whether the coordinator needs a description of the topology."""
         self._interval_ms = 0
@@ -85,7 +87,8 @@ class StreamsMember:
     @property
     def interval_ms(self) -> int:
         """Time until the next heartbeat. Short after a change: moving tasks takes several heartbeats."""
-        return min(self._interval_ms, _FIRST_INTERVAL_MS << self._unchanged_heartbeats)
+        interval_ms = min(self._interval_ms, _FIRST_INTERVAL_MS << self._unchanged_heartbeats)
+        return min(interval_ms, _WARMUP_INTERVAL_MS) if self.owned.warmup else interval_ms
 
     def confirm(self, owned: Tasks) -> bool:
         """Set the tasks that the member runs now. Returns whether to report this immediately."""
@@ -96,7 +99,7 @@ class StreamsMember:
         return before != (self.owned, self.must_stop)
 
     def heartbeat(self, progress: Mapping[TaskId, Progress] | None = None) -> StreamsGroupHeartbeatRequest:
-        """Return the next request. It reports the `progress` of copied tasks if this is given."""
+        """Return the next request. It reports the `progress` of tasks if this is given."""
         own = self._description
         request = StreamsGroupHeartbeatRequest(
             group_id=own.group_id,
@@ -114,7 +117,9 @@ class StreamsMember:
         if self._epoch == _JOIN or self.owned != self._confirmed:
             request.active_tasks, request.standby_tasks, request.warmup_tasks = map(write_tasks, self.owned)
         if progress is not None:
-            request.task_offsets = [_offset(id_, each.offset) for id_, each in progress.items()]
+            request.task_offsets = [
+                _offset(id_, each.offset) for id_, each in progress.items() if each.offset is not None
+            ]
             request.task_end_offsets = [_offset(id_, each.end) for id_, each in progress.items()]
         return request
 
@@ -153,10 +158,11 @@ class StreamsMember:
             self.lose_tasks()
             return True
         if code is not ErrorCode.NONE:
+            self.progress_reports.reset()
             raise ApiError(code, response.error_message)
         before = self._epoch, self.assigned, self.problems, self._confirmed
         self._epoch, self._interval_ms = response.member_epoch, response.heartbeat_interval_ms
-        self.offsets_interval_ms = response.task_offset_interval_ms
+        self.progress_reports.configure(response.task_offset_interval_ms, response.acceptable_recovery_lag)
         self._confirmed, self.problems = reported, read_problems(response.status or ())
         if response.active_tasks is not None:
             tasks = response.active_tasks, response.standby_tasks or (), response.warmup_tasks or ()
@@ -179,10 +185,12 @@ class StreamsMember:
         """Called when the member has left the group or was removed. It stops all tasks and joins again."""
         self._epoch, self.assigned, self._confirmed, self._unchanged_heartbeats = _JOIN, NO_TASKS, None, 0
         self.must_stop = True
+        self.progress_reports.reset()
 
     def handle_disconnect(self) -> None:
         """Report everything again, because the coordinator may have missed the last heartbeat."""
         self._confirmed = None
+        self.progress_reports.reset()
 
 
 def _offset(id_: TaskId, offset: int) -> TaskOffset:

@@ -54,9 +54,8 @@ class Membership:
         description: MemberDescription,
         progress: Callable[[], Mapping[TaskId, Progress]],
     ) -> None:
-        """`run` closes `cluster` at its end. `progress` returns how far the copies of state are restored."""
+        """`run` closes `cluster` at its end. `progress` returns how far the state of tasks is restored."""
         self._cluster, self._member, self._progress = cluster, StreamsMember(description), progress
-        self._progress_due_s = 0.0
         self._max_poll_interval_s = description.rebalance_timeout_ms / 1000
         self._confirmations = self._known_confirmations = 0
         self._confirmed_s = 0.0
@@ -159,7 +158,7 @@ class Membership:
         """Send one heartbeat. Returns the time until the next one in milliseconds."""
         member, now_s = self._member, asyncio.get_running_loop().time()
         owned = member.owned
-        progress = self._progress() if now_s >= self._progress_due_s else None
+        progress = member.progress_reports.next_report(self._progress(), now_s)
         try:
             response = await self._cluster.request(self._coordinator, member.heartbeat(progress))
             is_coordinator = member.handle_response(owned, response)
@@ -175,8 +174,6 @@ class Membership:
             raise
         if not is_coordinator:
             raise RetriableError(ErrorCode.NOT_COORDINATOR)
-        if progress is not None:
-            self._progress_due_s = now_s + member.offsets_interval_ms / 1000
         self._check_problems()
         return member.interval_ms
 

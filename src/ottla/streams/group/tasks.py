@@ -48,8 +48,13 @@ class Endpoint(NamedTuple):
 class Progress(NamedTuple):
     """How far the changelogs of a task are read. Both fields are sums of offsets."""
 
-    offset: int
+    offset: int | None
+    """None for a task that processes records."""
     end: int
+
+    def is_within(self, lag: int) -> bool:
+        """Return whether a copy lacks at most `lag` offsets. For a running task: whether a new copy would."""
+        return self.end - (self.offset or 0) <= lag
 
 
 NO_TASKS: Final = Tasks()

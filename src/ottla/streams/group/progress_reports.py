@@ -1,0 +1,35 @@
+"""Decides which heartbeats report how far the state of tasks is restored."""
+
+from collections.abc import Mapping
+
+from ottla.streams.group.tasks import Progress, TaskId
+
+
+class ProgressReports:
+    """The reports of one member: one per interval, and one whenever a task crosses the acceptable lag."""
+
+    def __init__(self) -> None:
+        self._interval_ms = self._acceptable_lag = 0
+        self._last: Mapping[TaskId, Progress] | None = None
+        self._last_s = 0.0
+
+    def configure(self, interval_ms: int, acceptable_lag: int) -> None:
+        """Use the settings of the group."""
+        self._interval_ms, self._acceptable_lag = interval_ms, acceptable_lag
+
+    def next_report(
+        self, progress: Mapping[TaskId, Progress], now_s: float
+    ) -> Mapping[TaskId, Progress] | None:
+        """Return `progress` if the next heartbeat must report it. Call `reset` if that heartbeat fails."""
+        is_recent = now_s < self._last_s + self._interval_ms / 1000
+        if self._last is not None and is_recent and self._summary(progress) == self._summary(self._last):
+            return None
+        self._last, self._last_s = progress, now_s
+        return progress
+
+    def reset(self) -> None:
+        """Report with the next heartbeat, because the coordinator may not have the last report."""
+        self._last = None
+
+    def _summary(self, progress: Mapping[TaskId, Progress]) -> dict[TaskId, bool]:
+        return {id_: each.is_within(self._acceptable_lag) for id_, each in progress.items()}
