@@ -4,18 +4,24 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from tests.differential.recorder import Connection
+from tests.e2e.our_cluster import wait_for
 
+from ottla.link.admin.transactions import TRANSACTION
+from ottla.model.errors import ErrorCode
 from ottla.wire.message import Message
 from ottla.wire.messages.delete_records_request import (
     DeleteRecordsPartition,
     DeleteRecordsRequest,
     DeleteRecordsTopic,
 )
+from ottla.wire.messages.describe_transactions_request import DescribeTransactionsRequest
+from ottla.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.wire.messages.incremental_alter_configs_request import (
     AlterableConfig,
     AlterConfigsResource,
     IncrementalAlterConfigsRequest,
 )
+from ottla.wire.messages.list_groups_request import ListGroupsRequest
 from ottla.wire.messages.list_offsets_request import (
     ListOffsetsPartition,
     ListOffsetsRequest,
@@ -30,6 +36,9 @@ TOPIC, BROKER, CLIENT_METRICS, GROUP = 2, 4, 16, 32
 EARLIEST, LATEST, LARGEST_TIMESTAMP = -2, -1, -3
 """Timestamps that ListOffsets knows."""
 _SET, _DELETE = 0, 1
+_EVERY_SHARD = [f"none-{index}" for index in range(20)]
+"""Unused names that hash to every partition of __consumer_offsets and __transaction_state."""
+_LOADING_S = 60
 
 
 class Broker:
@@ -86,10 +95,18 @@ class Broker:
 
     def has_ended_transactions(self) -> bool:
         """Whether all transactions that were committed or aborted have their markers."""
-        request = ListTransactionsRequest(
-            state_filters=["PrepareCommit", "PrepareAbort"], producer_id_filters=[]
-        )
-        return not self.ask("list_transactions", 1, request).transaction_states
+        return not self.transactional_ids("PrepareCommit", "PrepareAbort")
+
+    def transactional_ids(self, *states: str) -> list[str]:
+        """Return the transactional ids in these states, or all. Waits until the broker has loaded them."""
+        wait_for(self._has_loaded_transactions, _LOADING_S, "the transactions are not loaded")
+        response = self._list("list_transactions", 1, ListTransactionsRequest(state_filters=list(states)))
+        return [each.transactional_id for each in response.transaction_states]
+
+    def groups(self) -> Any:
+        """Return all groups of a cluster with one broker. Waits until the broker has loaded them."""
+        wait_for(self._has_loaded_groups, _LOADING_S, "the groups are not loaded")
+        return self._list("list_groups", 5, ListGroupsRequest()).groups
 
     def topic_id(self, name: str) -> bytes:
         response = self.ask("metadata", 12, MetadataRequest(topics=[MetadataRequestTopic(name=name)]))
@@ -103,3 +120,29 @@ class Broker:
 
     def close(self) -> None:
         self._connection.close()
+
+    def _list(self, api: str, version: int, request: Message) -> Any:
+        """Return the first response without an error. Those with an error have an empty list."""
+
+        def listed() -> Any:
+            response = self.ask(api, version, request)
+            assert response.error_code in (ErrorCode.NONE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS), response
+            return None if response.error_code else response
+
+        return wait_for(listed, _LOADING_S, f"{api}: the coordinator is still loading")
+
+    def _has_loaded_groups(self) -> bool:
+        return all(group.error_code == 0 for group in self.committed(_EVERY_SHARD))
+
+    def _has_loaded_transactions(self) -> bool:
+        """Ask each shard of this broker, as a list has no error for shards that have not begun to load."""
+        metadata = self.ask("metadata", 12, MetadataRequest(topics=None))
+        if all(topic.name != "__transaction_state" for topic in metadata.topics):
+            return True  # FindCoordinator would create it
+        find = FindCoordinatorRequest(key_type=TRANSACTION, coordinator_keys=_EVERY_SHARD)
+        coordinators = self.ask("find_coordinator", 4, find).coordinators
+        own = [each.key for each in coordinators if each.port == self.port]
+        described = self.ask("describe_transactions", 0, DescribeTransactionsRequest(transactional_ids=own))
+        return all(each.error_code == 0 for each in coordinators) and all(
+            each.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND for each in described.transaction_states
+        )

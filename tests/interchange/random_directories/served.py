@@ -12,8 +12,6 @@ from ottla.wire.messages.describe_configs_request import DescribeConfigsRequest,
 from ottla.wire.messages.describe_groups_request import DescribeGroupsRequest
 from ottla.wire.messages.describe_transactions_request import DescribeTransactionsRequest
 from ottla.wire.messages.list_config_resources_request import ListConfigResourcesRequest
-from ottla.wire.messages.list_groups_request import ListGroupsRequest
-from ottla.wire.messages.list_transactions_request import ListTransactionsRequest
 from ottla.wire.messages.metadata_request import MetadataRequest
 from ottla.wire.messages.share_group_describe_request import ShareGroupDescribeRequest
 from ottla.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
@@ -30,8 +28,6 @@ _LOOKUPS = 12
 _EXPLICIT_SOURCES = {1, 2, 3, 7, 8}
 """Configurations set on a topic, a broker, all brokers, a client metrics subscription or a group."""
 _BROKER_LOGGER = 8
-_EVERY_SHARD = [f"none-{index}" for index in range(20)]
-"""Names of groups that hash to every partition of __consumer_offsets."""
 _SILENCE_S = 3
 """After this time without a record, all records have been read."""
 _SHOWN = 20
@@ -70,7 +66,6 @@ def served(port: int) -> Served:
     _wait_until(
         lambda: all(error == 0 for error, *_ in broker.offsets(dict.fromkeys(partitions, LATEST)).values())
     )
-    _wait_until(lambda: all(group.error_code == 0 for group in broker.committed(_EVERY_SHARD)))
     found |= _groups(broker) | _transactions(broker)
     for level, isolation in enumerate(_ISOLATION_LEVELS):
         for name, wanted in (("start", EARLIEST), ("end", LATEST), ("largest timestamp", LARGEST_TIMESTAMP)):
@@ -149,7 +144,7 @@ def _configs(broker: Broker) -> Served:
 
 
 def _groups(broker: Broker) -> Served:
-    groups = broker.ask("list_groups", 5, ListGroupsRequest()).groups
+    groups = broker.groups()
     found: Served = {
         f"group {each.group_id}": (each.group_type, each.protocol_type, each.group_state) for each in groups
     }
@@ -184,8 +179,7 @@ def _groups(broker: Broker) -> Served:
 
 
 def _transactions(broker: Broker) -> Served:
-    listed = broker.ask("list_transactions", 1, ListTransactionsRequest()).transaction_states
-    request = DescribeTransactionsRequest(transactional_ids=[each.transactional_id for each in listed])
+    request = DescribeTransactionsRequest(transactional_ids=broker.transactional_ids())
     return {
         f"transactional id {each.transactional_id}": repr(each)
         for each in broker.ask("describe_transactions", 0, request).transaction_states

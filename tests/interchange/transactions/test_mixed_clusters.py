@@ -13,8 +13,6 @@ from tests.interchange.random_directories.broker import Broker
 from tests.interchange.transactions.producers import CLIENTS
 from tests.interchange.transactions.writer import PARTITIONS, Writer
 
-from ottla.wire.messages.list_transactions_request import ListTransactionsRequest
-
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
 OURS, APACHE, CONTROLLER = 1, 2, 101
 ROUNDS = 4
@@ -71,13 +69,11 @@ def kill_and_restore(cluster: OurCluster, broker: int) -> None:
 
 def open_transactions(cluster: OurCluster) -> list[str]:
     """Return the ids of transactions that do not have all their markers."""
-    request = ListTransactionsRequest(state_filters=["Ongoing", "PrepareCommit", "PrepareAbort"])
     found = []
     for node in cluster.nodes_with("broker"):
         broker = Broker(node.port)
-        response = broker.ask("list_transactions", 1, request)
+        found += broker.transactional_ids("Ongoing", "PrepareCommit", "PrepareAbort")
         broker.close()
-        found += [each.transactional_id for each in response.transaction_states]
     return found
 
 
