@@ -11,23 +11,25 @@ from tests.oracle.apache_kafka import OLDEST, apache_kafka
 
 _APACHE = pytest.mark.needs("kafka")
 _OLDEST = [pytest.mark.needs(f"kafka-{OLDEST}"), pytest.mark.proof]
+_NO_RETENTION = {"log.retention.ms": "-1"}
+"""Tests write records with old timestamps, which the next retention check would delete."""
 
 
 @pytest.fixture(scope="session")
 def ottla_servers() -> Iterator[str]:
-    with broker(offsets_topic_num_partitions=3) as running:
+    with broker(offsets_topic_num_partitions=3, log_retention_ms=-1) as running:
         yield running.bootstrap
 
 
 @pytest.fixture(scope="session")
 def apache_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with apache_kafka(tmp_path_factory.mktemp("kafka")) as node:
+    with apache_kafka(tmp_path_factory.mktemp("kafka"), overrides=_NO_RETENTION) as node:
         yield node.bootstrap
 
 
 @pytest.fixture(scope="session")
 def oldest_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with apache_kafka(tmp_path_factory.mktemp("oldest"), version=OLDEST) as node:
+    with apache_kafka(tmp_path_factory.mktemp("oldest"), version=OLDEST, overrides=_NO_RETENTION) as node:
         yield node.bootstrap
 
 

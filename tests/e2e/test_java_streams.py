@@ -23,6 +23,7 @@ from tests.oracle.apache_kafka import KAFKA_LIB, run_tool
 
 pytestmark = pytest.mark.needs("kafka")
 SETTINGS = [
+    "log.retention.ms=-1",  # a test writes records with timestamps of 1970
     "offsets.topic.num.partitions=3",
     "group.streams.min.session.timeout.ms=1000",
     "group.streams.session.timeout.ms=3000",

@@ -9,6 +9,7 @@ from ottla.testing import broker
 from tests.oracle.apache_kafka import apache_kafka
 
 SETTINGS = {
+    "log_retention_ms": "-1",  # tests write records with timestamps of 1970
     "offsets_topic_num_partitions": "3",
     "group_streams_initial_rebalance_delay_ms": "0",
     "group_streams_assignment_interval_ms": "0",
