@@ -20,8 +20,8 @@ from tests.oracle.apache_kafka import CLUSTER_ID, LATEST, LOG4J, java, run_tool
 from tests.oracle.ports import free_ports
 
 Found = TypeVar("Found")
-START_S = 120
-"""Long enough for several JVMs."""
+START_S = 300
+"""Long enough for several JVMs on a busy machine."""
 CLIENTS, CONTROLLER = "PLAINTEXT", "CONTROLLER"
 
 
@@ -51,6 +51,8 @@ class OurCluster:
     """Ids of the nodes that run Apache Kafka."""
     release: str = LATEST
     """The release of Apache Kafka for these nodes."""
+    format_arguments: Sequence[str] = ()
+    """Additional arguments of `kafka-storage format`."""
     nodes: dict[int, OttlaNode] = field(default_factory=dict, init=False)
 
     def __post_init__(self) -> None:
@@ -88,7 +90,7 @@ class OurCluster:
 
     def format(self, node: OttlaNode, cluster_id: str = CLUSTER_ID) -> None:
         """Format a node. Uses Apache Kafka's tool if all controllers run Apache Kafka."""
-        arguments = ["format", "-t", cluster_id, "-c", str(node.properties), "-g"]
+        arguments = ["format", "-t", cluster_id, "-c", str(node.properties), "-g", *self.format_arguments]
         controllers = {node_id for node_id, node in self.nodes.items() if "controller" in _roles_of(node)}
         if controllers <= set(self.apache):
             completed = run_tool("kafka.tools.StorageTool", *arguments, version=self.release)

@@ -1,151 +1,137 @@
-"""An application counts each record exactly once, although it or its node are killed."""
+"""An application counts each record exactly once, although its processes or brokers are killed."""
 
 import asyncio
 import shutil
 import signal
-import subprocess
-import sys
-from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
-from uuid import uuid4
 
 import pytest
 
-from ottla.client import Admin, Consumer, Producer
-from ottla.streams import Topic
-from tests.client.running import run
-from tests.e2e.ottla_node import OttlaNode, ottla_node
-from tests.oracle.apache_kafka import ApacheKafka, apache_kafka
+from tests.e2e.our_cluster import START_S, OurCluster, our_cluster
 from tests.streams.conftest import SETTINGS
-from tests.streams.counting import counting
+from tests.streams.counting_under_load import CountingUnderLoad, counting_under_load
 
-_PATIENTS, _BEATS, _KILLS = ("ana", "luis", "eva", "juan"), 400, 6
-_LOSSES = 4
-_SESSION_S = 3
-"""After this time without heartbeats, other processes get the partitions (see conftest.py)."""
+pytestmark = pytest.mark.integration
+_BROKERS, _CONTROLLER, _PROCESSES = {1, 2, 3}, 101, 3
+_COMMIT_INTERVAL_S = 0.1
+_PROPERTIES = {
+    **{name.replace("_", "."): value for name, value in SETTINGS.items()},
+    "default.replication.factor": "3",
+    "min.insync.replicas": "2",
+    "offsets.topic.replication.factor": "3",
+    "transaction.state.log.replication.factor": "3",
+    "transaction.state.log.min.isr": "2",
+    "transaction.state.log.num.partitions": "3",
+    "broker.heartbeat.interval.ms": "500",
+    "group.streams.heartbeat.interval.ms": "500",
+    "group.streams.session.timeout.ms": "6000",
+}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("is_on_disk", [False, True], ids=["memory", "disk"])
 def test_a_killed_application_counts_each_record_once(
     bootstrap: str, tmp_path: Path, *, is_on_disk: bool
 ) -> None:
-    state_dir = [str(tmp_path)] if is_on_disk else []
+    # Without a state directory, each new process waits until the last transaction has timed out.
+    state_dir, kills = (tmp_path / "state", 6) if is_on_disk else (None, 2)
 
     async def work() -> None:
-        id_ = f"killed-{uuid4().hex}"
-        source = f"{id_}-in"
-        async with Admin(bootstrap_servers=bootstrap) as admin:
-            await admin.create_topic(source, 2)
-        sending = asyncio.create_task(send(bootstrap, source))
-        for kill in range(_KILLS):
-            command = [sys.executable, "-m", "tests.streams.counting", bootstrap, id_, source, *state_dir]
-            process = subprocess.Popen(command)
-            await asyncio.sleep(1 + kill * 0.37)  # at another point of the transactions each time
-            process.kill()
-            process.wait()
-        await sending
-        app, counts = counting(bootstrap, id_, source, *state_dir)
-        async with app:
-            await expect_exact_counts(bootstrap, counts)
-
-    run(work)
-
-
-@pytest.mark.integration
-def test_a_frozen_process_commits_nothing_that_others_have_processed(bootstrap: str) -> None:
-    async def work() -> None:
-        id_ = f"frozen-{uuid4().hex}"
-        source = f"{id_}-in"
-        async with Admin(bootstrap_servers=bootstrap) as admin:
-            await admin.create_topic(source, 2)
-        sending = asyncio.create_task(send(bootstrap, source))
-        command = [sys.executable, "-m", "tests.streams.counting", bootstrap, id_, source]
-        processes = [subprocess.Popen(command) for _ in range(2)]
-        try:
-            await asyncio.sleep(2)
-            for process in processes:
-                process.send_signal(signal.SIGSTOP)
-                await asyncio.sleep(_SESSION_S + 1)
-                process.send_signal(signal.SIGCONT)
-                await asyncio.sleep(1)
-            await sending
-            _, counts = counting(bootstrap, id_, source)
-            await expect_exact_counts(bootstrap, counts)
-        finally:
-            for process in processes:
+        async with counting_under_load(bootstrap, tmp_path) as app:
+            for kill in range(kills):
+                process = app.start_process(state_dir)
+                await app.wait_for_progress(f"after {kill} kills")
+                await asyncio.sleep(_COMMIT_INTERVAL_S * kill / kills)  # to another point of the transaction
                 process.kill()
-                process.wait()
+            app.start_process(state_dir)
+            await app.expect_exact_counts()
 
-    run(work)
-
-
-async def send(bootstrap: str, source: str) -> None:
-    """Send the beats of all patients within some seconds."""
-    async with Producer(bootstrap_servers=bootstrap) as producer:
-        for _ in range(_BEATS):
-            for patient in _PATIENTS:
-                await producer.enqueue(source, patient)
-            await asyncio.sleep(0.02)
+    asyncio.run(work())
 
 
-async def expect_exact_counts(bootstrap: str, counts: Topic[str, int]) -> None:
-    """Read the results until all beats are counted, each of them once and in order."""
-    found: defaultdict[str, list[int]] = defaultdict(list)
-    async with Consumer(
-        counts, bootstrap_servers=bootstrap, auto_offset_reset="earliest", isolation_level="read_committed"
-    ) as consumer:
-        while sum(map(len, found.values())) < len(_PATIENTS) * _BEATS:
-            for record in await consumer.poll():
-                found[record.key].append(record.value)
-                assert record.value == len(found[record.key]), (record, found[record.key])
-        assert await consumer.poll(timeout_ms=500) == []
-    assert found == {patient: list(range(1, _BEATS + 1)) for patient in _PATIENTS}
+def test_a_frozen_process_commits_nothing_that_others_have_processed(bootstrap: str, tmp_path: Path) -> None:
+    """The first process continues when it has lost its tasks, the second when the other one has run them."""
+
+    async def work() -> None:
+        async with counting_under_load(bootstrap, tmp_path) as app:
+            first, second = app.start_process(), app.start_process()
+            await app.wait_for_members(2)
+            await app.wait_for_progress("after the start")
+            for process in (first, second):
+                process.popen.send_signal(signal.SIGSTOP)
+                await app.wait_for_members(1)
+                if process is second:
+                    await app.wait_for_progress("while a process is frozen")
+                process.popen.send_signal(signal.SIGCONT)
+                await app.wait_for_members(2)
+                await app.wait_for_progress("after a process was frozen")
+            await app.expect_exact_counts()
+
+    asyncio.run(work())
 
 
 @pytest.fixture(params=["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))])
-def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OttlaNode | ApacheKafka]:
-    """A node that the test may kill."""
-    settings = {name.replace("_", "."): value for name, value in SETTINGS.items()}
-    if request.param == "apache":
-        with apache_kafka(tmp_path / "node", overrides=settings) as apache:
-            yield apache
-    else:
-        with ottla_node(tmp_path / "node", overrides=[f"{key}={settings[key]}" for key in settings]) as ottla:
-            yield ottla
+def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OurCluster]:
+    """Three brokers that the test may kill, and a controller."""
+    apache = {*_BROKERS, _CONTROLLER} if request.param == "apache" else ()
+    with our_cluster(
+        tmp_path,
+        controllers=1,
+        brokers=3,
+        apache=apache,
+        properties=_PROPERTIES,
+        format_arguments=("--feature", "streams.version=1"),
+    ) as running:
+        yield running
 
 
-@pytest.mark.integration
-def test_counts_are_exact_although_processes_their_state_and_the_node_are_lost(
-    node: OttlaNode | ApacheKafka, tmp_path: Path
+def test_counts_are_exact_although_processes_their_state_and_brokers_are_lost(
+    cluster: OurCluster, tmp_path: Path
 ) -> None:
-    def start(number: int) -> "subprocess.Popen[bytes]":
-        arguments = [node.bootstrap, "three", "beats", str(tmp_path / f"state-{number}")]
-        return subprocess.Popen([sys.executable, "-m", "tests.streams.counting", *arguments])
+    """Each broker is killed once, so that all leaders and coordinators change.
+
+    A broker is only killed when all replicas are in sync. If a partition had no leader, Apache Kafka would
+    skip its transaction markers (KAFKA-20734), and counts would be wrong or tasks would never start.
+    """
 
     async def work() -> None:
-        async with Admin(bootstrap_servers=node.bootstrap) as admin:
-            await admin.create_topic("beats", 4)
-        sending = asyncio.create_task(send(node.bootstrap, "beats"))
-        processes = [start(number) for number in range(3)]
-        try:
-            for loss in range(_LOSSES):
-                await asyncio.sleep(2 + loss * 0.37)
-                if loss % 3 == 1:
-                    await asyncio.to_thread(node.kill)
-                    await asyncio.to_thread(node.start)
-                victim = loss % 3
-                processes[victim].kill()
-                processes[victim].wait()
-                if loss % 2 == 0:
-                    shutil.rmtree(tmp_path / f"state-{victim}", ignore_errors=True)
-                processes[victim] = start(victim)
-            await sending
-            await expect_exact_counts(node.bootstrap, counting(node.bootstrap, "three", "beats")[1])
-        finally:
-            for process in processes:
-                process.kill()
-                process.wait()
+        async with counting_under_load(cluster.bootstrap, tmp_path) as app:
+            for number in range(_PROCESSES):
+                app.start_process(tmp_path / f"state-{number}")
+            await _wait_for_recovery(app, "after the start")
+            for broker in sorted(_BROKERS):
+                cluster.nodes[broker].kill()
+                _replace_process(app, loses_state=broker != 2)
+                await _wait_for_isr(app, _BROKERS - {broker})
+                await app.wait_for_progress(f"without broker {broker}")
+                await app.wait_for_members(_PROCESSES)
+                _replace_process(app, loses_state=broker == 2)
+                await asyncio.to_thread(cluster.nodes[broker].start, START_S)
+                await _wait_for_recovery(app, f"after the restart of broker {broker}")
+            await app.expect_exact_counts()
 
-    run(work)
+    asyncio.run(work())
+
+
+def _replace_process(app: CountingUnderLoad, *, loses_state: bool) -> None:
+    """Kill the oldest process that has state, and start another one with the same state directory."""
+    victim = next(each for each in app.running if any(id_.startswith("1_") for id_ in each.started_tasks()))
+    victim.kill()
+    if loses_state:
+        assert victim.state_dir is not None, "all processes have one"
+        shutil.rmtree(victim.state_dir)
+    app.start_process(victim.state_dir)
+
+
+async def _wait_for_recovery(app: CountingUnderLoad, situation: str) -> None:
+    await app.wait_for_members(_PROCESSES)
+    await app.wait_for_progress(situation)
+    await _wait_for_isr(app, _BROKERS)
+
+
+async def _wait_for_isr(app: CountingUnderLoad, brokers: set[int]) -> None:
+    async def has_isr() -> bool:
+        topics = (await app.admin.cluster.refresh(None)).topics.values()
+        return all(set(each.isr) == brokers for topic in topics for each in topic.partitions.values())
+
+    await app.wait_until(has_isr, f"the ISR {brokers} in all partitions")
