@@ -4,6 +4,8 @@ import pytest
 
 from ottla.model.config.broker_values import BrokerValues
 from ottla.model.config.config_exception import ConfigException
+from ottla.model.config.listener_values import listener_values
+from ottla.model.config.misspelt import unknown_names
 from ottla.node.token_rules import required_url, token_rules
 
 PREFIX = "sasl.oauthbearer."
@@ -24,3 +26,9 @@ def test_any_issuer_and_audience_must_be_allowed_explicitly() -> None:
 def test_without_keys_the_node_does_not_start() -> None:
     with pytest.raises(ConfigException, match="so that JWT signatures can be verified"):
         required_url(BrokerValues({}))
+
+
+def test_a_key_with_the_prefixes_of_a_listener_and_of_oauthbearer_replaces_the_general_one() -> None:
+    given = ISSUER | AUDIENCE | {f"listener.name.ward.oauthbearer.{PREFIX}expected.issuer": "ward"}
+    assert token_rules(listener_values(BrokerValues(given), "WARD")).expected_issuer == "ward"
+    assert unknown_names(given) == {}

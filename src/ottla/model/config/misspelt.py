@@ -3,7 +3,7 @@
 from collections.abc import Container, Iterable
 
 from ottla.model.config.definitions import AUTHORIZER, BROKER, DYNAMIC_BROKER, OWN_BROKER
-from ottla.model.config.synonyms import OF_MECHANISMS, without_listener
+from ottla.model.config.synonyms import OF_MECHANISMS, OF_OAUTHBEARER, without_listener
 
 
 def unknown_names(names: Iterable[str]) -> dict[str, str | None]:
@@ -15,6 +15,8 @@ def unknown_names(names: Iterable[str]) -> dict[str, str | None]:
 
 def _is_known(name: str, known: Container[str]) -> bool:
     base = without_listener(name)
+    if base != name and base.startswith(OF_OAUTHBEARER):
+        base = base.partition(".")[2]
     return base in known or base.endswith(tuple(f".{key}" for key in OF_MECHANISMS))
 
 

@@ -10,6 +10,8 @@ _SAME: Final = (
     ("log.retention.ms", "log.retention.minutes", "log.retention.hours"),
 )
 _FLUSH: Final = ("log.flush.interval.ms", "log.flush.scheduler.interval.ms")
+OF_OAUTHBEARER = "oauthbearer.sasl.oauthbearer."
+"""After the prefix of a listener, the keys `sasl.oauthbearer.*` may also have that of their mechanism."""
 OF_MECHANISMS: Final = (
     "sasl.jaas.config",
     "sasl.login.callback.handler.class",
