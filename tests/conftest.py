@@ -7,7 +7,9 @@ Tests that need a tool which the machine lacks are skipped, or fail if OTTLA_REQ
 import importlib.util
 import os
 import shutil
+import tempfile
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -26,6 +28,19 @@ INTEGRATION = ("chaos", "clients", "differential", "docs", "e2e", "fuzz", "inter
 
 settings.register_profile("ottla", deadline=None)  # tests must not fail on a busy machine
 settings.load_profile("ottla")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _own_temporary_directory(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Keep files of tests, such as the default state of applications, out of the system's directory."""
+    tmp_path_factory.getbasetemp()  # pytest's own directory stays where it is
+    with (
+        tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as path,
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        patch.setenv("TMPDIR", path)
+        patch.setattr(tempfile, "tempdir", path)
+        yield
 
 
 def _missing(need: str) -> str | None:

@@ -12,7 +12,13 @@ from ottla.streams import App, Topic
 def counting(
     bootstrap: str, id_: str, source: str, state_dir: str = "", instance_id: str | None = None
 ) -> tuple[App, Topic[str, int]]:
-    app = App(id_, bootstrap_servers=bootstrap, state_dir=state_dir or None, group_instance_id=instance_id)
+    app = App(
+        id_,
+        bootstrap_servers=bootstrap,
+        state_store="lmdb" if state_dir else "memory",
+        state_dir=state_dir or None,
+        group_instance_id=instance_id,
+    )
     counts = Topic(f"{id_}-counts", key=str, value=int)
     beats = app.stream(Topic(source, value=str))
     beats.group_by(str, key=str).count("beats").to(counts)

@@ -3,7 +3,6 @@
 import asyncio
 from contextlib import ExitStack
 from datetime import timedelta
-from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
@@ -327,13 +326,9 @@ def test_a_restarted_table_knows_the_values_that_were_processed(bootstrap: str) 
     "store", ["memory", "lmdb", pytest.param("rocksdb", marks=pytest.mark.needs("rocksdict"))]
 )
 def test_a_standby_takes_over_without_restoring_state(
-    store: str, bootstrap: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
+    store: str, bootstrap: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO", "ottla.streams")
-
-    def create(words: WordCount, name: str) -> App:
-        on_disk = {"state_dir": str(tmp_path / name), "state_store": store}
-        return words.app(**({} if store == "memory" else on_disk))[0]
 
     async def work() -> None:
         words = WordCount(bootstrap)
@@ -341,7 +336,7 @@ def test_a_standby_takes_over_without_restoring_state(
         async with Admin(bootstrap_servers=bootstrap) as admin:
             group = ConfigResource(ConfigResourceType.GROUP, words.id)
             await admin.alter_configs(group, {"streams.num.standby.replicas": "1"}, [])
-            first, second = [create(words, name) for name in ("first", "second")]
+            first, second = [words.app(state_store=store)[0] for _ in range(2)]
             await first.__aenter__()
             async with second:
                 await words.send("hello")

@@ -1,8 +1,8 @@
 """State in memory and on disk."""
 
 import json
-from collections.abc import Callable, Mapping
-from functools import partial
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -62,9 +62,16 @@ COUNTS = {"counts": "integers"}
 
 
 @pytest.fixture(params=[DiskState, pytest.param(RocksState, marks=pytest.mark.needs("rocksdict"))])
-def open_state(request: pytest.FixtureRequest, tmp_path: Path) -> OpenState:
+def open_state(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OpenState]:
     """Opens the state of a task with these stores."""
-    return partial(request.param, tmp_path / "0_0")
+    opened: list[TaskState] = []
+
+    def open_(stores: Mapping[str, str]) -> TaskState:
+        opened.append(request.param(tmp_path / "0_0", stores))
+        return opened[-1]
+
+    yield open_
+    opened[-1].close()
 
 
 def test_disk_is_a_sorted_map(open_state: OpenState) -> None:
@@ -104,10 +111,12 @@ def test_state_of_other_stores_is_deleted(open_state: OpenState) -> None:
 
 
 def test_a_long_key_in_lmdb_is_an_error_that_names_the_limit(tmp_path: Path) -> None:
-    counts = DiskState(tmp_path / "0_0", COUNTS).storage("counts")
+    state = DiskState(tmp_path / "0_0", COUNTS)
+    counts = state.storage("counts")
     counts.put(b"k" * 510, b"1")
     with pytest.raises(ValueError, match="511 bytes, but LMDB allows 510"):
         counts.put(b"k" * 511, b"1")
+    state.close()
 
 
 def test_state_in_lmdb_from_before_a_boot_is_deleted(tmp_path: Path) -> None:
@@ -116,4 +125,15 @@ def test_state_in_lmdb_from_before_a_boot_is_deleted(tmp_path: Path) -> None:
     state.close()
     marker = tmp_path / "0_0/valid-for"
     marker.write_text(json.dumps(json.loads(marker.read_text()) | {"boot": "an earlier one"}))
-    assert DiskState(tmp_path / "0_0", COUNTS).offsets == {}
+    with closing(DiskState(tmp_path / "0_0", COUNTS)) as reopened:
+        assert reopened.offsets == {}
+
+
+def test_cleared_state_has_only_the_ids_of_its_changelogs(open_state: OpenState) -> None:
+    state = open_state(COUNTS)
+    state.storage("counts").put(b"ana", b"1")
+    state.commit({TopicPartition("app-counts-changelog", 3): 7})
+    state.clear("new ids")
+    state.close()
+    state = open_state(COUNTS)
+    assert (state.changelog_ids, state.offsets, state.storage("counts").get(b"ana")) == ("new ids", {}, None)

@@ -89,7 +89,7 @@ class ClientSettings:
             value, kind = getattr(self, field.name), type(field.default)
             if kind in (int, bool) and not isinstance(value, kind):
                 raise TypeError(f"{field.name} is {value!r}, but must be of type {kind.__name__}.")
-            if field.name.endswith("_ms") and value < 0:
+            if field.name.endswith("_ms") and value is not None and value < 0:
                 raise ValueError(f"{field.name} is {value}, but must not be negative.")
         check_choice("security_protocol", self.security_protocol, get_args(SecurityProtocol))
         if not self.security_protocol.startswith("SASL"):

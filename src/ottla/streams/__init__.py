@@ -15,6 +15,7 @@ from ottla.streams.dsl import (
     WindowedCogroupedStream,
     WindowedStream,
 )
+from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.state.window_keys import Windowed, windowed
 from ottla.streams.test_driver import Driver, TopologyTestDriver
 from ottla.streams.topology import TopologyError
@@ -29,6 +30,7 @@ __all__ = [
     "GroupedStream",
     "GroupedTable",
     "JoinWindows",
+    "RestoreProgress",
     "SessionCogroupedStream",
     "SessionStream",
     "SessionWindows",

@@ -18,7 +18,7 @@ from ottla.streams.queries.client import look_up
 from ottla.streams.runner import Runner
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.views import StoreView, view
-from ottla.streams.state_directory import process_id
+from ottla.streams.state_directory import StateDirectory, locked_state_directory
 from ottla.streams.steps import read_stream
 from ottla.streams.table_steps import read_table
 from ottla.streams.topology import Topology
@@ -79,20 +79,20 @@ class App:
 
         Several `processes` share the work. One that is killed is started again.
         """
-        with process_id(self.settings.state_dir, self.topology.application_id) as id_:
+        with locked_state_directory(self.settings, self.topology.application_id) as directory:
             if processes == 1:
-                asyncio.run(self._run_until_signal(id_))
+                asyncio.run(self._run_until_signal(directory))
             else:
-                Pool(partial(self._run_worker, id_), processes).run()
+                Pool(partial(self._run_worker, directory), processes).run()
 
-    def _run_worker(self, id_: str, worker: int) -> None:
-        # Processes with the same id share a state directory. If there is none, each needs an id of its own.
-        own_id = id_ if self.settings.state_dir is not None else f"{id_}-{worker}"
+    def _run_worker(self, directory: StateDirectory, worker: int) -> None:
+        if directory.path is None:  # only processes that share a folder have the same id
+            directory = StateDirectory(None, f"{directory.process_id}-{worker}")
         with errors_as_messages():
-            asyncio.run(self._run_until_signal(own_id, worker))
+            asyncio.run(self._run_until_signal(directory, worker))
 
-    async def _run_until_signal(self, id_: str, worker: int = 1) -> None:
-        self._runner = runner = Runner(self.topology, self.settings, id_, worker)
+    async def _run_until_signal(self, directory: StateDirectory, worker: int = 1) -> None:
+        self._runner = runner = Runner(self.topology, self.settings, directory, worker)
         loop, parent = asyncio.get_running_loop(), parent_process()
         if parent is not None:
             loop.add_reader(parent.sentinel, runner.stopped.set)
@@ -101,8 +101,10 @@ class App:
 
     async def __aenter__(self) -> Self:
         """Return when the tasks have their state and process records."""
-        id_ = self._exit.enter_context(process_id(self.settings.state_dir, self.topology.application_id))
-        self._runner = runner = Runner(self.topology, self.settings, id_)
+        directory = self._exit.enter_context(
+            locked_state_directory(self.settings, self.topology.application_id)
+        )
+        self._runner = runner = Runner(self.topology, self.settings, directory)
         self._running = asyncio.create_task(runner.run())
         started = asyncio.create_task(runner.running.wait())
         await asyncio.wait((self._running, started), return_when=asyncio.FIRST_COMPLETED)

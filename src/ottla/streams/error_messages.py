@@ -16,7 +16,7 @@ from ottla.streams.task import WrongResult
 from ottla.streams.topology import TopologyError
 
 _EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting)
-_EXTRAS = {"lmdb": "streams", "aiohttp": "streams", "rocksdict": "streams,rocksdb"}
+_EXTRAS = {"aiohttp": "streams", "rocksdict": "rocksdb"}
 """What to install for each missing package."""
 _HOW_TO_SKIP = "To skip such records, set errors_dead_letter_queue_topic_name."
 _INTERRUPTED = 128 + signal.SIGINT

@@ -2,12 +2,12 @@
 
 import shutil
 import sys
-from pathlib import Path
+from dataclasses import replace
 
 from ottla.client.admin import Admin
 from ottla.model.errors import ApiError, ErrorCode
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state_directory import process_id
+from ottla.streams.state_directory import existing_state_directories, locked_state_directory
 from ottla.streams.topology import Topology
 
 
@@ -19,18 +19,20 @@ async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool)
     application_id = topology.application_id
     topics = {topology.topic(name) for name in topology.repartition_topics}
     topics |= {topology.changelog(name) for name, store in topology.stores.items() if not store.source_topic}
-    directory = None if settings.state_dir is None else Path(settings.state_dir) / application_id
+    directories = existing_state_directories(settings, application_id)
     async with Admin(**settings.client_settings) as admin:
         existing = [listed.name for listed in await admin.list_topics() if listed.name in topics]
         found = [f"group {each.id}" for each in await admin.list_groups() if each.id == application_id]
         found += [f"topic {name}" for name in sorted(existing)]
-        found += [f"folder {directory}"] if directory is not None and directory.exists() else []
+        found += [f"folder {directory}" for directory in directories]
         if execute:
             await _delete_group(admin, application_id)
             if existing:
                 await admin.delete_topics(existing)
-            with process_id(settings.state_dir, application_id):
-                if directory is not None:
+            for directory in directories:
+                with locked_state_directory(
+                    replace(settings, state_dir=str(directory.parent)), application_id
+                ):
                     shutil.rmtree(directory)
     if not found:
         sys.stdout.write(f"{application_id} has stored nothing.\n")

@@ -2,10 +2,11 @@
 
 import asyncio
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from ottla.client.background import Background
+from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.offsets import find_offsets
 from ottla.link.admin.committed_offsets import fetch_offsets
@@ -13,10 +14,11 @@ from ottla.link.consumer.settings import EARLIEST, LATEST
 from ottla.model.ids import TopicPartition
 from ottla.streams.group.tasks import Progress, TaskId
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata
+from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.stored_formats import check_formats
-from ottla.streams.topology import Subtopology, Topology, TopologyError
+from ottla.streams.topology import Subtopology, Topology
 
 _POLL_MS: Final = 20
 _LIMITS_INTERVAL_S: Final = 1.0
@@ -24,7 +26,16 @@ _NO_OFFSETS: Final = (
     "Task %s has state, but no committed offsets. It processes all records of its inputs again, and adds "
     "them to this state. If the offsets of %s have expired, stop all its processes and run `reset`."
 )
+_STALE: Final = (
+    "The state of task %s does not fit its changelogs, so it is restored again. This happens if a topic was "
+    "deleted, or offsets of the group were reset."
+)
 _log = logging.getLogger("ottla.streams")
+
+
+def changelog_ids(cluster: Cluster, changelogs: Iterable[TopicPartition]) -> str:
+    """Return the ids of topics whose metadata is known. A topic that is created again has another id."""
+    return " ".join(sorted({cluster.view.topic_id(name.topic).hex() for name in changelogs}))
 
 
 class StateCopy:
@@ -33,12 +44,8 @@ class StateCopy:
     def __init__(self, topology: Topology, subtopology: Subtopology, id_: TaskId, state: TaskState) -> None:
         self.id, self.state, self.topology = id_, state, topology
         self.inputs = [TopicPartition(topology.topic(topic), id_.partition) for topic in subtopology.topics]
-        self.stores: dict[TopicPartition, Any] = {
-            TopicPartition(topology.changelog(name), id_.partition): topology.stores[name].create(
-                state.storage(name), log_nothing
-            )
-            for name in subtopology.stores
-        }
+        self._store_names = subtopology.stores
+        self.stores = self._create_stores()
         """The stores by changelog partition."""
         self.committed: Mapping[TopicPartition, int] = {}
         """The committed offsets of the inputs, at which the task will continue."""
@@ -52,14 +59,35 @@ class StateCopy:
         """Whether the task starts in this process when its state is restored."""
         self.has_final_limits = False
         """Whether the task can start when all changelogs are read up to `limits`."""
+        self.offsets_to_restore = 0
+        """How many offsets were missing when the final limits were set."""
+
+    def clear(self, changelog_ids: str) -> None:
+        """Delete the state, to restore it from the topics with these ids."""
+        self.state.clear(changelog_ids)
+        self.stores, self.has_records = self._create_stores(), False
+
+    def _create_stores(self) -> dict[TopicPartition, Any]:
+        topology = self.topology
+        return {
+            TopicPartition(topology.changelog(name), self.id.partition): topology.stores[name].create(
+                self.state.storage(name), log_nothing
+            )
+            for name in self._store_names
+        }
 
 
 class Restorer:
     """Keeps copies of state up to date while `run` is running."""
 
-    def __init__(self, consumer: Consumer[bytes | None, bytes | None], group_id: str) -> None:
+    def __init__(
+        self,
+        consumer: Consumer[bytes | None, bytes | None],
+        group_id: str,
+        listener: Callable[[RestoreProgress], object] | None = None,
+    ) -> None:
         """`consumer` reads committed records, and has no group."""
-        self._consumer, self._group_id = consumer, group_id
+        self._consumer, self._group_id, self._listener = consumer, group_id, listener
         self.copies: dict[TaskId, StateCopy] = {}
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
         """The copies whose changelogs are read now."""
@@ -91,6 +119,7 @@ class Restorer:
             copy for copy in self.copies.values() if copy.has_final_limits and self._is_restored(copy)
         ]
         for copy in complete:
+            self._report_progress(copy)
             if copy.has_records and not copy.committed:
                 _log.warning(_NO_OFFSETS, copy.id, self._group_id)
         return [self.remove(copy.id) for copy in complete]
@@ -124,39 +153,56 @@ class Restorer:
         ends = (await find_offsets(cluster, dict.fromkeys(changelogs, LATEST))).complete()
         if self.copies.get(copy.id) is not copy or copy.becomes_active != becomes_active:
             return  # the assignment has changed meanwhile
-        new = [name for name in changelogs if name not in self._by_changelog]
-        self._by_changelog |= dict.fromkeys(changelogs, copy)
-        self._consumer.assign(self._by_changelog)
-        for name in changelogs:
-            end = min(ends[name].offset, copy.limits.get(name, ends[name].offset))
-            known = copy.state.offsets.get(name, 0)
-            copy.has_records |= known > 0 and name not in copy.inputs
-            if becomes_active and known > end:
-                raise TopologyError(
-                    f"The state of task {copy.id} in state_dir has more records than {name}. Was this topic "
-                    "deleted, or were offsets of the group changed? Delete state_dir to restore the state."
-                )
-            if name in new:
-                self._consumer.seek(name, max(firsts[name].offset, known))
-            if becomes_active:
-                copy.limits[name] = end
-        self._consumer.resume(changelogs)
-        missing = (
-            sum(copy.limits[name] - self._position(name) for name in changelogs) if becomes_active else 0
-        )
-        if missing > 0:
-            _log.info("Task %s reads %d records of its changelogs", copy.id, missing)
-        copy.has_final_limits = becomes_active
+        limits = {name: min(end.offset, copy.limits.get(name, end.offset)) for name, end in ends.items()}
+        is_ahead = any(copy.state.offsets.get(name, 0) > limit for name, limit in limits.items())
+        ids = changelog_ids(cluster, changelogs)
+        if ids != copy.state.changelog_ids or (becomes_active and is_ahead):
+            if any(copy.state.offsets.values()):
+                _log.warning(_STALE, copy.id)
+            copy.clear(ids)
+            if copy in self._by_changelog.values():  # the consumer is still at the old offsets
+                self.add(self.remove(copy.id), becomes_active=becomes_active)
+                return
+        self._assign(copy, {name: first.offset for name, first in firsts.items()})
+        if becomes_active:
+            copy.limits, copy.has_final_limits = limits, True
+            copy.offsets_to_restore = self._missing_offsets(copy)
+            self._report_progress(copy)
         self._changed.set()
 
+    def _assign(self, copy: StateCopy, start_offsets: Mapping[TopicPartition, int]) -> None:
+        """Let the consumer read the changelogs of a copy, from the offsets that its state has reached."""
+        new = [name for name in copy.stores if name not in self._by_changelog]
+        self._by_changelog |= dict.fromkeys(copy.stores, copy)
+        self._consumer.assign(self._by_changelog)
+        for name in new:
+            known = copy.state.offsets.get(name, 0)
+            copy.has_records |= known > 0 and name not in copy.inputs
+            self._consumer.seek(name, max(start_offsets[name], known))
+        self._consumer.resume(copy.stores)
+
+    def _missing_offsets(self, copy: StateCopy) -> int:
+        return sum(max(0, limit - self._position(name)) for name, limit in copy.limits.items())
+
+    def _report_progress(self, copy: StateCopy) -> None:
+        """Log the progress and call the listener, if the task waits for its state."""
+        total = copy.offsets_to_restore
+        if copy.has_final_limits and total:
+            progress = RestoreProgress(copy.id, total - self._missing_offsets(copy), total)
+            _log.info("%s", progress)
+            if self._listener is not None:
+                self._listener(progress)
+
     async def _follow_committed_offsets(self) -> None:
-        """Update the limits of copies every second.
+        """Report progress and update the limits of copies every second.
 
         The changelog of a table can be an input topic. Its copy must not contain records that the task has
         not processed yet, so it is only read up to the committed offset.
         """
         while True:
             await asyncio.sleep(_LIMITS_INTERVAL_S)
+            for copy in self.copies.values():
+                self._report_progress(copy)
             await self._update_limits([copy for copy in self.copies.values() if not copy.becomes_active])
             self._consumer.resume(self._consumer.paused())
 

@@ -14,6 +14,7 @@ from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.link.admin.committed_offsets import fetch_offsets
 from ottla.model.errors import ApiError, ErrorCode
+from ottla.streams.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.global_tables import GlobalTables
 from ottla.streams.group.background_thread import run_in_background_thread
 from ottla.streams.group.member import MemberDescription
@@ -28,6 +29,7 @@ from ottla.streams.queries.server import QueryServer
 from ottla.streams.restoring import Restorer
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.views import ReadableStore
+from ottla.streams.state_directory import StateDirectory
 from ottla.streams.stored_formats import check_formats
 from ottla.streams.task import Task
 from ottla.streams.task_executor import TaskExecutor
@@ -67,7 +69,7 @@ class Runner:
         self,
         topology: Topology,
         settings: StreamsSettings,
-        process_id: str,
+        directory: StateDirectory,
         worker: int = 1,
         create_state: CreateState | None = None,
         run_heartbeats: Callable[[Work], Work] = run_in_background_thread,
@@ -77,9 +79,9 @@ class Runner:
         `run_heartbeats` runs a coroutine that continues while a step blocks the event loop.
         """
         self._run_heartbeats = run_heartbeats
-        self._create_state = create_state or open_state(settings, topology)
+        self._create_state = create_state or open_state(settings, topology, directory.path)
         self._topology, self._settings = topology, settings
-        self._process_id, self._worker = process_id, worker
+        self._path, self._process_id, self._worker = directory.path, directory.process_id, worker
         self.endpoint: Endpoint | None = None
         """Where this process answers queries."""
         if settings.endpoint is not None:
@@ -127,7 +129,7 @@ class Runner:
         process_id, instance_id = self._process_id, self._settings.group_instance_id
         if instance_id is not None:
             instance_id = f"{instance_id}-{self._worker}"
-            if self._settings.state_dir is None:
+            if self._settings.state_store == "memory":
                 process_id = instance_id  # a new one would cause a rebalance
         description = MemberDescription(
             application_id,
@@ -144,7 +146,7 @@ class Runner:
             if consumers is None:
                 return
             consumer, changelog_consumer, global_consumer = consumers
-            restorer = Restorer(changelog_consumer, application_id)
+            restorer = Restorer(changelog_consumer, application_id, self._settings.restore_listener)
             self._manager = TaskManager(
                 self._topology,
                 self._settings,
@@ -168,6 +170,8 @@ class Runner:
             background.start(restorer.run())
             background.start(self.global_tables.run(global_consumer))
             background.start(self._purge(consumer.cluster, self._manager))
+            if self._path is not None:
+                background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, f"{application_id}-{member_id}")
 
@@ -176,6 +180,8 @@ class Runner:
         consumers = [await stack.enter_async_context(self._create_consumer()) for _ in range(3)]
         committed = await consumers[0].cluster.call(fetch_offsets(self._topology.application_id, None))
         check_formats(self._topology, decode_metadata(each.metadata for each in committed.values()).formats)
+        if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
+            await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
         await self.global_tables.restore(consumers[-1])
         return consumers
 

@@ -1,13 +1,15 @@
 """Settings of an application."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, fields
 from typing import Any, Literal, get_args
 
 from ottla.link.settings import ClientSettings, check_choice, read_address
+from ottla.streams.restore_progress import RestoreProgress
 
 ProcessingGuarantee = Literal["exactly_once_v2", "at_least_once"]
 
-StateDatabase = Literal["lmdb", "rocksdb"]
+StateDatabase = Literal["lmdb", "rocksdb", "memory"]
 
 
 class UnusableSetting(ValueError):
@@ -24,10 +26,16 @@ class StreamsSettings(ClientSettings):
     """How long a transaction accepts new records. Consumers see the results when it is committed."""
     errors_dead_letter_queue_topic_name: str | None = None
     """Topic for records that can't be decoded or processed. Without one, they end the application."""
-    state_dir: str | None = None
-    """Folder for the state of tables. By default, it is in memory, and restored from Kafka at each start."""
     state_store: StateDatabase = "lmdb"
-    """The database in `state_dir`. LMDB is faster, RocksDB allows long keys."""
+    """Where the state of tables is. RocksDB allows long keys. State in memory is restored at each start."""
+    state_dir: str | None = None
+    """Folder for state on disk. By default, each program gets a private one in the temporary directory."""
+    state_cleanup_delay_ms: int = 600_000
+    """How long the state of a task stays on disk after the task has moved to another program."""
+    state_cleanup_dir_max_age_ms: int | None = None
+    """At the start, state that was not used for this time is deleted and restored again (KIP-1259)."""
+    restore_listener: Callable[[RestoreProgress], object] | None = None
+    """Called when a task begins to restore its state, every second meanwhile, and when it has finished."""
     group_instance_id: str | None = None
     """A name that this process has after each restart, so that it gets its partitions back (KIP-345)."""
     application_server: str | None = None
@@ -44,6 +52,8 @@ class StreamsSettings(ClientSettings):
         check_choice("processing_guarantee", self.processing_guarantee, get_args(ProcessingGuarantee))
         check_choice("state_store", self.state_store, get_args(StateDatabase))
         _ = self.addresses, self.endpoint  # both raise ValueError
+        if self.state_dir is not None and self.state_store == "memory":
+            raise ValueError("State in memory needs no folder. Leave out state_dir or state_store.")
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
         if self.replication_factor < 1 and self.replication_factor != -1:

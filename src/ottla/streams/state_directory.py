@@ -1,46 +1,91 @@
 """The folder with the state of an application, which only one program uses at a time."""
 
 import fcntl
+import os
+import stat
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
+from tempfile import gettempdir
+from typing import NamedTuple, TextIO
 
 from ottla.client.ports import current_ports
 from ottla.model.uuid import uuid_text
-from ottla.streams.settings import UnusableSetting
+from ottla.streams.settings import StreamsSettings, UnusableSetting
+
+
+class StateDirectory(NamedTuple):
+    """The state directory of this program."""
+
+    path: Path | None
+    """None if the state is in memory."""
+    process_id: str
+    """Its id in the group. This is stored, so that a killed program gets its tasks back at once."""
 
 
 @contextmanager
-def process_id(state_dir: str | None, application_id: str) -> Iterator[str]:
-    """Yield the id of this program in its group.
+def locked_state_directory(settings: StreamsSettings, application_id: str) -> Iterator[StateDirectory]:
+    """Lock the folder in `state_dir`, or without this setting the first free one in the temporary directory.
 
-    It is stored in the state directory, so that a program that was killed gets its tasks back immediately.
-    Raises UnusableSetting, for example if another program uses the same state directory.
+    Raises UnusableSetting, for example if another program uses the same `state_dir`.
     """
-    new = uuid_text(current_ports().entropy.uuid())
-    if state_dir is None:
-        yield new
+    new_id = uuid_text(current_ports().entropy.uuid())
+    if settings.state_store == "memory":
+        yield StateDirectory(None, new_id)
         return
-    directory = Path(state_dir) / application_id
+    for number in count(1):
+        path = Path(settings.state_dir or _default_root() / str(number)) / application_id
+        with _open_id_file(path) as file:
+            if _try_lock(file):
+                file.seek(0)
+                known_id = file.read()
+                if not known_id:
+                    file.write(new_id)
+                    file.flush()
+                yield StateDirectory(path, known_id or new_id)
+                return
+        if settings.state_dir:
+            raise UnusableSetting(
+                f"Another program uses {path}. Choose another state_dir, or start one program with "
+                "`run --processes 2` to have several processes."
+            )
+
+
+def existing_state_directories(settings: StreamsSettings, application_id: str) -> list[Path]:
+    """Return the folders that programs with these settings have created on this machine."""
+    if settings.state_store == "memory":
+        return []
+    parents = [Path(settings.state_dir)] if settings.state_dir else sorted(_default_root().iterdir())
+    return [parent / application_id for parent in parents if (parent / application_id).exists()]
+
+
+def _default_root() -> Path:
+    """Return a folder in the temporary directory that only this user can access. Raises UnusableSetting."""
+    try:
+        root = Path(gettempdir()) / f"ottla-streams-{os.getuid()}"
+        root.mkdir(mode=0o700, exist_ok=True)
+    except OSError as error:
+        raise UnusableSetting(f"There is no folder for the state: {error}. Set state_dir.") from None
+    found = root.lstat()
+    if found.st_uid != os.getuid() or found.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+        raise UnusableSetting(f"Other users can access {root}. Delete it, or set state_dir.")
+    return root
+
+
+def _open_id_file(directory: Path) -> TextIO:
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        file = (directory / "process-id").open("a+")
+        return (directory / "process-id").open("a+")
     except OSError as error:
-        text = (
+        raise UnusableSetting(
             f"The state directory {directory} can't be written: {error.strerror}. Choose another state_dir."
-        )
-        raise UnusableSetting(text) from None
-    with file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise UnusableSetting(
-                f"Another program uses {directory}. Choose another state_dir, or start one program with "
-                "`run --processes 2` to have several processes."
-            ) from None
-        file.seek(0)
-        known = file.read()
-        if not known:
-            file.write(new)
-            file.flush()
-        yield known or new
+        ) from None
+
+
+def _try_lock(file: TextIO) -> bool:
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True

@@ -23,17 +23,14 @@ CreateState = Callable[[TaskId, Subtopology], TaskState]
 """Opens the state of a task."""
 
 
-def open_state(settings: StreamsSettings, topology: Topology) -> CreateState:
-    """Return the function that opens the state in `state_dir`, or in memory if there is none."""
+def open_state(settings: StreamsSettings, topology: Topology, directory: Path | None) -> CreateState:
+    """Return the function that opens the state in `directory`, or in memory if there is none."""
 
     def open_(id_: TaskId, subtopology: Subtopology) -> TaskState:
-        if settings.state_dir is None or not subtopology.stores:
+        if directory is None or not subtopology.stores:
             return MemoryState()
-        directory = Path(settings.state_dir) / topology.application_id / str(id_)
-        formats = disk_formats(topology, subtopology)
-        if settings.state_store == "rocksdb":
-            return RocksState(directory, formats)
-        return DiskState(directory, formats)
+        database = RocksState if settings.state_store == "rocksdb" else DiskState
+        return database(directory / str(id_), disk_formats(topology, subtopology))
 
     return open_
 

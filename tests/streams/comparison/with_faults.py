@@ -15,7 +15,7 @@ Results = list[tuple[str, bytes | None, bytes | None, int]]
 
 def results_with_and_without_faults(name: str, seed: int) -> tuple[Results, Results]:
     """Run a topology twice with the same input. With an even seed, its state is on disk."""
-    app = App("app", state_dir=None if seed % 2 else "state")
+    app = App("app", state_store="memory" if seed % 2 else "lmdb")
     TOPOLOGIES[name](app)
     records, plain = list(inputs(seed, count=40)), TopologyTestDriver(app)
     _send(plain, app.topology, records)

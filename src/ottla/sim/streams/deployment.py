@@ -73,7 +73,7 @@ class Deployment:
         self._settings = StreamsSettings(
             processing_guarantee=settings.processing_guarantee,
             errors_dead_letter_queue_topic_name=settings.errors_dead_letter_queue_topic_name,
-            state_dir=settings.state_dir,
+            state_store=settings.state_store,
             group_instance_id=settings.group_instance_id,
             transaction_timeout_ms=settings.transaction_timeout_ms,
             **members.settings(topology.application_id),

@@ -15,6 +15,7 @@ from ottla.sim.streams.state_directory import SimStateDirectory
 from ottla.sim.world import SimWorld
 from ottla.streams.runner import Runner, Work
 from ottla.streams.settings import StreamsSettings
+from ottla.streams.state_directory import StateDirectory
 from ottla.streams.topology import Topology
 
 SESSION_S: Final = 2.0
@@ -94,10 +95,9 @@ class SimProcess:
         self._starts += 1
         self._main_thread = f"{self.name}.{self._starts}"
         self._heartbeat_thread = f"{self._main_thread}.heartbeats"
-        create_state = None if self._settings.state_dir is None else self._directory.open
-        self.runner = Runner(
-            self._topology, self._settings, self._directory.id, 1, create_state, self._run_heartbeats
-        )
+        create_state = None if self._settings.state_store == "memory" else self._directory.open
+        directory = StateDirectory(None, self._directory.id)
+        self.runner = Runner(self._topology, self._settings, directory, 1, create_state, self._run_heartbeats)
         self._running = self._world.loop.create_task(self._run(), context=self._context(self._main_thread))
 
     async def _run(self) -> None:
@@ -127,7 +127,7 @@ class SimProcess:
             if fault is ProcessFault.KILL:
                 self._world.network.break_all(thread)
             self._world.network.power_off(thread)
-        if fault is ProcessFault.REPLACE or self._settings.state_dir is None:
+        if fault is ProcessFault.REPLACE or self._settings.state_store == "memory":
             self._directory = SimStateDirectory()
 
     async def _freeze(self, threads: list[str], lasts_s: float) -> None:

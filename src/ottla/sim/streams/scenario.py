@@ -79,7 +79,7 @@ class CountingApplication:
     async def run(self) -> None:
         app = App(
             GROUP,
-            state_dir=self._random.choice([None, "state", "state"]),
+            state_store="memory" if self._random.random() < 0.3 else "lmdb",
             group_instance_id=self._random.choice([None, None, "static"]),
             max_poll_interval_ms=_STUCK_AFTER_MS,
             **self._settings("application"),

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ottla.model.ids import TopicPartition
-from ottla.streams.state.state_folder import decode_offset, encode_offset, prepare_folder
+from ottla.streams.state.state_folder import StateFolder, decode_offset, encode_offset
 
 _SIZE_MAX: Final = 2**36
 """Address space that is reserved for each task. Files only take the space that they need."""
@@ -24,17 +24,21 @@ class DiskState:
     """
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
-        """`stores` are their formats, by name. Raises ModuleNotFoundError if `lmdb` is not installed."""
-        self._directory, self._stores = directory, len(stores)
+        """`stores` are their formats, by name."""
         boot_id = _BOOT_ID.read_text().strip() if _BOOT_ID.exists() else ""
-        prepare_folder(directory, {"boot": boot_id, "stores": stores})
-        self._open(syncs=not boot_id)
+        self._stores, self._syncs = len(stores), not boot_id
+        self._folder = StateFolder(directory, {"boot": boot_id, "stores": stores})
+        self._open()
 
-    def _open(self, *, syncs: bool) -> None:
+    def _open(self) -> None:
         import lmdb
 
         self._environment: Any = lmdb.open(
-            str(self._directory), map_size=_SIZE_MAX, max_dbs=self._stores + 1, sync=syncs, metasync=syncs
+            str(self._folder.path),
+            map_size=_SIZE_MAX,
+            max_dbs=self._stores + 1,
+            sync=self._syncs,
+            metasync=self._syncs,
         )
         self._changes: Any = None
         """The LMDB transaction with the changes since the last commit, if there are any."""
@@ -42,6 +46,15 @@ class DiskState:
         with self._environment.begin(db=self._offsets) as reading:
             self.offsets = dict(decode_offset(*item) for item in reading.cursor())
             """The next offset to restore, for each changelog."""
+
+    @property
+    def changelog_ids(self) -> str:
+        return self._folder.changelog_ids
+
+    def clear(self, changelog_ids: str) -> None:
+        self._close_database()
+        self._folder.clear(changelog_ids)
+        self._open()
 
     def storage(self, store: str) -> "DiskStorage":
         return DiskStorage(self, self._environment.open_db(b"store " + store.encode()))
@@ -69,6 +82,10 @@ class DiskState:
 
     def close(self) -> None:
         """Discard changes that were not committed."""
+        self._close_database()
+        self._folder.close()
+
+    def _close_database(self) -> None:
         if self._changes is not None:
             self._changes.abort()
         self._environment.close()
@@ -87,8 +104,8 @@ class DiskStorage:
     def put(self, key: bytes, value: bytes) -> None:
         if len(key) > _KEY_MAX:
             raise ValueError(
-                f"A key has {len(key)} bytes, but LMDB allows {_KEY_MAX}. Set state_store to 'rocksdb', or "
-                "leave out state_dir."
+                f"A key has {len(key)} bytes, but LMDB allows {_KEY_MAX}. Set state_store to 'rocksdb' or "
+                "'memory'."
             )
         self._state.changes().put(_PREFIX + key, value, db=self._database)
 

@@ -19,6 +19,13 @@ class Journal:
     def offsets(self) -> Mapping[TopicPartition, int]:
         return self._state.offsets
 
+    @property
+    def changelog_ids(self) -> str:
+        return self._state.changelog_ids
+
+    def clear(self, changelog_ids: str) -> None:
+        self._state.clear(changelog_ids)
+
     def storage(self, store: str) -> Storage:
         return _JournaledStorage(self, self._state.storage(store))
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ottla.model.ids import TopicPartition
-from ottla.streams.state.state_folder import decode_offset, encode_offset, prepare_folder
+from ottla.streams.state.state_folder import StateFolder, decode_offset, encode_offset
 from ottla.streams.state.storage import MemoryStorage
 
 _WRITE_BUFFER_BYTES: Final = 16 * 2**20
@@ -26,9 +26,13 @@ class RocksState:
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
         """`stores` are their formats, by name. Raises ModuleNotFoundError if `rocksdict` is not installed."""
+        self._folder, self._stores = StateFolder(directory, {"rocksdb": stores}), stores
+        self._open()
+
+    def _open(self) -> None:
         from rocksdict import Options, Rdict
 
-        prepare_folder(directory, {"rocksdb": stores})
+        directory, stores = self._folder.path, self._stores
         options = Options(raw_mode=True)
         options.create_if_missing(True)
         options.create_missing_column_families(True)
@@ -37,6 +41,15 @@ class RocksState:
         self._storages = {name: RocksStorage(self._database.get_column_family(name)) for name in stores}
         self.offsets = dict(decode_offset(*item) for item in self._database.items())
         """The next offset to restore, for each changelog."""
+
+    @property
+    def changelog_ids(self) -> str:
+        return self._folder.changelog_ids
+
+    def clear(self, changelog_ids: str) -> None:
+        self._close_database()
+        self._folder.clear(changelog_ids)
+        self._open()
 
     def storage(self, store: str) -> "RocksStorage":
         return self._storages[store]
@@ -62,6 +75,10 @@ class RocksState:
 
     def close(self) -> None:
         """Discard changes that were not committed."""
+        self._close_database()
+        self._folder.close()
+
+    def _close_database(self) -> None:
         for storage in self._storages.values():
             storage.close()
         self._database.close()

@@ -1,19 +1,72 @@
 """The folder with the state of a task, and the format of its offsets. All databases share these."""
 
+import fcntl
 import json
+import os
 import shutil
 from pathlib import Path
+from typing import BinaryIO
 
 from ottla.model.ids import TopicPartition
 
 
-def prepare_folder(directory: Path, valid_for: object) -> None:
-    """Create the folder. If it exists, but was created with another `valid_for`, delete its content."""
-    marker, text = directory / "valid-for", json.dumps(valid_for)
-    if directory.exists() and not (marker.exists() and marker.read_text() == text):
-        shutil.rmtree(directory)
-    directory.mkdir(parents=True, exist_ok=True)
-    marker.write_text(text)
+class StateFolder:
+    """The folder of one task. Until `close`, it has a lock that protects it from `delete_if_unused`."""
+
+    def __init__(self, path: Path, valid_for: object) -> None:
+        """Create the folder. If it exists, but was created with another `valid_for`, delete its content."""
+        self.path, self._valid_for = path, json.dumps(valid_for)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        self._lock = _open_lock(path)
+        fcntl.flock(self._lock, fcntl.LOCK_SH)
+        os.utime(self._lock.fileno())
+        if self._read("valid-for") != self._valid_for:
+            self.clear("")
+
+    @property
+    def changelog_ids(self) -> str:
+        """The text that was last passed to `clear`."""
+        return self._read("changelog-ids")
+
+    def clear(self, changelog_ids: str) -> None:
+        """Delete the content. The database must be closed."""
+        _delete(self.path)
+        self.path.mkdir()
+        (self.path / "changelog-ids").write_text(changelog_ids)
+        (self.path / "valid-for").write_text(self._valid_for)
+
+    def close(self) -> None:
+        os.utime(self._lock.fileno())
+        self._lock.close()
+
+    def _read(self, name: str) -> str:
+        file = self.path / name
+        return file.read_text() if file.exists() else ""
+
+
+def delete_if_unused(path: Path, since_s: float) -> bool:
+    """Delete the folder of a task if no process has used it since this Unix time. Returns whether it did."""
+    with _open_lock(path) as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            os.utime(lock.fileno())  # the process can't do this when it is killed
+            return False
+        if os.fstat(lock.fileno()).st_mtime > since_s:
+            return False
+        _delete(path)
+        return True
+
+
+def _open_lock(path: Path) -> BinaryIO:
+    """Open the lock file beside a folder. Its modification time is when the folder was last used."""
+    return path.with_name(f".{path.name}.lock").open("ab")
+
+
+def _delete(path: Path) -> None:
+    (path / "valid-for").unlink(missing_ok=True)  # first, so that a partly deleted folder is never used
+    if path.exists():
+        shutil.rmtree(path)
 
 
 def encode_offset(changelog: TopicPartition, offset: int) -> tuple[bytes, bytes]:

@@ -14,6 +14,13 @@ class TaskState(Protocol):
     def offsets(self) -> Mapping[TopicPartition, int]:
         """The next offset to restore, for each changelog."""
 
+    @property
+    def changelog_ids(self) -> str:
+        """The ids of the topics that the state was restored from. Empty for new state."""
+
+    def clear(self, changelog_ids: str) -> None:
+        """Delete all data and offsets, to restore them from these topics. Call `storage` again afterwards."""
+
     def storage(self, store: str) -> Storage:
         """Return the bytes of one store. Each call returns the same data."""
 
@@ -28,6 +35,10 @@ class MemoryState:
     """State in memory. It is restored from the changelogs at each start."""
 
     def __init__(self) -> None:
+        self.clear("")
+
+    def clear(self, changelog_ids: str) -> None:
+        self.changelog_ids = changelog_ids
         self._storages: dict[str, MemoryStorage] = {}
         self.offsets: dict[TopicPartition, int] = {}
 

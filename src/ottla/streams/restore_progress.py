@@ -1,0 +1,22 @@
+"""The progress of a task that restores its state."""
+
+from typing import Final, NamedTuple
+
+from ottla.streams.group.tasks import TaskId
+
+_BAR_WIDTH: Final = 20
+
+
+class RestoreProgress(NamedTuple):
+    """How many offsets of its changelogs a task has read, of those that it needs before it can start."""
+
+    task: TaskId
+    restored: int
+    total: int
+
+    def __str__(self) -> str:
+        bar = "#" * (_BAR_WIDTH * self.restored // self.total)
+        return (
+            f"Task {self.task} restores its state [{bar:.<{_BAR_WIDTH}}] "
+            f"{self.restored:,} of {self.total:,} records of its changelogs"
+        )

@@ -1,0 +1,122 @@
+"""State on disk is used again after a restart, unless it is outdated."""
+
+import asyncio
+import os
+import tempfile
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from ottla.client import Admin, Producer
+from ottla.streams import App, RestoreProgress, Topic
+from ottla.streams.cleaning import delete_unused_state
+from ottla.streams.reset import reset
+from ottla.streams.settings import StreamsSettings, UnusableSetting
+from ottla.streams.state.disk import DiskState
+from ottla.streams.state_directory import locked_state_directory
+from tests.client.running import run
+from tests.streams.test_running import WordCount
+
+
+def test_programs_without_a_state_dir_get_different_folders_and_find_them_again() -> None:
+    settings = StreamsSettings()
+    with (
+        locked_state_directory(settings, "ward") as first,
+        locked_state_directory(settings, "ward") as second,
+    ):
+        assert first.path != second.path
+    with locked_state_directory(settings, "ward") as again:
+        assert again == first
+
+
+def test_a_default_folder_that_others_can_read_is_refused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    root = tmp_path / f"ottla-streams-{os.getuid()}"
+    root.mkdir()
+    root.chmod(0o755)
+    with pytest.raises(UnusableSetting, match="Other users"):
+        App("ward").run()
+
+
+@pytest.mark.parametrize(("unused_ms", "kept"), [(3_600_000, ["0_0", "0_1"]), (0, ["0_1"])])
+def test_state_is_deleted_if_it_has_been_closed_for_long_enough(
+    tmp_path: Path, unused_ms: int, kept: list[str]
+) -> None:
+    DiskState(tmp_path / "0_0", {}).close()
+    with closing(DiskState(tmp_path / "0_1", {})):
+        asyncio.run(delete_unused_state(tmp_path, unused_ms))
+    assert sorted(each.name for each in tmp_path.iterdir() if each.is_dir()) == kept
+
+
+def test_a_running_application_deletes_the_state_of_other_tasks(ottla_servers: str, tmp_path: Path) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        await words.create_input(partitions=1)
+        DiskState(tmp_path / words.id / "1_7", {}).close()
+        async with words.app(state_dir=str(tmp_path), state_cleanup_delay_ms=10)[0]:
+            while (tmp_path / words.id / "1_7").exists():
+                await asyncio.sleep(0.01)
+
+    run(work)
+
+
+@pytest.mark.parametrize(("max_age_ms", "is_resumed"), [(None, True), (0, False)])
+def test_state_is_resumed_unless_it_is_too_old(
+    ottla_servers: str, max_age_ms: int | None, *, is_resumed: bool
+) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        await words.create_input(partitions=1)
+        await words.send("a b c d e")
+        async with words.app()[0]:
+            await words.results(5)
+        reports: list[RestoreProgress] = []
+        app, counts = words.app(state_cleanup_dir_max_age_ms=max_age_ms, restore_listener=reports.append)
+        async with app:
+            assert len(app.query(counts)) == 5
+        assert (max((each.restored for each in reports), default=0) < 5) == is_resumed
+
+    run(work)
+
+
+def test_state_from_before_a_reset_on_another_machine_is_not_used(ottla_servers: str, tmp_path: Path) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        here, counts = words.app(state_dir=str(tmp_path))
+        elsewhere, _ = words.app(state_store="memory")
+        await words.create_input(partitions=1)
+        await words.send("old")
+        async with here:
+            await words.results(1)
+        await reset(elsewhere.topology, elsewhere.settings, execute=True)
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.delete_topics([words.lines.name])
+        await words.create_input(partitions=1)
+        await words.send("a b c")
+        async with elsewhere:
+            await words.results(4)
+        async with here:
+            assert here.query(counts) == {"a": 1, "b": 1, "c": 1}
+
+    run(work)
+
+
+def test_a_table_is_read_again_after_its_offsets_were_deleted(ottla_servers: str) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        await words.create_input(partitions=1)
+        beds = Topic(words.lines.name, key=str, value=int)
+        app = App(words.id, bootstrap_servers=ottla_servers)
+        app.table(beds, name="beds").to(words.totals)
+        async with Producer(bootstrap_servers=ottla_servers) as producer, app:
+            await producer.send(beds, 12, key="ana")
+            await words.results(1)
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.delete_group(words.id)
+        async with app:
+            assert await words.results(2) == [("ana", 12)] * 2
+
+    run(work)
