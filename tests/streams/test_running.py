@@ -11,6 +11,7 @@ import pytest
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer
 from ottla.link.admin.streams_groups import describe_streams_group
 from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.model.errors import ApiError, ErrorCode
 from ottla.streams import App, Context, Table, TimeWindows, Topic, TopologyError, Windowed, windowed
 from ottla.testing import broker
 from tests.client.running import run
@@ -445,3 +446,44 @@ def test_asynchronous_steps_run_at_the_same_time(bootstrap: str) -> None:
         assert values == list(range(20))
 
     run(work)
+
+
+def test_a_task_continues_with_a_topic_that_was_paused_because_it_was_far_ahead(
+    ottla_servers: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ottla.streams.task_executor._WAITING_RECORDS_MAX", 100)
+
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        early, late = (Topic(f"{words.id}-{name}", key=str, value=int) for name in ("b-early", "a-late"))
+        app = App(words.id, bootstrap_servers=ottla_servers)
+        app.stream(late).merge(app.stream(early)).to(words.totals)
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            for time_ms in range(4_000):
+                await producer.enqueue(
+                    early if time_ms < 2_000 else late, time_ms, key="ana", timestamp_ms=time_ms
+                )
+        async with app:
+            assert [value for _, value in await words.results(4_000)] == [*range(4_000)]
+
+    run(work)
+
+
+def test_a_refused_change_of_state_ends_an_application_without_transactions(ottla_servers: str) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        await words.create_input(partitions=1)
+        app, counts = words.app(processing_guarantee="at_least_once")
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.create_topic(
+                app.topology.changelog("word-counts"), 1, configs={"max.message.bytes": "100"}
+            )
+        await words.send("x" * 200)
+        async with app:
+            while True:
+                app.query(counts)
+                await asyncio.sleep(0.01)
+
+    with pytest.raises(ApiError) as raised:
+        run(work)
+    assert raised.value.code is ErrorCode.MESSAGE_TOO_LARGE

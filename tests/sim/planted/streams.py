@@ -3,13 +3,20 @@
 from collections.abc import Sequence
 from typing import Any
 
+from ottla.client import Consumer
 from ottla.link.admin.committed_offsets import fetch_offsets
+from ottla.link.producer.transactions import ConsumerGroupMetadata
 from ottla.model.ids import TopicPartition
+from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import STREAMS
 from ottla.streams import restoring
+from ottla.streams.group.member import StreamsMember
 from ottla.streams.restoring import Restorer
+from ottla.streams.runner import RawConsumer, Runner
+from ottla.streams.settings import StreamsSettings
 from ottla.streams.task_executor import TaskExecutor
+from ottla.streams.task_manager import TaskManager
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 
 
@@ -31,11 +38,57 @@ def _unstable_offsets_are_used() -> Plant:
     return instead(restoring, "fetch_offsets", fetch_unstable)
 
 
+def _tasks_continue_after_an_aborted_transaction() -> Plant:
+    return instead(TaskManager, "restart", lambda self: None)
+
+
+def _state_is_stored_before_the_transaction_is_committed() -> Plant:
+    process = TaskExecutor._process
+
+    async def process_and_store(self: TaskExecutor) -> None:
+        await process(self)
+        for task in self._changed_tasks:
+            task.state.commit({})
+
+    return instead(TaskExecutor, "_process", process_and_store)
+
+
+def _offsets_are_not_committed() -> Plant:
+    return instead(TaskExecutor, "_offsets_to_commit", lambda self: {})
+
+
+def _former_members_can_commit() -> Plant:
+    return instead(StreamsMember, "identity", property(lambda self: ConsumerGroupMetadata(GROUP)))
+
+
+def _aborted_records_are_read() -> Plant:
+    def create(self: Runner) -> RawConsumer:
+        return Consumer((), **self._settings.client_settings, auto_offset_reset="earliest")
+
+    return instead(Runner, "_create_consumer", create)
+
+
+def _the_changelog_gets_the_first_change_of_each_key() -> Plant:
+    collect = TaskExecutor._collect_changes
+    return instead(TaskExecutor, "_collect_changes", lambda self, changes: collect(self, changes[::-1]))
+
+
+def _results_are_written_without_transactions() -> Plant:
+    return instead(StreamsSettings, "is_exactly_once", False)
+
+
 BUGS = tuple(
-    PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], 1, plant, STREAMS)
-    for plant in (
-        _state_is_not_restored,
-        _changes_of_state_are_not_written,
-        _unstable_offsets_are_used,
+    PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], seed, plant, STREAMS)
+    for plant, seed in (
+        (_state_is_not_restored, 1),
+        (_changes_of_state_are_not_written, 1),
+        (_unstable_offsets_are_used, 1),
+        (_tasks_continue_after_an_aborted_transaction, 1),
+        (_state_is_stored_before_the_transaction_is_committed, 1),
+        (_offsets_are_not_committed, 1),
+        (_former_members_can_commit, 1),
+        (_aborted_records_are_read, 1),
+        (_the_changelog_gets_the_first_change_of_each_key, 1),
+        (_results_are_written_without_transactions, 1),
     )
 )
