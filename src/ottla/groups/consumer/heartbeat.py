@@ -78,10 +78,8 @@ class ConsumerHeartbeat(NamedTuple):
             leave(editor, self.member_id, self.instance_id, self.member_epoch)
             return HeartbeatResponse(self.member_id, self.member_epoch)
         group = context.state.groups.get(self.group_id)
-        if isinstance(group, ConsumerGroup) and self._changes_nothing(group, context):
-            start_session(context, self.group_id, self.member_id, group)
-            interval_ms = context.setting(self.group_id, context.config.group_consumer.heartbeat_interval_ms)
-            return HeartbeatResponse(self.member_id, self.member_epoch, interval_ms)
+        if isinstance(group, ConsumerGroup) and self._keeps_partitions(group, context):
+            return self._renew(group, context)
         return self.run(self._find_or_create_group(context))
 
     def run(self, editor: Editor) -> HeartbeatResponse:
@@ -118,19 +116,32 @@ class ConsumerHeartbeat(NamedTuple):
             and self.owned is not None
         )
 
-    def _changes_nothing(self, group: ConsumerGroup, context: GroupsContext) -> bool:
-        """Return whether the heartbeat only renews the session. Most do, and need no further work."""
-        member = group.members.get(self.member_id)
+    def _keeps_partitions(self, group: ConsumerGroup, context: GroupsContext) -> bool:
+        """Return whether at most the epoch of the member changes. Most heartbeats need no further work."""
+        member, assignment = group.members.get(self.member_id), group.assignment(self.member_id)
         return (
             member is not None
             and (self.rack_id, self.rebalance_timeout_ms, self.topics, self.expression) == (None,) * 4
             and (self.assignor, self.owned, self.classic) == (None,) * 3
             and (member.instance_id, member.client_id, member.client_host, member.expression, member.classic)
             == (self.instance_id, self.client_id, self.client_host, "", None)
-            and self.member_epoch == group.epoch == group.target_epoch
-            and group.assignment(self.member_id).is_reconciled(self.member_epoch)
+            and group.epoch == group.target_epoch
+            and assignment.is_reconciled(self.member_epoch)
+            and (
+                assignment.epoch == group.epoch or assignment.assigned.keys() == group.target(self.member_id)
+            )
             and context.soft.checked_topics.get(self.group_id) is context.image.topics
         )
+
+    def _renew(self, group: ConsumerGroup, context: GroupsContext) -> HeartbeatResponse:
+        """Renew the session, and move the member to the epoch of the group."""
+        if self.member_epoch != group.epoch:
+            assigned = group.assignment(self.member_id).assigned
+            assignment = MemberAssignment(group.epoch, self.member_epoch, MemberState.STABLE, assigned)
+            context.write(assignment_record(self.group_id, self.member_id, assignment))
+        start_session(context, self.group_id, self.member_id, group)
+        interval_ms = context.setting(self.group_id, context.config.group_consumer.heartbeat_interval_ms)
+        return HeartbeatResponse(self.member_id, group.epoch, interval_ms)
 
     def _find_or_create_group(self, context: GroupsContext) -> Editor:
         group = context.find_group(self.group_id)
