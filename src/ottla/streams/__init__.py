@@ -15,6 +15,7 @@ from ottla.streams.dsl import (
     WindowedCogroupedStream,
     WindowedStream,
 )
+from ottla.streams.failures import Failure, log_and_continue
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.state.window_keys import Windowed, windowed
 from ottla.streams.test_driver import Driver, TopologyTestDriver
@@ -26,6 +27,7 @@ __all__ = [
     "CogroupedStream",
     "Context",
     "Driver",
+    "Failure",
     "GlobalTable",
     "GroupedStream",
     "GroupedTable",
@@ -46,5 +48,6 @@ __all__ = [
     "Windowed",
     "WindowedCogroupedStream",
     "WindowedStream",
+    "log_and_continue",
     "windowed",
 ]

@@ -1,9 +1,9 @@
 """An application: its topology, and how to run it."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from multiprocessing import parent_process
 from typing import Self
@@ -11,6 +11,7 @@ from typing import Self
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.topic import Key, Topic, Value
+from ottla.link.consumer.record import ConsumerRecord
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.pool import Pool
@@ -33,15 +34,23 @@ class App:
 
     @reading_configured_by(StreamsSettings)
     def __init__(self, application_id: str, settings: StreamsSettings) -> None:
-        self.topology = Topology(application_id)
+        self.topology = Topology(application_id, can_skip_records=settings.can_skip_records)
         self.settings = settings
         self._runner: Runner | None = None
         self._running: asyncio.Task[None] | None = None
         self._exit = ExitStack()
 
-    def stream(self, *topics: Topic[Key, Value]) -> Stream[Key, Value]:
-        """Read topics."""
-        return Stream(read_stream(self.topology, topics))
+    def stream(
+        self,
+        *topics: Topic[Key, Value],
+        timestamp: Callable[[ConsumerRecord[Key, Value]], int | datetime] | None = None,
+    ) -> Stream[Key, Value]:
+        """Read topics.
+
+        `timestamp` returns the time of a record, as a datetime with a zone or in milliseconds since 1970.
+        Windows, joins and results then use this time instead of the record's timestamp.
+        """
+        return Stream(read_stream(self.topology, topics, timestamp))
 
     def table(
         self,
@@ -50,6 +59,7 @@ class App:
         name: str | None = None,
         ttl: timedelta | None = None,
         history: timedelta | None = None,
+        timestamp: Callable[[ConsumerRecord[Key, Value | None]], int | datetime] | None = None,
     ) -> Table[Key, Value]:
         """Read a topic as a table: the latest value of each key. A null value deletes the key.
 
@@ -59,8 +69,10 @@ class App:
           topic.
         - `history`: the table also keeps earlier values for this duration. A join then combines each record
           of a stream with the value at its timestamp, even if one of them arrives late (KIP-914).
+
+        `timestamp` is as in `stream`. It also gets deletions, whose value is None.
         """
-        return Table(*read_table(self.topology, topic, name, ttl=ttl, history=history))
+        return Table(*read_table(self.topology, topic, name, ttl=ttl, history=history, timestamp=timestamp))
 
     def global_table(self, topic: Topic[Key, Value], *, name: str | None = None) -> GlobalTable[Key, Value]:
         """Read a topic as a table that is complete in each process, for joins with `on`."""

@@ -1,17 +1,17 @@
 """Runs the calls of asynchronous steps."""
 
 import asyncio
-from functools import partial
 from typing import Any
 
-from ottla.streams.dead_letters import run_with_dead_letters
+from ottla.streams.settings import StreamsSettings
+from ottla.streams.skipping import run_or_skip
 from ottla.streams.task import Call, Task
 
 
-async def finish_calls(task: Task, dead_letters: str | None) -> None:
+async def finish_calls(task: Task, settings: StreamsSettings) -> None:
     """Run all calls of a task, and continue with their results in the order of the records.
 
-    Calls for the same key run one after the other. Records whose calls fail go to the topic `dead_letters`.
+    Calls for the same key run one after the other. Records whose calls fail can be skipped.
     """
     while calls := task.take_calls():
         last_of_key: dict[str, asyncio.Task[Any]] = {}
@@ -23,12 +23,17 @@ async def finish_calls(task: Task, dead_letters: str | None) -> None:
         try:
             for call, each in zip(calls, running, strict=True):
                 await asyncio.wait([each])
-                run_with_dead_letters(
-                    task, dead_letters, call.record, partial(task.finish, call, each.result)
-                )
+                _finish(task, settings, call, each)
         finally:
             for each in running:
                 each.cancel()
+
+
+def _finish(task: Task, settings: StreamsSettings, call: Call, done: asyncio.Task[Any]) -> None:
+    if settings.can_skip_records and call.record is not None:
+        run_or_skip(task, settings, lambda _: task.finish(call, done.result), call.record)
+    else:
+        task.finish(call, done.result)
 
 
 async def _run(call: Call, previous: asyncio.Task[Any] | None) -> Any:

@@ -21,7 +21,15 @@ from ottla.streams.state.window_keys import Windowed
 from ottla.streams.steps import Step
 from ottla.streams.table_values import StoredValues, Values
 from ottla.streams.topology import Processor
-from ottla.streams.types import Format, Type, WritableTopic, check_is_function, check_is_topic, format_of
+from ottla.streams.types import (
+    Format,
+    Type,
+    WritableTopic,
+    check_is_function,
+    check_is_function_or_none,
+    check_is_topic,
+    format_of,
+)
 from ottla.streams.windows import (
     JoinWindows,
     SessionWindows,
@@ -154,9 +162,15 @@ class Stream(Generic[K, V]):
         topology.add(Processor(name, (mine.name, others.name), stateless.pass_through))
         return Stream(replace(mine, name=name, has_new_key=mine.has_new_key or others.has_new_key))
 
-    def repartition(self, name: str, *, partitions: int | None = None) -> "Stream[K, V]":
-        """Write the records to the topic `APPLICATION_ID-NAME-repartition`, and read them again."""
-        return Stream(self.step.repartitioned(name, partitions))
+    def repartition(
+        self, name: str, *, partitions: int | None = None, partitioner: Callable[[K, V], int] | None = None
+    ) -> "Stream[K, V]":
+        """Write the records to the topic `APPLICATION_ID-NAME-repartition`, and read them again.
+
+        `partitioner` is as in `to`. Later steps with state need all records of a key in the same partition.
+        """
+        check_is_function_or_none(partitioner)
+        return Stream(self.step.repartitioned(name, partitions, partitioner))
 
     @overload
     def join(
@@ -369,16 +383,25 @@ class Stream(Generic[K, V]):
         step = self.step.then("KSTREAM-PROCESSVALUES-", process_values_with(create), names)
         return Stream(replace(step, value=format_of(None, value, step.name, "value")))
 
-    def to(self, topic: WritableTopic[K, V] | Callable[[K, V], WritableTopic[K, V]]) -> None:
+    def to(
+        self,
+        topic: WritableTopic[K, V] | Callable[[K, V], WritableTopic[K, V]],
+        *,
+        partitioner: Callable[[K, V], int] | None = None,
+    ) -> None:
         """Write the records to a topic.
 
         `topic` can also be a function, which gets the key and value of a record and returns its topic.
+
+        `partitioner` gets the key and value, and returns a number. The partition of the record is this number
+        modulo the number of partitions. By default, the number is the hash of the key.
         """
+        check_is_function_or_none(partitioner)
         check_is_topic(topic)
         if callable(topic):
-            self.step.write_to_chosen("KSTREAM-SINK-", topic)
+            self.step.write_to_chosen("KSTREAM-SINK-", topic, partitioner)
         else:
-            self.step.write("KSTREAM-SINK-", topic.name, topic.key, topic.value)
+            self.step.write("KSTREAM-SINK-", topic.name, topic.key, topic.value, partitioner)
 
 
 class _Groups(Generic[K, V]):
@@ -716,10 +739,12 @@ class Table(Generic[K, V]):
         start = tables.new_values_and_deletions if deletions else tables.new_values
         return Stream(self.step.then("KTABLE-TOSTREAM-", start))
 
-    def to(self, topic: WritableTopic[K, V]) -> None:
-        """Write all new values to a topic, and null for each deleted value."""
+    def to(
+        self, topic: WritableTopic[K, V], *, partitioner: Callable[[K, V | None], int] | None = None
+    ) -> None:
+        """Write all new values to a topic, and null for each deleted value. See `Stream.to`."""
         changes: Stream[Any, Any] = self.to_stream(deletions=True)
-        changes.to(topic)
+        changes.to(topic, partitioner=partitioner)
 
     @property
     def store(self) -> str:

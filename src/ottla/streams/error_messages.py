@@ -9,10 +9,10 @@ from types import TracebackType
 
 from ottla.client.topic import UndecodableRecord
 from ottla.model.errors import KafkaError
+from ottla.streams.failures import WrongResult
 from ottla.streams.pool import WorkerFailed
 from ottla.streams.queries.client import QueryFailed
 from ottla.streams.settings import UnusableSetting
-from ottla.streams.task import WrongResult
 from ottla.streams.topology import TopologyError
 
 _EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting)

@@ -5,6 +5,8 @@ from typing import Any
 
 from ottla.client.consumer import Consumer
 from ottla.model.ids import TopicPartition
+from ottla.streams.settings import StreamsSettings
+from ottla.streams.skipping import record_processor
 from ottla.streams.state.task_state import MemoryState
 from ottla.streams.task import Task
 from ottla.streams.topology import Topology, TopologyError
@@ -13,10 +15,14 @@ from ottla.streams.topology import Topology, TopologyError
 class GlobalTables:
     """The global tables of a process. It reads all partitions of their topics."""
 
-    def __init__(self, topology: Topology) -> None:
+    def __init__(self, topology: Topology, settings: StreamsSettings) -> None:
         subtopologies = [each for each in topology.subtopologies() if each.is_global]
         self.tasks = [Task(topology, each, 0, 0, {}, MemoryState()) for each in subtopologies]
-        self._by_topic = {topic: task for task in self.tasks for topic, _ in task.inputs()}
+        self._by_topic = {
+            topic: (task, record_processor(task, settings))
+            for task in self.tasks
+            for topic, _ in task.inputs()
+        }
         self.stores: Mapping[str, Any] = {
             name: store for task in self.tasks for name, store in task.stores.items()
         }
@@ -45,6 +51,6 @@ class GlobalTables:
 
     async def _update(self, consumer: Consumer[bytes | None, bytes | None], timeout_ms: int | None) -> None:
         for record in await consumer.poll(timeout_ms=timeout_ms):
-            task = self._by_topic[record.topic]
-            task.process(record)
+            task, process = self._by_topic[record.topic]
+            process(record)
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1

@@ -15,6 +15,7 @@ from ottla.model.ids import TopicPartition
 from ottla.streams.group.tasks import Progress, TaskId
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata
 from ottla.streams.restore_progress import RestoreProgress
+from ottla.streams.sources import restore_if_decodable
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.stored_formats import check_formats
@@ -47,6 +48,7 @@ class StateCopy:
         self._store_names = subtopology.stores
         self.stores = self._create_stores()
         """The stores by changelog partition."""
+        self.decoded_tables = topology.decoded_tables(subtopology)
         self.committed: Mapping[TopicPartition, int] = {}
         """The committed offsets of the inputs, at which the task will continue."""
         self.metadata = OffsetMetadata()
@@ -257,6 +259,9 @@ class Restorer:
                 ahead.add(name)
                 self._consumer.pause([name])
                 self._consumer.seek(name, record.offset)
+            elif record.topic in copy.decoded_tables:
+                _, source = copy.decoded_tables[record.topic]
+                restore_if_decodable(copy.stores[name], source, record)
             elif record.key is not None:
                 copy.stores[name].restore(record.key, record.value, record.timestamp)
                 copy.has_records = copy.has_records or name not in copy.inputs

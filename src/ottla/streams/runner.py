@@ -89,7 +89,7 @@ class Runner:
             self.endpoint = Endpoint(host, port + worker - 1)
         self.locator: KeyLocator | None = None
         """Finds the process that has a key. None before this process is a member of the group."""
-        self.global_tables = GlobalTables(topology)
+        self.global_tables = GlobalTables(topology, settings)
         self._manager: TaskManager | None = None
         self._executor: TaskExecutor | None = None
         self._failure: Exception | None = None

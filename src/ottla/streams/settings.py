@@ -5,6 +5,7 @@ from dataclasses import dataclass, fields
 from typing import Any, Literal, get_args
 
 from ottla.link.settings import ClientSettings, check_choice, read_address
+from ottla.streams.failures import ErrorHandler
 from ottla.streams.restore_progress import RestoreProgress
 
 ProcessingGuarantee = Literal["exactly_once_v2", "at_least_once"]
@@ -25,7 +26,9 @@ class StreamsSettings(ClientSettings):
     commit_interval_ms: int = 100
     """How long a transaction accepts new records. Consumers see the results when it is committed."""
     errors_dead_letter_queue_topic_name: str | None = None
-    """Topic for records that can't be decoded or processed. Without one, they end the application."""
+    """Topic for records that can't be decoded or processed, or whose results can't be written."""
+    error_handler: ErrorHandler | None = None
+    """Decides whether such a record is skipped. By default, it is skipped if there is a dead-letter topic."""
     state_store: StateDatabase = "lmdb"
     """Where the state of tables is. RocksDB allows long keys. State in memory is restored at each start."""
     state_dir: str | None = None
@@ -54,6 +57,8 @@ class StreamsSettings(ClientSettings):
         _ = self.addresses, self.endpoint  # both raise ValueError
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no folder. Leave out state_dir or state_store.")
+        if self.error_handler is not None and not callable(self.error_handler):
+            raise TypeError("error_handler must be a function, such as ottla.streams.log_and_continue.")
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
         if self.replication_factor < 1 and self.replication_factor != -1:
@@ -62,6 +67,10 @@ class StreamsSettings(ClientSettings):
     @property
     def is_exactly_once(self) -> bool:
         return self.processing_guarantee == "exactly_once_v2"
+
+    @property
+    def can_skip_records(self) -> bool:
+        return self.error_handler is not None or self.errors_dead_letter_queue_topic_name is not None
 
     @property
     def client_settings(self) -> dict[str, Any]:

@@ -11,6 +11,8 @@ from ottla.client.topic import Topic
 from ottla.streams.processors import stateless
 from ottla.streams.topology import (
     ChoosingSink,
+    Extractor,
+    Partitioner,
     Processor,
     Sink,
     Source,
@@ -18,7 +20,7 @@ from ottla.streams.topology import (
     Topology,
     TopologyError,
 )
-from ottla.streams.types import Format, call_site, check_is_topic, require_serde
+from ottla.streams.types import Format, call_site, check_is_function_or_none, check_is_topic, require_serde
 
 _GENERATED = re.compile(r"KSTREAM.*-\d{10}")
 
@@ -54,7 +56,9 @@ class Step:
         self.topology.add(Processor(name, (self.name,), start, stores, uses_null_keys))
         return replace(self, name=name)
 
-    def repartitioned(self, name: str | None, partitions: int | None = None) -> "Step":
+    def repartitioned(
+        self, name: str | None, partitions: int | None = None, partitioner: Partitioner | None = None
+    ) -> "Step":
         """Write the records to a topic and read them again, so that each key has one partition.
 
         The topic has the name `APPLICATION_ID-NAME-repartition`. Raises TopologyError without a `name`.
@@ -72,28 +76,40 @@ class Step:
         topology.repartition_topics[topic] = partitions
         are_used = partial(topology.uses_null_keys, source)
         topology.add(Processor(between, (self.name,), stateless.skip_null_keys(are_used)))
-        topology.add(Sink(sink, (between,), topic, nullable(key), nullable(value)))
+        topology.add(Sink(sink, (between,), topic, nullable(key), nullable(value), partitioner))
         topology.add(Source(source, (topic,), nullable(key), nullable(value)))
         return replace(self, name=source, has_new_key=False)
 
-    def write(self, prefix: str, topic: str, key: Serde[Any], value: Serde[Any]) -> None:
+    def write(
+        self,
+        prefix: str,
+        topic: str,
+        key: Serde[Any],
+        value: Serde[Any],
+        partitioner: Partitioner | None = None,
+    ) -> None:
         """Add a sink."""
-        self.topology.add(Sink(self.topology.new_name(prefix), (self.name,), topic, key, value))
+        self.topology.add(Sink(self.topology.new_name(prefix), (self.name,), topic, key, value, partitioner))
 
-    def write_to_chosen(self, prefix: str, choose: Callable[[Any, Any], Any]) -> None:
+    def write_to_chosen(
+        self, prefix: str, choose: Callable[[Any, Any], Any], partitioner: Partitioner | None
+    ) -> None:
         """Add a sink that writes each record to the `Topic` that `choose` returns."""
-        self.topology.add(ChoosingSink(self.topology.new_name(prefix), (self.name,), choose))
+        self.topology.add(ChoosingSink(self.topology.new_name(prefix), (self.name,), choose, partitioner))
 
 
-def read_stream(topology: Topology, topics: Sequence[Topic[Any, Any]]) -> Step:
+def read_stream(topology: Topology, topics: Sequence[Topic[Any, Any]], timestamp: Extractor | None) -> Step:
     """Read topics as a stream. All of them must have the same types."""
     if not topics:
         raise TypeError("A stream reads at least one topic.")
+    check_is_function_or_none(timestamp)
     for topic in topics:
         check_is_topic(topic)
     if len({(format_name(topic.key), format_name(topic.value)) for topic in topics}) > 1:
         names = ", ".join(topic.name for topic in topics)
         raise TypeError(f"The topics {names} have different types. Read each as a stream, and merge these.")
     first, name = topics[0], topology.new_name("KSTREAM-SOURCE-")
-    source = topology.add_source(Source(name, tuple(topic.name for topic in topics), first.key, first.value))
+    source = topology.add_source(
+        Source(name, tuple(topic.name for topic in topics), first.key, first.value, timestamp)
+    )
     return Step(topology, source.name, first.key, first.value)

@@ -18,8 +18,8 @@ from ottla.streams.state.versions import VersionedStore
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.steps import Step
 from ottla.streams.table_values import ComputedValues, SourceValues, StoredValues, SuppressedValues, Values
-from ottla.streams.topology import Processor, Source, Store, Topology, TopologyError
-from ottla.streams.types import Format, check_is_topic, require_serde
+from ottla.streams.topology import Extractor, Processor, Source, Store, Topology, TopologyError
+from ottla.streams.types import Format, check_is_function_or_none, check_is_topic, require_serde
 from ottla.streams.windows import check_positive, milliseconds
 
 
@@ -31,16 +31,18 @@ def read_table(
     is_global: bool = False,
     ttl: timedelta | None = None,
     history: timedelta | None = None,
+    timestamp: Extractor | None = None,
 ) -> tuple[Step, SourceValues]:
     """Read a topic as a table. Without a `name`, it only has a store if a later step needs its values."""
     check_is_topic(topic)
+    check_is_function_or_none(timestamp)
     if name is None and (ttl or history):
         raise TopologyError(
             f"The table of {topic.name} has a ttl or a history, so it needs a name. Pass one to this step."
         )
     store_name = name or topology.new_name(f"{topic.name}-STATE-STORE-")
     source = topology.new_name("KSTREAM-SOURCE-")
-    topology.add_source(Source(source, (topic.name,), nullable(topic.key), nullable(topic.value)))
+    topology.add_source(Source(source, (topic.name,), nullable(topic.key), nullable(topic.value), timestamp))
     store = replace(
         table_store(store_name, topic.key, topic.value, topic.name, ttl, history), is_global=is_global
     )

@@ -6,9 +6,13 @@ from typing import Any, Literal, NamedTuple
 
 from ottla.client.topic import UndecodableRecord
 from ottla.link.consumer.record import RawRecord
+from ottla.link.producer.murmur2 import key_hash
 from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
+from ottla.streams.failures import WrongResult
 from ottla.streams.offset_metadata import OffsetMetadata
+from ottla.streams.record_sizes import RECORD_BYTES_MAX, is_too_large
+from ottla.streams.sources import decoded_timestamp, extract_timestamp, restore_if_decodable
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.subscriptions import Response
@@ -18,6 +22,7 @@ from ottla.streams.timers import TimerCallback, Timers
 from ottla.streams.topology import (
     ChoosingSink,
     Node,
+    Partitioner,
     Process,
     Processor,
     SavedTime,
@@ -37,16 +42,12 @@ class Output(NamedTuple):
     value: bytes | None
     timestamp: int
     headers: Sequence[Header] = ()
-    partition_key: bytes | None = None
-    """The part of the key that determines the partition, or None for the whole key."""
+    partition_hash: int | None = None
+    """Replaces the hash of the key: the partition is this number modulo the number of partitions."""
 
 
 Change = tuple[TopicPartition, bytes, bytes | None, int]
 """A change of a store: its changelog, and key, value and timestamp of the record to write there."""
-
-
-class WrongResult(TypeError):
-    """The result of a step does not have the type of the topic that it is written to."""
 
 
 class Call(NamedTuple):
@@ -102,12 +103,16 @@ class Task:
         self.global_stores = global_stores
         self._started: dict[str, Process] = {}
         self._sources = {
-            topology.topic(topic): (node.key.deserialize, node.value.deserialize, forward)
+            topology.topic(topic): (node.key.deserialize, node.value.deserialize, node.timestamp, forward)
             for node in subtopology.nodes
             if isinstance(node, Source)
             for forward in [_TaskContext(self, node).forward]
             for topic in node.topics
         }
+        self.is_global, self._decoded_tables = subtopology.is_global, topology.decoded_tables(subtopology)
+        extracting = {topic: each for topic, each in subtopology.sources.items() if each.timestamp}
+        self.timestamp_of = partial(_timestamp_of, extracting) if extracting else None
+        """Returns the timestamp by which an input record is ordered. None if no input has an extractor."""
 
     def inputs(self) -> list[TopicPartition]:
         """Return the partitions that the task reads."""
@@ -134,14 +139,16 @@ class Task:
 
     def process(self, record: RawRecord) -> None:
         """Process a record. Raises UndecodableRecord or an error of a step, without results in both cases."""
-        decode_key, decode_value, forward = self._sources[record.topic]
+        decode_key, decode_value, extract, forward = self._sources[record.topic]
         outputs, changes, timestamp = len(self._outputs), len(self._changes), record.timestamp
         try:
             key, value = decode_key(record.key), decode_value(record.value)
-        except (TypeError, ValueError) as error:
+        except Exception as error:
             raise UndecodableRecord(
                 record, f"Its key or value does not have the type of the Topic: {error}"
             ) from error
+        if extract is not None:
+            timestamp = extract_timestamp(extract, record, key, value)
         try:
             if timestamp > self._stream_time.ms:
                 self._stream_time.ms = timestamp
@@ -151,6 +158,8 @@ class Task:
             forward(key, value, timestamp)
             self._record, self.headers = None, ()
             self._run_stream_timers(self._stream_time.ms)
+            if self._topology.can_skip_records:
+                self._check_sizes(outputs, changes)
         except Exception as error:
             self._discard(record, outputs, changes, error)
             raise
@@ -161,10 +170,26 @@ class Task:
         self._record, self.headers = call.record, () if call.record is None else call.record.headers
         try:
             call.finish(result())
+            self._check_sizes(outputs, changes)
         except Exception as error:
             self._discard(call.record, outputs, changes, error)
             raise
         self._record, self.headers = None, ()
+
+    def keep_in_table(self, record: RawRecord) -> None:
+        """Apply a skipped record to the table that is a copy of its topic, as a restoration would."""
+        if record.topic in self._decoded_tables:
+            store, source = self._decoded_tables[record.topic]
+            restore_if_decodable(self.stores[store], source, record)
+
+    def _check_sizes(self, outputs: int, changes: int) -> None:
+        """Raise WrongResult if a result after the first `outputs` and `changes` is too large."""
+        for topic, _, key, value, _, headers, _ in self._outputs[outputs:]:
+            if is_too_large(key, value, headers):
+                raise WrongResult(f"A result for the topic {topic} has more than {RECORD_BYTES_MAX} bytes")
+        for changelog, key, value, _ in self._changes[changes:]:
+            if is_too_large(key, value):
+                raise WrongResult(f"A value for {changelog.topic} has more than {RECORD_BYTES_MAX} bytes")
 
     def _discard(self, record: RawRecord | None, outputs: int, changes: int, error: Exception) -> None:
         """Remove the results of a failed record, and add its place to the error.
@@ -228,20 +253,16 @@ class Task:
     def _write(self, sink: Sink) -> Process:
         serialize_key, serialize_value = sink.key.serialize, sink.value.serialize
         topic = self._topology.topic(sink.topic)
-        # In output topics, all windows of a key have the same partition. Repartition topics use the full key.
-        hash_key: Callable[[Any], bytes | None] | None = None
-        new = tuple.__new__
-        if isinstance(sink.key, WindowSerde | SessionSerde) and topic == sink.topic:
-            hash_key = sink.key.key.serialize
+        partitioner, new = _partitioner(sink, is_output=topic == sink.topic), tuple.__new__
 
         def write(key: Any, value: Any, timestamp: int) -> None:
             try:
                 key_bytes, value_bytes = serialize_key(key), None if value is None else serialize_value(value)
-                partition_key = None if hash_key is None else hash_key(key.key)
             except (TypeError, ValueError, AttributeError) as error:
                 raise WrongResult(f"A result for the topic {topic} can't be encoded: {error}") from error
+            partition_hash = None if partitioner is None else partitioner(key, value)
             partition = value.partition if isinstance(value, Response) else None
-            output = topic, partition, key_bytes, value_bytes, timestamp, self.headers, partition_key
+            output = topic, partition, key_bytes, value_bytes, timestamp, self.headers, partition_hash
             self._outputs.append(new(Output, output))  # takes half the time of `Output(…)`
 
         return write
@@ -252,7 +273,8 @@ class Task:
         def write(key: Any, value: Any, timestamp: int) -> None:
             topic = sink.choose(key, value)
             if topic.name not in sinks:
-                sinks[topic.name] = self._write(Sink(sink.name, (), topic.name, topic.key, topic.value))
+                chosen = Sink(sink.name, (), topic.name, topic.key, topic.value, sink.partitioner)
+                sinks[topic.name] = self._write(chosen)
             sinks[topic.name](key, value, timestamp)
 
         return write
@@ -298,6 +320,29 @@ class _TaskContext:
         else:  # the first multiple of the interval that the task had not reached before its start
             first_ms = (self._task.initial_stream_time_ms // interval_ms + 1) * interval_ms
         self._task.timers[clock].add(first_ms, interval_ms, function)
+
+
+def _timestamp_of(extracting: Mapping[str, Source], record: RawRecord) -> int:
+    source = extracting.get(record.topic)
+    return record.timestamp if source is None else decoded_timestamp(source, record) or 0
+
+
+def _partitioner(sink: Sink, *, is_output: bool) -> Partitioner | None:
+    """Return the partitioner of a sink, or None if the producer uses the hash of the key."""
+    if sink.partitioner is not None:
+        return partial(_checked_partition, sink.topic, sink.partitioner)
+    # In output topics, all windows of a key have the same partition. Repartition topics use the full key.
+    if is_output and isinstance(sink.key, WindowSerde | SessionSerde):
+        serialize = sink.key.key.serialize
+        return lambda window, _: key_hash(serialize(window.key) or b"")
+    return None
+
+
+def _checked_partition(topic: str, partitioner: Callable[[Any, Any], object], key: Any, value: Any) -> int:
+    number = partitioner(key, value)
+    if not isinstance(number, int):
+        raise WrongResult(f"The partitioner for the topic {topic} has returned {number!r} instead of an int")
+    return number
 
 
 def _forward_to_all(children: Sequence[Callable[..., None]], key: Any, value: Any, timestamp: int) -> None:

@@ -13,13 +13,12 @@ from ottla.client.producer import Producer
 from ottla.client.producing.deliveries import RecordMetadata
 from ottla.link.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.link.call import raise_error
-from ottla.link.producer.murmur2 import partition_for_key
 from ottla.model.errors import ApiError
 from ottla.model.ids import TopicPartition
 from ottla.streams.async_calls import finish_calls
-from ottla.streams.dead_letters import record_processor
 from ottla.streams.group.membership import Membership
 from ottla.streams.settings import StreamsSettings
+from ottla.streams.skipping import record_processor
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.task import Change, Output, Task
 from ottla.streams.waiting_records import WaitingRecords, partition_of
@@ -38,7 +37,7 @@ class TaskExecutor:
     ) -> None:
         self._consumer, self._producer = consumer, producer
         self._interval_s, self._wall_s = settings.commit_interval_ms / 1000, current_ports().wall_s
-        self._dead_letters = settings.errors_dead_letter_queue_topic_name
+        self._settings = settings
         self._waiting: dict[Task, WaitingRecords] = {}
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
         self._partition_counts: dict[str, int] = {}
@@ -52,7 +51,10 @@ class TaskExecutor:
         self._is_in_transaction = False
 
     def set_tasks(self, tasks: Iterable[Task]) -> None:
-        self._waiting = {task: self._waiting.get(task) or WaitingRecords(task.inputs()) for task in tasks}
+        self._waiting = {
+            task: self._waiting.get(task) or WaitingRecords(task.inputs(), task.timestamp_of)
+            for task in tasks
+        }
         self._by_input = {
             partition: waiting for task, waiting in self._waiting.items() for partition in task.inputs()
         }
@@ -137,13 +139,13 @@ class TaskExecutor:
     async def _process(self) -> None:
         """Process the records that can be processed now, and call the timers that are due."""
         for task, waiting in self._waiting.items():
-            process = record_processor(task, self._dead_letters)
+            process = record_processor(task, self._settings)
             records, offsets = waiting.take_ready(self._is_at_end)
             for record in records:
                 process(record)
             task.offsets |= offsets
             task.advance(int(self._wall_s() * 1000))
-            await finish_calls(task, self._dead_letters)
+            await finish_calls(task, self._settings)
             outputs, changes = task.take_results()
             if records or outputs or changes:
                 self._changed_tasks[task] = None
@@ -172,8 +174,8 @@ class TaskExecutor:
 
     async def _write_outputs(self, outputs: list[Output]) -> None:
         enqueue = self._producer.enqueue
-        for topic, chosen, key, value, timestamp, headers, partition_key in outputs:
-            partition = chosen if partition_key is None else await self._partition(topic, partition_key)
+        for topic, chosen, key, value, timestamp, headers, partition_hash in outputs:
+            partition = chosen if partition_hash is None else await self._partition(topic, partition_hash)
             await enqueue(topic, value, key=key, partition=partition, timestamp_ms=timestamp, headers=headers)
 
     async def _write_changes(self) -> None:
@@ -199,7 +201,7 @@ class TaskExecutor:
         elif result.offset >= 0:
             self._changelog_ends[TopicPartition(result.topic, result.partition)] = result.offset + 1
 
-    async def _partition(self, topic: str, key: bytes) -> int:
+    async def _partition(self, topic: str, hash_: int) -> int:
         if topic not in self._partition_counts:
             self._partition_counts[topic] = len(await self._producer.partitions_for(topic))
-        return partition_for_key(key, self._partition_counts[topic])
+        return hash_ % self._partition_counts[topic]

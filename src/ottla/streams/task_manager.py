@@ -128,7 +128,7 @@ class TaskManager:
     def _create_task(self, copy: StateCopy) -> Task:
         subtopology, state = self._subtopologies[copy.id.subtopology], copy.state
         self._states[copy.id] = state
-        if self._settings.errors_dead_letter_queue_topic_name is not None:
+        if self._settings.can_skip_records:
             state = Journal(state)
         metadata = copy.metadata.with_formats(store_formats(self._topology, subtopology))
         task = Task(

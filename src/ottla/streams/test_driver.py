@@ -11,8 +11,8 @@ from ottla.client.topic import Key, Topic, Value
 from ottla.link.consumer.record import ConsumerRecord, RawRecord
 from ottla.records.records import Header
 from ottla.streams.async_calls import finish_calls
-from ottla.streams.dead_letters import record_processor
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
+from ottla.streams.skipping import record_processor
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.task_state import MemoryState
 from ottla.streams.state.views import StoreView, view
@@ -86,17 +86,17 @@ class TopologyTestDriver(Driver):
     def __init__(self, app: "App") -> None:
         super().__init__()
         topology, subtopologies = app.topology, app.topology.subtopologies()
-        self._dead_letters = dead_letters = app.settings.errors_dead_letter_queue_topic_name
+        self._settings = settings = app.settings
         self._tasks: list[Task] = []
         stores: dict[str, Any] = {}
         for subtopology in sorted(subtopologies, key=lambda each: not each.is_global):
-            state = MemoryState() if dead_letters is None else Journal(MemoryState())
+            state = Journal(MemoryState()) if settings.can_skip_records else MemoryState()
             task = Task(topology, subtopology, 0, 0, stores, state)
             self._tasks.append(task)
             if subtopology.is_global:
                 stores |= task.stores
         self._readers = {
-            topic: (task, record_processor(task, dead_letters))
+            topic: (task, record_processor(task, settings))
             for task in self._tasks
             for topic, _ in task.inputs()
         }
@@ -126,7 +126,7 @@ class TopologyTestDriver(Driver):
 
     def _results(self, task: Task) -> list[Output]:
         if task.has_calls:
-            asyncio.run(finish_calls(task, self._dead_letters))
+            asyncio.run(finish_calls(task, self._settings))
         outputs, changes = task.take_results()
         return outputs + [Output(name.topic, 0, key, value, time) for name, key, value, time in changes]
 

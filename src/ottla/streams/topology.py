@@ -2,7 +2,8 @@
 
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any, Final, Literal, Protocol
 
 from ottla.client.serde import Serde
@@ -15,6 +16,10 @@ Process = Callable[[Any, Any, int], None]
 """Processes a record: its key, its value, and its timestamp in milliseconds."""
 Start = Callable[["ProcessorContext"], Process]
 """Starts a processor in one task. Returns the function that processes its records."""
+Extractor = Callable[[Any], int | datetime]
+"""Returns the timestamp of a decoded `ConsumerRecord`."""
+Partitioner = Callable[[Any, Any], int]
+"""Returns a number for a key and a value. The partition is this number modulo the number of partitions."""
 
 
 _VALID_NAME: Final = re.compile(r"[a-zA-Z0-9._-]+")
@@ -73,6 +78,7 @@ class Source:
     topics: tuple[str, ...]
     key: Serde[Any]
     value: Serde[Any]
+    timestamp: Extractor | None = None
     parents: tuple[str, ...] = ()
     stores: tuple[str, ...] = ()
 
@@ -98,6 +104,7 @@ class Sink:
     topic: str
     key: Serde[Any]
     value: Serde[Any]
+    partitioner: Partitioner | None = None
     stores: tuple[str, ...] = ()
 
 
@@ -108,6 +115,7 @@ class ChoosingSink:
     name: str
     parents: tuple[str, ...]
     choose: Callable[[Any, Any], Any]
+    partitioner: Partitioner | None = None
     stores: tuple[str, ...] = ()
 
 
@@ -145,7 +153,12 @@ class Subtopology:
     @property
     def topics(self) -> list[str]:
         """The topics that it reads."""
-        return sorted({topic for node in self.nodes if isinstance(node, Source) for topic in node.topics})
+        return sorted(self.sources)
+
+    @property
+    def sources(self) -> dict[str, Source]:
+        """The sources by topic."""
+        return {topic: node for node in self.nodes if isinstance(node, Source) for topic in node.topics}
 
     @property
     def stores(self) -> list[str]:
@@ -163,6 +176,8 @@ class Topology:
     """Topics that the application creates, with their number of partitions if the user has chosen it."""
     copartitioned: list[tuple[str, str]] = field(default_factory=list)
     """Pairs of steps whose records are joined by key. Their topics need the same number of partitions."""
+    can_skip_records: bool = False
+    """Whether the inputs can have undecodable records below their committed offsets."""
     _index: int = 0
 
     def new_name(self, prefix: str, given: str | None = None) -> str:
@@ -179,7 +194,7 @@ class Topology:
         """Add a source, or return the one that already reads the same topics."""
         for node in self.nodes.values():
             if isinstance(node, Source) and set(node.topics) & set(source.topics):
-                if (node.topics, node.key, node.value) == (source.topics, source.key, source.value):
+                if node == replace(source, name=node.name):
                     return node
                 both = ", ".join(sorted(set(node.topics) & set(source.topics)))
                 raise TopologyError(
@@ -212,6 +227,15 @@ class Topology:
         """Return the topic to restore a store from."""
         source = self.stores[store].source_topic
         return f"{self.application_id}-{store}-changelog" if source is None else self.topic(source)
+
+    def decoded_tables(self, subtopology: Subtopology) -> dict[str, tuple[str, Source]]:
+        """Return store and source by topic, for tables that must decode their topic to be restored."""
+        stores = {self.stores[name].source_topic: name for name in subtopology.stores}
+        return {
+            topic: (stores[topic], source)
+            for topic, source in subtopology.sources.items()
+            if topic in stores and (self.can_skip_records or source.timestamp is not None)
+        }
 
     def children(self, name: str) -> list[Node]:
         return [node for node in self.nodes.values() if name in node.parents]

@@ -74,6 +74,12 @@ def check_is_function(function: object) -> None:
         )
 
 
+def check_is_function_or_none(function: object) -> None:
+    """Like `check_is_function`, for an optional argument."""
+    if function is not None:
+        check_is_function(function)
+
+
 def check_is_topic(topic: object) -> None:
     """Raise TypeError if `topic` is only the name of a topic."""
     if isinstance(topic, str):

@@ -16,7 +16,10 @@ partition_of: Final = itemgetter(0, 1)
 class WaitingRecords:
     """Fetched records of the partitions that one task reads. The task processes the oldest one first."""
 
-    def __init__(self, partitions: Iterable[TopicPartition]) -> None:
+    def __init__(
+        self, partitions: Iterable[TopicPartition], timestamp_of: Callable[[RawRecord], int] | None = None
+    ) -> None:
+        self._timestamp_of = timestamp_of or attrgetter("timestamp")
         self._waiting: dict[TopicPartition, list[RawRecord]] = {partition: [] for partition in partitions}
 
     def __bool__(self) -> bool:
@@ -49,7 +52,7 @@ class WaitingRecords:
         if len(self._waiting) == 1:
             return [*next(iter(self._waiting.values()))]
         taken: list[RawRecord] = []
-        for record in merge(*self._waiting.values(), key=attrgetter("timestamp")):
+        for record in merge(*self._waiting.values(), key=self._timestamp_of):
             taken.append(record)
             if id(record) in last_known:
                 break

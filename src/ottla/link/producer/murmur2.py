@@ -1,7 +1,7 @@
 """The hash that assigns keys to partitions, as in Kafka's clients."""
 
 _SEED, _FACTOR, _SHIFT = 0x9747B28C, 0x5BD1E995, 24
-_MASK = 0xFFFFFFFF
+_MASK, _POSITIVE = 0xFFFFFFFF, 0x7FFFFFFF
 
 
 def murmur2(data: bytes) -> int:
@@ -20,4 +20,9 @@ def murmur2(data: bytes) -> int:
 
 def partition_for_key(key: bytes, partitions: int) -> int:
     """Return the partition of records with this key, in a topic with this number of partitions."""
-    return (murmur2(key) & 0x7FFFFFFF) % partitions
+    return (murmur2(key) & _POSITIVE) % partitions
+
+
+def key_hash(key: bytes) -> int:
+    """Return the number whose remainder is the partition of this key, for any number of partitions."""
+    return murmur2(key) & _POSITIVE

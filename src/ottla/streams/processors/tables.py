@@ -97,12 +97,15 @@ def replace_values(
         store: KeyValueStore[Any, Any] | None = None if store_name is None else context.store(store_name)
 
         def process(key: Any, change: Change, timestamp: int) -> None:
-            new, old = (None if value is None else function(value) for value in change)
+            new, old = change
+            new = None if new is None else function(new)
             if not sends_old:
                 old = None
             elif store is not None:
                 found = store.get(key)
                 old = None if found is None else found.value
+            elif old is not None:
+                old = function(old)
             if skips_empty and sends_old and new is None and old is None:
                 return
             if store is not None:

@@ -1,0 +1,19 @@
+"""Finds records that the producer would refuse, while their input record can still be skipped."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from ottla.link.producer.batch import record_size
+from ottla.link.producer.settings import ProducerSettings
+from ottla.records.batch import HEADER_SIZE
+from ottla.records.records import Header
+
+RECORD_BYTES_MAX: Final = ProducerSettings.max_request_size - HEADER_SIZE
+_SMALL_BYTES: Final = RECORD_BYTES_MAX // 2
+
+
+def is_too_large(key: bytes | None, value: bytes | None, headers: Sequence[Header] = ()) -> bool:
+    """Return whether a record exceeds `max.request.size`."""
+    if not headers and len(key or b"") + len(value or b"") < _SMALL_BYTES:
+        return False  # the exact size takes longer
+    return record_size(key, value, headers) > RECORD_BYTES_MAX

@@ -1,0 +1,47 @@
+"""Decodes input records for their timestamps, and for tables that are restored from their topic."""
+
+from collections.abc import Callable
+from datetime import UTC, datetime
+from typing import Any, Final
+
+from ottla.client.topic import UndecodableRecord
+from ottla.link.consumer.record import RawRecord
+from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.topology import Source
+from ottla.streams.windows import milliseconds
+
+_EPOCH: Final = datetime.fromtimestamp(0, UTC)
+
+
+def extract_timestamp(extract: Callable[[Any], object], record: RawRecord, key: Any, value: Any) -> int:
+    """Call a timestamp extractor with the decoded record. Returns milliseconds. Raises UndecodableRecord."""
+    try:
+        return _as_timestamp(extract(record._replace(key=key, value=value)))
+    except Exception as error:
+        raise UndecodableRecord(record, f"Its timestamp can't be extracted: {error!r}") from error
+
+
+def _as_timestamp(time: object) -> int:
+    if isinstance(time, datetime) and time.tzinfo is not None:
+        time = milliseconds(time - _EPOCH)
+    if not isinstance(time, int) or not 0 <= time <= TIME_MAX:
+        raise ValueError(f"{time!r} is neither an int of milliseconds since 1970 nor a datetime with a zone")
+    return time
+
+
+def decoded_timestamp(source: Source, record: RawRecord) -> int | None:
+    """Return the timestamp with which a task processes a record, or None if the record is undecodable."""
+    try:
+        key, value = source.key.deserialize(record.key), source.value.deserialize(record.value)
+        if source.timestamp is None:
+            return record.timestamp
+        return extract_timestamp(source.timestamp, record, key, value)
+    except Exception:  # noqa: BLE001  # the task reports the error when it processes the record
+        return None
+
+
+def restore_if_decodable(store: Any, source: Source, record: RawRecord) -> None:
+    """Apply a record to the store of a table that is a copy of its topic."""
+    timestamp = decoded_timestamp(source, record)
+    if record.key is not None and timestamp is not None:
+        store.restore(record.key, record.value, timestamp)

@@ -1,0 +1,110 @@
+"""Records that can't be decoded, processed or written end the application, or are skipped."""
+
+from typing import Any, Literal
+
+import pytest
+
+from ottla.streams import App, Failure, Topic, TopologyTestDriver, log_and_continue
+from ottla.testing.streams import SimulatedTestDriver
+
+NUMBERS, RAW_NUMBERS = Topic("numbers", key=str, value=int), Topic("numbers", key=str, value=bytes)
+TEXTS, FAILED = Topic("texts", key=str, value=str), Topic("failed", key=str)
+TOO_LARGE = 2_000_000
+
+
+def app_with_dead_letters(**settings: Any) -> App:
+    return App("app", errors_dead_letter_queue_topic_name=FAILED.name, **settings)
+
+
+def text_of(length: int) -> str:
+    if length < 0:
+        raise ValueError("negative")
+    return "x" * length
+
+
+def test_a_table_has_the_decodable_records_of_its_topic_before_and_after_restarts() -> None:
+    app = app_with_dead_letters()
+    table = app.table(NUMBERS, name="latest")
+    table.map_values(text_of).to(TEXTS)
+    with SimulatedTestDriver(app) as simulated:
+        for driver in (simulated, TopologyTestDriver(app)):
+            driver.send(NUMBERS, 1, key="undecodable")
+            driver.send(RAW_NUMBERS, b"bad", key="undecodable")
+            driver.send(NUMBERS, -1, key="refused")
+            for number in range(-1, 6):
+                driver.send(NUMBERS, number, key="corrected")
+            assert dict(driver.query(table)) == {"undecodable": 1, "refused": -1, "corrected": 5}
+            assert [key for key, _ in driver.read(FAILED)] == ["undecodable", "refused", "corrected"]
+
+
+def test_a_global_table_skips_an_undecodable_record_without_a_dead_letter() -> None:
+    app = app_with_dead_letters()
+    table = app.global_table(NUMBERS)
+    app.stream(TEXTS)
+    with SimulatedTestDriver(app) as simulated:
+        for driver in (simulated, TopologyTestDriver(app)):
+            driver.send(RAW_NUMBERS, b"bad", key="a")
+            driver.send(NUMBERS, 1, key="b")
+            assert dict(driver.query(table)) == {"b": 1}
+            assert driver.read(FAILED) == []
+
+
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_a_record_whose_result_is_too_large_goes_to_the_dead_letters(*, is_stored: bool) -> None:
+    app = app_with_dead_letters()
+    texts = app.stream(NUMBERS).map_values(text_of)
+    (texts.to_table("latest").map_values(lambda text: text[0]) if is_stored else texts).to(TEXTS)
+    with SimulatedTestDriver(app) as driver:
+        driver.send(NUMBERS, TOO_LARGE, key="a")
+        driver.send(NUMBERS, 1, key="b")
+        assert driver.read(TEXTS) == [("b", "x")]
+        assert driver.read(FAILED) == [("a", TOO_LARGE.to_bytes(8))]
+
+
+def test_a_dead_letter_that_would_be_too_large_only_names_its_record() -> None:
+    app = app_with_dead_letters()
+    app.stream(TEXTS).map_values({"known": 1}.__getitem__)
+    driver = TopologyTestDriver(app)
+    driver.send(TEXTS, text_of(1_040_000), key="a")
+    (letter,) = driver.read_records(Topic(FAILED.name))
+    assert letter.value is None
+    assert dict(letter.headers)["__streams.errors.offset"] == b"0"
+    assert len(repr(letter)) < 100_000
+
+
+def test_the_handler_gets_each_kind_of_failure_and_decides() -> None:
+    kinds = []
+
+    def handle(failure: Failure) -> Literal["continue", "fail"]:
+        kinds.append(failure.kind)
+        return "fail" if failure.record.key == b"important" else "continue"
+
+    app = app_with_dead_letters(error_handler=handle)
+    app.stream(NUMBERS).map_values(text_of).to(TEXTS)
+    driver = TopologyTestDriver(app)
+    driver.send(RAW_NUMBERS, b"bad", key="a")
+    driver.send(NUMBERS, -1, key="b")
+    driver.send(NUMBERS, TOO_LARGE, key="c")
+    assert kinds == ["deserialization", "processing", "production"]
+    with pytest.raises(ValueError, match="negative"):
+        driver.send(NUMBERS, -1, key="important")
+    assert [key for key, _ in driver.read(FAILED)] == ["a", "b", "c"]
+
+
+def test_without_dead_letters_a_skipped_record_is_logged_and_undone(caplog: pytest.LogCaptureFixture) -> None:
+    app = App("app", error_handler=log_and_continue)
+    app.stream(NUMBERS).group_by_key().reduce("sums", int.__add__).map_values(text_of).to(TEXTS)
+    with SimulatedTestDriver(app) as driver:
+        for number in (1, -5, 1):
+            driver.send(NUMBERS, number, key="a")
+        assert driver.read(TEXTS) == [("a", "x"), ("a", "xx")]
+    assert "Skipped numbers-0, offset 1" in caplog.text
+
+
+def test_a_handler_must_be_a_function_that_decides() -> None:
+    with pytest.raises(TypeError, match="must be a function"):
+        app_with_dead_letters(error_handler="continue")
+    app = app_with_dead_letters(error_handler=print)
+    app.stream(NUMBERS)
+    with pytest.raises(TypeError, match="must return 'continue' or 'fail'"):
+        TopologyTestDriver(app).send(RAW_NUMBERS, b"bad", key="a")
