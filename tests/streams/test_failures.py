@@ -1,10 +1,11 @@
 """Records that can't be decoded, processed or written end the application, or are skipped."""
 
+from datetime import timedelta
 from typing import Any, Literal
 
 import pytest
 
-from ottla.streams import App, Failure, Topic, TopologyTestDriver, log_and_continue
+from ottla.streams import App, Failure, TimeWindows, Topic, TopologyTestDriver, log_and_continue
 from ottla.testing.streams import SimulatedTestDriver
 
 NUMBERS, RAW_NUMBERS = Topic("numbers", key=str, value=int), Topic("numbers", key=str, value=bytes)
@@ -108,3 +109,14 @@ def test_a_handler_must_be_a_function_that_decides() -> None:
     app.stream(NUMBERS)
     with pytest.raises(TypeError, match="must return 'continue' or 'fail'"):
         TopologyTestDriver(app).send(RAW_NUMBERS, b"bad", key="a")
+
+
+def test_a_skipped_record_closes_no_window() -> None:
+    app = app_with_dead_letters()
+    windows = app.stream(NUMBERS).group_by_key().windowed_by(TimeWindows(timedelta(seconds=1)))
+    sums = windows.reduce("sums", int.__add__)
+    sums.map_values(text_of)
+    driver = TopologyTestDriver(app)
+    for number, timestamp_ms in ((1, 0), (-1, 1_000_000), (2, 1)):
+        driver.send(NUMBERS, number, key="a", timestamp_ms=timestamp_ms)
+    assert list(driver.query(sums).values()) == [3]

@@ -10,7 +10,7 @@ from ottla.link.consumer.record import RawRecord
 from ottla.streams.failures import Failure, log_and_continue
 from ottla.streams.record_sizes import is_too_large
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.journal import Journal
+from ottla.streams.state.journal import Journal, Reloadable
 from ottla.streams.task import Output, Task
 
 _DETAIL_CHARACTERS_MAX: Final = 20_000
@@ -30,10 +30,11 @@ def run_or_skip(
 ) -> bool:
     """Call `step`, and return whether it has succeeded.
 
-    If it fails, undo its changes of the state and report the record, or raise the error if the handler fails.
+    If it fails, the handler decides: undo its changes and report the record, or raise the error.
     """
     assert isinstance(task.state, Journal), "tasks that can skip records have one"
     task.state.begin()
+    times = [(time, time.ms) for time in task.step_times] if task.step_times else ()
     try:
         step(record)
     except Exception as error:
@@ -41,6 +42,11 @@ def run_or_skip(
         if not _continues(settings, failure):
             raise
         task.state.undo()
+        for time, before_ms in times:
+            time.ms = before_ms
+        for store in task.stores.values():
+            if isinstance(store, Reloadable):
+                store.reload()
         if settings.errors_dead_letter_queue_topic_name is None:
             _warn(failure)
         else:

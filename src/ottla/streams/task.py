@@ -109,6 +109,8 @@ class Task:
             for forward in [_TaskContext(self, node).forward]
             for topic in node.topics
         }
+        self.step_times = [time for time in self._times.values() if time is not self._stream_time]
+        """The saved times of the steps, such as those that close windows."""
         self.is_global, self._decoded_tables = subtopology.is_global, topology.decoded_tables(subtopology)
         extracting = {topic: each for topic, each in subtopology.sources.items() if each.timestamp}
         self.timestamp_of = partial(_timestamp_of, extracting) if extracting else None

@@ -38,7 +38,11 @@ class RecordBuffer(LoggedStore, Generic[K, V]):
     def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log) -> None:
         super().__init__(storage, log)
         self._key, self._value = key, value
-        last = storage.last_key()
+        self.reload()
+
+    def reload(self) -> None:
+        """Read the latest time from the storage. Called again after changes were undone."""
+        last = self._storage.last_key()
         self.latest_ms = -1 if last is None else TIMESTAMP.unpack_from(last)[0]
         """The latest timestamp of all records."""
 

@@ -1,10 +1,19 @@
 """Undoes the changes of a record that could not be processed."""
 
 from collections.abc import Iterator, Mapping
+from typing import Protocol, runtime_checkable
 
 from ottla.model.ids import TopicPartition
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.task_state import TaskState
+
+
+@runtime_checkable
+class Reloadable(Protocol):
+    """A store that also keeps a part of its storage in attributes."""
+
+    def reload(self) -> None:
+        """Read this part again, after `Journal.undo` has changed the storage."""
 
 
 class Journal:

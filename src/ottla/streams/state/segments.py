@@ -19,9 +19,13 @@ class Segments:
     def __init__(self, storage: Storage, retention_ms: int) -> None:
         self._storage, self._retention_ms = storage, retention_ms
         self._segment_ms = max(retention_ms // 2, _SEGMENT_MS_MIN)
-        latest = storage.get(_LATEST)
+        self.reload()
+
+    def reload(self) -> None:
+        """Read the latest time from the storage. Called again after changes were undone."""
+        latest = self._storage.get(_LATEST)
         self._latest_ms = -1 if latest is None else int.from_bytes(latest)
-        self._first_live_ms = max(0, self._latest_ms - retention_ms + 1)
+        self._first_live_ms = max(0, self._latest_ms - self._retention_ms + 1)
 
     def get(self, time_ms: int, key: bytes) -> bytes | None:
         return self._storage.get(self._prefix(time_ms) + key) if time_ms >= self._first_live_ms else None

@@ -28,6 +28,7 @@ class SessionStore(Generic[K, V]):
         self._key, self._value, self._log = key, value, log
         self.formats = key, value
         self._segments = Segments(storage, retention_ms)
+        self.reload = self._segments.reload
 
     def get(self, session: Windowed[K]) -> Timestamped[V] | None:
         key, start_ms, end_ms = session

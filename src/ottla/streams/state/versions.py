@@ -37,7 +37,12 @@ class VersionedStore(Generic[K, V]):
         self._history_ms = history_ms
         self._latest = StoragePart(storage, 0)
         self._earlier = Segments(StoragePart(storage, 1), history_ms)
-        stored = storage.get(_STREAM_TIME)
+        self.reload()
+
+    def reload(self) -> None:
+        """Read the latest time from the storage. Called again after changes were undone."""
+        self._earlier.reload()
+        stored = self._storage.get(_STREAM_TIME)
         self._stream_time_ms = -1 if stored is None else int(TIMESTAMP.unpack(stored)[0])
 
     def get(self, key: K, as_of_ms: int | None = None) -> Timestamped[V] | None:

@@ -36,6 +36,7 @@ class WindowStore(Generic[K, V]):
         self._key, self._value, self._log, self._size_ms = key, value, log, size_ms
         self.formats = key, value
         self._segments, self._keeps_duplicates = Segments(storage, retention_ms), keeps_duplicates
+        self.reload = self._segments.reload
         self._number = 0
         if keeps_duplicates:
             keys = (key_bytes for key_bytes, _ in self._segments.range(0, TIME_MAX))
