@@ -2,7 +2,7 @@
 
 from ottla.client.topic import Topic
 from ottla.streams.app import App
-from ottla.streams.context import Context, StateStore, ValuesContext
+from ottla.streams.context import Context, ValuesContext
 from ottla.streams.dsl import (
     CogroupedStream,
     GlobalTable,
@@ -16,6 +16,8 @@ from ottla.streams.dsl import (
     WindowedStream,
 )
 from ottla.streams.failures import Failure, log_and_continue
+from ottla.streams.mock_context import MockContext, MockValuesContext
+from ottla.streams.processor_stores import SessionStateStore, StateStore, WindowStateStore
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.state.window_keys import Windowed, windowed
 from ottla.streams.test_driver import Driver, TopologyTestDriver
@@ -32,8 +34,11 @@ __all__ = [
     "GroupedStream",
     "GroupedTable",
     "JoinWindows",
+    "MockContext",
+    "MockValuesContext",
     "RestoreProgress",
     "SessionCogroupedStream",
+    "SessionStateStore",
     "SessionStream",
     "SessionWindows",
     "SlidingWindows",
@@ -45,6 +50,7 @@ __all__ = [
     "TopologyError",
     "TopologyTestDriver",
     "ValuesContext",
+    "WindowStateStore",
     "Windowed",
     "WindowedCogroupedStream",
     "WindowedStream",

@@ -1,40 +1,34 @@
 """Stores, timers and output of the processors that users write."""
 
-from collections.abc import Callable, Iterator, MutableMapping, Sequence
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import Any, Generic, Literal, Protocol, TypeVar
 
-from ottla.client.serde import Serde, serde_for
 from ottla.records.records import Header
-from ottla.streams.state.expiring import key_value_store
-from ottla.streams.state.key_value import KeyValueStore
-from ottla.streams.topology import Process, ProcessorContext, Start, Store
+from ottla.streams.processor_stores import Opened, ProcessorStore
+from ottla.streams.timers import TimerCallback
+from ottla.streams.topology import Process, ProcessorContext, Start
 from ottla.streams.windows import milliseconds
 
-K = TypeVar("K")
-V = TypeVar("V")
 InKey = TypeVar("InKey", contravariant=True)
 InValue = TypeVar("InValue", contravariant=True)
 OutKey = TypeVar("OutKey")
 OutValue = TypeVar("OutValue")
 
 
-class StateStore(Generic[K, V]):
-    """A store for processors, for example `StateStore("last-seen", key=str, value=int)`.
+class _TaskAccess(Protocol):
+    """The part of `ProcessorContext` that these contexts use."""
 
-    With a `ttl`, a key is deleted when its value has not been set for this duration.
-    """
+    @property
+    def forward(self) -> Process: ...
 
-    def __init__(
-        self,
-        name: str,
-        *,
-        key: type[K] | Serde[K],
-        value: type[V] | Serde[V],
-        ttl: timedelta | None = None,
-    ) -> None:
-        self.name = name
-        self.definition = Store(name, key_value_store(serde_for(key), serde_for(value), ttl))
+    def store(self, name: str) -> Any: ...
+
+    def headers(self) -> Sequence[Header]: ...
+
+    def call_every(
+        self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
+    ) -> None: ...
 
 
 class RecordProcessor(Protocol[InKey, InValue]):
@@ -44,10 +38,10 @@ class RecordProcessor(Protocol[InKey, InValue]):
         """Called for each record."""
 
 
-class _BaseContext:
+class BaseContext:
     """The common part of both kinds of contexts."""
 
-    def __init__(self, task: ProcessorContext) -> None:
+    def __init__(self, task: _TaskAccess) -> None:
         self._task, self._is_in_timer = task, False
         self.timestamp = 0
         """Timestamp of the current record, or current time in a timer, in milliseconds since 1970."""
@@ -57,9 +51,9 @@ class _BaseContext:
         """The headers of the current record."""
         return self._task.headers()
 
-    def store(self, store: StateStore[K, V]) -> "MutableMapping[K, V]":
+    def store(self, store: ProcessorStore[Opened]) -> Opened:
         """Return a store as a dictionary. Each task has the keys of its partition."""
-        return _StoreMapping(self._task.store(store.name), self)
+        return store.open(self._task.store(store.name), self)
 
     def every(
         self,
@@ -83,7 +77,7 @@ class _BaseContext:
         self._task.call_every(milliseconds(interval), call, clock)
 
 
-class Context(_BaseContext, Generic[OutKey, OutValue]):
+class Context(BaseContext, Generic[OutKey, OutValue]):
     """Gives a processor of `Stream.process` its stores, timers and output."""
 
     def forward(self, key: OutKey, value: OutValue, *, timestamp: int | None = None) -> None:
@@ -91,7 +85,7 @@ class Context(_BaseContext, Generic[OutKey, OutValue]):
         self._task.forward(key, value, self.timestamp if timestamp is None else timestamp)
 
 
-class ValuesContext(_BaseContext, Generic[OutValue]):
+class ValuesContext(BaseContext, Generic[OutValue]):
     """Gives a processor of `Stream.process_values` its stores, timers and output."""
 
     key: Any = None
@@ -105,33 +99,6 @@ class ValuesContext(_BaseContext, Generic[OutValue]):
                 "`process_values`: its context has `forward(key, value)`."
             )
         self._task.forward(self.key, value, self.timestamp)
-
-
-class _StoreMapping(MutableMapping[K, V]):
-    """A store as a dictionary. New values have the timestamp of the current record."""
-
-    def __init__(self, store: KeyValueStore[K, V], context: _BaseContext) -> None:
-        self._store, self._context = store, context
-
-    def __getitem__(self, key: K) -> V:
-        found = self._store.get(key)
-        if found is None:
-            raise KeyError(key)
-        return found.value
-
-    def __setitem__(self, key: K, value: V) -> None:
-        self._store.put(key, value, self._context.timestamp)
-
-    def __delitem__(self, key: K) -> None:
-        if self._store.get(key) is None:
-            raise KeyError(key)
-        self._store.put(key, None, self._context.timestamp)
-
-    def __iter__(self) -> Iterator[K]:
-        return (key for key, _ in self._store.items())
-
-    def __len__(self) -> int:
-        return sum(1 for _ in self)
 
 
 def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]]) -> Start:

@@ -10,11 +10,11 @@ from ottla.streams import aggregations, joins, table_steps
 from ottla.streams.context import (
     Context,
     RecordProcessor,
-    StateStore,
     ValuesContext,
     process_values_with,
     process_with,
 )
+from ottla.streams.processor_stores import ProcessorStore
 from ottla.streams.processors import joining, stateless, tables
 from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduction
 from ottla.streams.state.window_keys import Windowed
@@ -349,7 +349,7 @@ class Stream(Generic[K, V]):
     def process(
         self,
         create: Callable[[Context[NewKey, NewValue]], RecordProcessor[K, V]],
-        *stores: StateStore[Any, Any],
+        *stores: ProcessorStore[Any],
         key: Type[NewKey] | None = None,
         value: Type[NewValue] | None = None,
     ) -> "Stream[NewKey, NewValue]":
@@ -369,7 +369,7 @@ class Stream(Generic[K, V]):
     def process_values(
         self,
         create: Callable[[ValuesContext[NewValue]], RecordProcessor[K, V]],
-        *stores: StateStore[Any, Any],
+        *stores: ProcessorStore[Any],
         value: Type[NewValue] | None = None,
     ) -> "Stream[K, NewValue]":
         """Like `process`, for processors that keep the key of each record.
