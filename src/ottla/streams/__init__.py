@@ -15,7 +15,7 @@ from ottla.streams.dsl import (
     WindowedCogroupedStream,
     WindowedStream,
 )
-from ottla.streams.failures import Failure, log_and_continue
+from ottla.streams.failures import BufferFull, Failure, log_and_continue
 from ottla.streams.mock_context import MockContext, MockValuesContext
 from ottla.streams.processor_stores import SessionStateStore, StateStore, WindowStateStore
 from ottla.streams.restore_progress import RestoreProgress
@@ -26,6 +26,7 @@ from ottla.streams.windows import JoinWindows, SessionWindows, SlidingWindows, T
 
 __all__ = [
     "App",
+    "BufferFull",
     "CogroupedStream",
     "Context",
     "Driver",

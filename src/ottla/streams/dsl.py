@@ -704,7 +704,13 @@ class Table(Generic[K, V]):
         return Table(joins.join_tables(self.step, other.step, values, format_, merged, name), values)
 
     def suppress(
-        self, name: str, *, time_limit: timedelta | None = None, idle: timedelta | None = None
+        self,
+        name: str,
+        *,
+        time_limit: timedelta | None = None,
+        idle: timedelta | None = None,
+        max_records: int | None = None,
+        when_full: Literal["fail", "emit"] = "fail",
     ) -> "Table[K, V]":
         """Pass on only the final result of each window, when its grace period is over.
 
@@ -715,9 +721,13 @@ class Table(Generic[K, V]):
         record, set `idle`: when none arrives for this duration, time continues by the clock. Records that
         arrive after their window has ended in this way are left out.
 
-        Changes that are held back are in the store `NAME-store`.
+        Changes that are held back are in the store `NAME-store`. If it has more than `max_records` keys in
+        one task, the application ends with BufferFull. With a `time_limit` and `when_full="emit"`, the oldest
+        changes are passed on early instead.
         """
-        return Table(*table_steps.suppress(self.step, self.values, name, time_limit, idle))
+        return Table(
+            *table_steps.suppress(self.step, self.values, name, time_limit, idle, max_records, when_full)
+        )
 
     def group_by(
         self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None

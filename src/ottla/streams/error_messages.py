@@ -9,13 +9,13 @@ from types import TracebackType
 
 from ottla.client.topic import UndecodableRecord
 from ottla.model.errors import KafkaError
-from ottla.streams.failures import WrongResult
+from ottla.streams.failures import BufferFull, WrongResult
 from ottla.streams.pool import WorkerFailed
 from ottla.streams.queries.client import QueryFailed
 from ottla.streams.settings import UnusableSetting
 from ottla.streams.topology import TopologyError
 
-_EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting)
+_EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull)
 _EXTRAS = {"aiohttp": "streams", "rocksdict": "rocksdb"}
 """What to install for each missing package."""
 _HOW_TO_SKIP = "To skip such records, set errors_dead_letter_queue_topic_name."

@@ -11,6 +11,10 @@ class WrongResult(TypeError):
     """The result of a step can't be written: it is too large, or does not have the type of its topic."""
 
 
+class BufferFull(Exception):
+    """`suppress` holds back more than `max_records`. This ends the application, also with a handler."""
+
+
 class Failure(NamedTuple):
     """An input record, with key and value as bytes, and the error that it has caused."""
 

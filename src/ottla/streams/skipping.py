@@ -7,7 +7,7 @@ from traceback import format_exception
 from typing import Final
 
 from ottla.link.consumer.record import RawRecord
-from ottla.streams.failures import Failure, log_and_continue
+from ottla.streams.failures import BufferFull, Failure, log_and_continue
 from ottla.streams.record_sizes import is_too_large
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.journal import Journal, Reloadable
@@ -39,7 +39,7 @@ def run_or_skip(
         step(record)
     except Exception as error:
         failure = Failure(record, error)
-        if not _continues(settings, failure):
+        if isinstance(error, BufferFull) or not _continues(settings, failure):
             raise
         task.state.undo()
         for time, before_ms in times:

@@ -7,10 +7,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
-from typing import Any
+from typing import Any, get_args
 
 from ottla.client.serde import nullable
 from ottla.client.topic import Topic
+from ottla.link.settings import check_choice
 from ottla.streams.processors import stateless, suppressing, tables
 from ottla.streams.state.expiring import key_value_store
 from ottla.streams.state.pending import PendingStore
@@ -103,7 +104,13 @@ def replace_values(
 
 
 def suppress(
-    table: Step, values: Values, name: str, time_limit: timedelta | None, idle: timedelta | None
+    table: Step,
+    values: Values,
+    name: str,
+    time_limit: timedelta | None,
+    idle: timedelta | None,
+    max_records: int | None,
+    when_full: suppressing.WhenFull,
 ) -> tuple[Step, SuppressedValues]:
     """Hold back changes for `time_limit`. Without one, hold back the changes of windows until their end."""
     key, value = require_serde(table.key, name), require_serde(table.value, name)
@@ -118,11 +125,25 @@ def suppress(
             f"suppress({name!r}) needs a time_limit, because {table.name} is not a table of windows."
         )
     store, is_final = f"{name}-store", time_limit is None
+    bound = _bound(name, max_records, when_full, is_final=is_final)
     table.topology.add_store(Store(store, partial(PendingStore, key, value)))
     suppressed = SuppressedValues(values, store, is_final=is_final)
     idle_ms = None if idle is None else milliseconds(idle)
-    start = suppressing.suppress(store, wait_ms, idle_ms, is_final=is_final)
+    start = suppressing.suppress(store, wait_ms, idle_ms, bound, is_final=is_final)
     return table.then_named(name, start, (store,)), suppressed
+
+
+def _bound(
+    name: str, max_records: int | None, when_full: suppressing.WhenFull, *, is_final: bool
+) -> suppressing.Bound | None:
+    check_choice("when_full", when_full, get_args(suppressing.WhenFull))
+    if when_full == "emit" and (is_final or max_records is None):
+        raise TopologyError(f"suppress({name!r}) needs a time_limit and max_records to emit results early.")
+    if max_records is None:
+        return None
+    if not isinstance(max_records, int) or max_records < 1:
+        raise ValueError(f"max_records is {max_records!r}, but must be an int of at least 1.")
+    return suppressing.Bound(max_records, when_full)
 
 
 def latest_values_store(name: str, key: Format, value: Format, ttl: timedelta | None = None) -> Store:

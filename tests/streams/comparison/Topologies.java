@@ -311,6 +311,9 @@ public class Topologies {
             .count(sessions("counts", Serdes.Long()))
             .suppress(Suppressed.untilWindowCloses(Suppressed.BufferConfig.unbounded()).withName("final")), Serdes.Long()));
         TOPOLOGIES.put("suppress_until_time_limit", b -> write(slow(table(b, "left")).toStream()));
+        TOPOLOGIES.put("suppress_until_full", b -> write(table(b, "left")
+            .suppress(Suppressed.untilTimeLimit(ms(400), Suppressed.BufferConfig.maxRecords(2)).withName("final"))
+            .toStream()));
         TOPOLOGIES.put("suppress_until_time_limit_and_join", b -> {
             KTable<String, String> table = slow(table(b, "right")).mapValues(value -> value + "!");
             write(left(b).leftJoin(table, Topologies::both, Joined.with(TEXT, TEXT, TEXT)));
@@ -329,6 +332,10 @@ public class Topologies {
         TOPOLOGIES.put("stream_join_by_value", b -> write(left(b).selectKey((key, value) -> value).join(right(b),
             Topologies::both, JoinWindows.ofTimeDifferenceAndGrace(ms(40), ms(50)),
             StreamJoined.with(TEXT, TEXT, TEXT).withName("near").withStoreName("near"))));
+        TOPOLOGIES.put("extracted_timestamps", b -> writeWindows(b
+            .stream("left", Consumed.with(TEXT, TEXT).withTimestampExtractor((record, latest) -> 2 * record.timestamp()))
+            .groupByKey(Grouped.with(TEXT, TEXT)).windowedBy(TimeWindows.ofSizeAndGrace(ms(100), ms(50)))
+            .count(windows("counts", Serdes.Long())), Serdes.Long()));
         TOPOLOGIES.put("stream_join_with_itself", b -> {
             KStream<String, String> left = left(b);
             write(left.join(left, Topologies::both, JoinWindows.ofTimeDifferenceAndGrace(ms(40), ms(50)),

@@ -495,6 +495,11 @@ def suppress_until_time_limit(app: App) -> None:
 
 
 @topology
+def suppress_until_full(app: App) -> None:
+    app.table(LEFT).suppress("final", time_limit=ms(400), max_records=2, when_full="emit").to(OUT)
+
+
+@topology
 def suppress_until_time_limit_and_join(app: App) -> None:
     table = slow(app.table(RIGHT)).map_values(exclaim)
     app.stream(LEFT).left_join(table, both).to(OUT)
@@ -603,6 +608,12 @@ def foreign_key_join_of_filtered_tables(app: App) -> None:
 def stream_join_by_value(app: App) -> None:
     left, right = app.stream(LEFT).select_key(identity), app.stream(RIGHT)
     left.join(right, both, within=ms(40), grace=ms(50), name="near").to(OUT)
+
+
+@topology
+def extracted_timestamps(app: App) -> None:
+    grouped = app.stream(LEFT, timestamp=lambda record: 2 * record.timestamp).group_by_key()
+    write_windows(grouped.windowed_by(TimeWindows(ms(100), grace=ms(50))).count("counts"), COUNTS)
 
 
 @topology

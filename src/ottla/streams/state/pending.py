@@ -22,6 +22,8 @@ _CLOSED: Final = b""
 """The key of `closed_ms` in the changelog."""
 _CHANGE: Final = b"\0"
 """Before the keys of changes in the changelog."""
+_COUNTER: Final = b"\2"
+"""The key of added minus removed changes. It is in the storage, so that it is undone together with them."""
 
 
 class PendingChange(NamedTuple, Generic[V]):
@@ -46,6 +48,10 @@ class PendingStore(LoggedStore, Generic[K, V]):
         super().__init__(storage, log)
         self._key, self._value = key, value
         self._changes = TimeOrderedStorage(storage)
+        self._uncounted: int | None = None
+        """The number of changes minus the counter, or None before `start_counting`."""
+        self._oldest_ms = 0
+        """Where the search for the oldest change starts."""
 
     def get(self, key: K) -> PendingChange[V] | None:
         data = self._changes.get(self._key.serialize(key) or b"")
@@ -66,11 +72,33 @@ class PendingStore(LoggedStore, Generic[K, V]):
         if before is not None:
             start_ms = TIMESTAMP.unpack_from(before)[0]
             _, old, _ = _CONTENT.decode(before[_TIMES.size :])
+        elif self._uncounted is not None:
+            self._add_to_counter(1)
         data = _TIMES.pack(start_ms, timestamp) + msgpack.encode((new, old, headers))
         self._change(_CHANGE + key_bytes, data, timestamp)
 
     def remove(self, key: K, timestamp: int) -> None:
         self._change(_CHANGE + (self._key.serialize(key) or b""), None, timestamp)
+        if self._uncounted is not None:
+            self._add_to_counter(-1)
+
+    def start_counting(self) -> None:
+        """Count the restored changes, and keep `count` up to date from now on."""
+        self._uncounted = sum(1 for _ in self._changes.range()) - self._counter()
+
+    @property
+    def count(self) -> int:
+        """The number of changes."""
+        assert self._uncounted is not None, "start_counting is called first"
+        return self._uncounted + self._counter()
+
+    def oldest(self) -> tuple[K, PendingChange[V]]:
+        """Return the change with the earliest `start_ms`. The store must not be empty."""
+        span_ms = 0  # grows in steps, because storages read a whole range at once
+        while (found := next(self.until(self._oldest_ms + span_ms), None)) is None:
+            span_ms = 2 * span_ms + 1
+        self._oldest_ms = found[1].start_ms
+        return found
 
     def until(self, time_ms: int) -> Iterator[tuple[K, PendingChange[V]]]:
         """Iterate over the changes whose `start_ms` is at most `time_ms`, the earliest first."""
@@ -95,6 +123,12 @@ class PendingStore(LoggedStore, Generic[K, V]):
             self._changes.delete(key[1:])
         else:
             self._changes.put(key[1:], value)
+
+    def _counter(self) -> int:
+        return int(self._storage.get(_COUNTER) or 0)
+
+    def _add_to_counter(self, added: int) -> None:
+        self._storage.put(_COUNTER, b"%d" % (self._counter() + added))
 
     def _read(self, data: bytes) -> PendingChange[V]:
         start_ms, timestamp = _TIMES.unpack_from(data)

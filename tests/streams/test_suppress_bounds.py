@@ -1,0 +1,42 @@
+"""`suppress` holds back at most `max_records` keys."""
+
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from ottla.streams import App, BufferFull, TimeWindows, Topic, TopologyTestDriver, log_and_continue
+from tests.streams.comparison.with_faults import results_with_and_without_faults
+
+NUMBERS, HOUR = Topic("numbers", key=str, value=int), timedelta(hours=1)
+
+
+def test_a_full_buffer_emits_the_same_results_after_restarts() -> None:
+    with_faults, without_faults = results_with_and_without_faults("suppress_until_full", seed=2)
+    assert with_faults == without_faults
+
+
+def test_a_full_buffer_ends_the_application_and_skipped_records_do_not_fill_it() -> None:
+    app = App("app", error_handler=log_and_continue)
+    table = app.stream(NUMBERS).to_table("latest")
+    table.suppress("slow", time_limit=HOUR, max_records=2)
+    table.map_values(lambda number: 1 / number)
+    driver = TopologyTestDriver(app)
+    for key, number in (("skipped", 0), ("a", 1), ("b", 1), ("a", 2)):
+        driver.send(NUMBERS, number, key=key)
+    with pytest.raises(BufferFull, match="slow-store holds back more than 2 records"):
+        driver.send(NUMBERS, 1, key="c")
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"max_records": 0}, "at least 1"),
+        ({"max_records": 1, "when_full": "drop"}, "must be one of"),
+        ({"max_records": 1, "when_full": "emit"}, "needs a time_limit"),
+    ],
+)
+def test_a_wrong_bound_is_refused(options: dict[str, Any], message: str) -> None:
+    counts = App("app").stream(NUMBERS).group_by_key().windowed_by(TimeWindows(HOUR)).count("counts")
+    with pytest.raises(ValueError, match=message):
+        counts.suppress("final", **options)
