@@ -42,7 +42,7 @@ def aggregate(
     """Combine the records of each key, or of each key and window."""
     values = StoredValues(name)
     last = step.topology.new_name(f"KSTREAM-{kind}-")
-    before = step.repartitioned(name) if step.has_new_key else step
+    before = step.partitioned_by_key(name)
     store, key, start = _results(step.key, value, windows, ttl, values)
     step.topology.add_store(store)
     return replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value), values
@@ -59,7 +59,7 @@ def aggregate_cogrouped(
 ) -> AggregatedTable:
     """Combine the records of several streams. Each part is a stream and the function that adds a value."""
     values = StoredValues(name)
-    steps = [step.repartitioned(name) if step.has_new_key else step for step, _ in parts]
+    steps = [step.partitioned_by_key(name) for step, _ in parts]
     topology = steps[0].topology
     topology.copartitioned += [(steps[0].name, step.name) for step in steps[1:]]
     store, key, start = _results(steps[0].key, value, windows, ttl, values)

@@ -34,7 +34,11 @@ class App:
 
     @reading_configured_by(StreamsSettings)
     def __init__(self, application_id: str, settings: StreamsSettings) -> None:
-        self.topology = Topology(application_id, can_skip_records=settings.can_skip_records)
+        self.topology = Topology(
+            application_id,
+            can_skip_records=settings.can_skip_records,
+            is_optimized=settings.topology_optimization == "all",
+        )
         self.settings = settings
         self._runner: Runner | None = None
         self._running: asyncio.Task[None] | None = None

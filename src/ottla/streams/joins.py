@@ -37,7 +37,7 @@ def join_stream_with_table(
 
     A `name` is needed if the stream must be repartitioned, or if its records wait for late values (`grace`).
     """
-    step = stream.repartitioned(name) if stream.has_new_key else stream
+    step = stream.partitioned_by_key(name)
     topology, stores, grace_ms = step.topology, values.require_stores(), grace_milliseconds(grace)
     topology.copartitioned.append((step.name, table.name))
     start = joining.join_stream(values, function, is_left=is_left)
@@ -73,8 +73,8 @@ def join_streams(
 
     With `keeps_left`, a left record without a match is joined with None, and with `keeps_right` a right one.
     """
-    left = left.repartitioned(f"{name}-left") if left.has_new_key else left
-    right = right.repartitioned(f"{name}-right") if right.has_new_key else right
+    left = left.partitioned_by_key(f"{name}-left")
+    right = right.partitioned_by_key(f"{name}-right")
     topology, grace_ms = left.topology, grace_milliseconds(grace)
     before_ms, after_ms = milliseconds(within.before), milliseconds(within.after)
     size_ms = before_ms + after_ms
@@ -93,7 +93,10 @@ def join_streams(
         retention_ms=size_ms + grace_ms,
         keeps_duplicates=True,
     )
-    for store, value in ((left_store, left_value), (right_store, right_value)):
+    # In a self-join, the left side has stored each record when the right side gets it.
+    has_one_store = topology.is_optimized and left.name == right.name and not keeps_left
+    stores = {left_store: left_value} if has_one_store else {left_store: left_value, right_store: right_value}
+    for store, value in stores.items():
         topology.add_store(Store(store, partial(window_store, value), None, size_ms + grace_ms))
     unmatched = None
     if keeps_left:
@@ -104,13 +107,15 @@ def join_streams(
 
     def join_side(stream: Step, kind: str, own: str, others: str, *, is_left: bool, keeps: bool) -> str:
         """Store the records of one stream, and join them with those in the other store."""
-        stored = stream.then_named(f"{name}-{kind}-windowed", stream_joining.join_and_store(own), (own,))
+        if own in stores:
+            stream = stream.then_named(f"{name}-{kind}-windowed", stream_joining.join_and_store(own), (own,))
         start = join_both.side(others, is_left=is_left, keeps_unmatched=keeps)
         join = own.removesuffix("-store")
-        return stored.then_named(join, start, (others, *shared), uses_null_keys=keeps).name
+        return stream.then_named(join, start, (others, *shared), uses_null_keys=keeps).name
 
+    right_records = left_store if has_one_store else right_store
     sides = (
-        join_side(left, "this", left_store, right_store, is_left=True, keeps=keeps_left),
+        join_side(left, "this", left_store, right_records, is_left=True, keeps=keeps_left),
         join_side(right, "other", right_store, left_store, is_left=False, keeps=keeps_right),
     )
     merged = f"{name}-merge"

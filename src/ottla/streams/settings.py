@@ -12,6 +12,8 @@ ProcessingGuarantee = Literal["exactly_once_v2", "at_least_once"]
 
 StateDatabase = Literal["lmdb", "rocksdb", "memory"]
 
+Optimization = Literal["reuse.ktable.source.topics", "all"]
+
 
 class UnusableSetting(ValueError):
     """A folder or an address in the settings can't be used, for example because another program uses it."""
@@ -29,6 +31,8 @@ class StreamsSettings(ClientSettings):
     """Topic for records that can't be decoded or processed, or whose results can't be written."""
     error_handler: ErrorHandler | None = None
     """Decides whether such a record is skipped. By default, it is skipped if there is a dead-letter topic."""
+    topology_optimization: Optimization = "reuse.ktable.source.topics"
+    """With `all`, steps of one stream share a repartition topic, and an inner self-join has one store."""
     state_store: StateDatabase = "lmdb"
     """Where the state of tables is. RocksDB allows long keys. State in memory is restored at each start."""
     state_dir: str | None = None
@@ -54,6 +58,7 @@ class StreamsSettings(ClientSettings):
         super().__post_init__()
         check_choice("processing_guarantee", self.processing_guarantee, get_args(ProcessingGuarantee))
         check_choice("state_store", self.state_store, get_args(StateDatabase))
+        check_choice("topology_optimization", self.topology_optimization, get_args(Optimization))
         _ = self.addresses, self.endpoint  # both raise ValueError
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no folder. Leave out state_dir or state_store.")

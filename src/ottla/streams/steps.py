@@ -56,6 +56,17 @@ class Step:
         self.topology.add(Processor(name, (self.name,), start, stores, uses_null_keys))
         return replace(self, name=name)
 
+    def partitioned_by_key(self, name: str | None) -> "Step":
+        """Repartition records that have new keys. An optimized topology does this only once for each step."""
+        if not self.has_new_key:
+            return self
+        if not self.topology.is_optimized:
+            return self.repartitioned(name)
+        sources = self.topology.shared_repartitions
+        if self.name not in sources:
+            sources[self.name] = self.repartitioned(name).name
+        return replace(self, name=sources[self.name], has_new_key=False)
+
     def repartitioned(
         self, name: str | None, partitions: int | None = None, partitioner: Partitioner | None = None
     ) -> "Step":

@@ -57,7 +57,7 @@ def stream_to_table(
 ) -> tuple[Step, SourceValues]:
     """Keep the latest value of each key of a stream."""
     stream.topology.new_name("KSTREAM-TOTABLE-", name)
-    step = stream.repartitioned(name) if stream.has_new_key else stream
+    step = stream.partitioned_by_key(name)
     store = table_store(name, step.key, step.value, ttl=ttl, history=history)
     return keep_latest_values(step, name, store)
 

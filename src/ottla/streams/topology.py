@@ -178,6 +178,10 @@ class Topology:
     """Pairs of steps whose records are joined by key. Their topics need the same number of partitions."""
     can_skip_records: bool = False
     """Whether the inputs can have undecodable records below their committed offsets."""
+    is_optimized: bool = False
+    """Whether steps share repartition topics and stores where they can."""
+    shared_repartitions: dict[str, str] = field(default_factory=dict)
+    """If it is optimized, by step: the source that reads the records of this step, partitioned by key."""
     _index: int = 0
 
     def new_name(self, prefix: str, given: str | None = None) -> str:

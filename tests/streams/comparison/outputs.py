@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 from ottla.link.consumer.record import RawRecord
 from ottla.streams import App, TopologyTestDriver
@@ -41,9 +42,9 @@ def _comparable(line: str) -> str:
     return line.replace(names[0], ", ".join(sorted(names[0].split(", ")))) if names else line
 
 
-def output_of(name: str, records: Sequence[Input]) -> list[str]:
+def output_of(name: str, records: Sequence[Input], **settings: Any) -> list[str]:
     """Run a topology in Python. Return the same lines as Topologies.java."""
-    app = App("app")
+    app = App("app", **settings)
     TOPOLOGIES[name](app)
     driver = TopologyTestDriver(app)
     topics = {topic.name: topic for topic in (LEFT, RIGHT)}
