@@ -164,6 +164,11 @@ def format_name(serde: Serde[Any]) -> str:
     return _FORMAT_NAMES.get(type(serde), type(serde).__name__)
 
 
+def needs_registry(serde: Serde[Any]) -> bool:
+    """Return whether a serde uses a schema registry, also inside `nullable`."""
+    return needs_registry(serde.serde) if isinstance(serde, _Nullable) else isinstance(serde, UsesSchemas)
+
+
 def _checked(data: T, type_: type) -> T:
     if isinstance(_not_null(data), type_):
         return data

@@ -31,6 +31,7 @@ from ottla.streams.topology import (
     Subtopology,
     Topology,
 )
+from ottla.streams.types import check_is_topic
 
 
 class Output(NamedTuple):
@@ -275,6 +276,7 @@ class Task:
         def write(key: Any, value: Any, timestamp: int) -> None:
             topic = sink.choose(key, value)
             if topic.name not in sinks:
+                check_is_topic(topic)
                 chosen = Sink(sink.name, (), topic.name, topic.key, topic.value, sink.partitioner)
                 sinks[topic.name] = self._write(chosen)
             sinks[topic.name](key, value, timestamp)
