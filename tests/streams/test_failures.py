@@ -24,7 +24,7 @@ def text_of(length: int) -> str:
 
 
 def test_a_table_has_the_decodable_records_of_its_topic_before_and_after_restarts() -> None:
-    app = app_with_dead_letters()
+    app = app_with_dead_letters(state_store="memory")
     table = app.table(NUMBERS, name="latest")
     table.map_values(text_of).to(TEXTS)
     with SimulatedTestDriver(app) as simulated:

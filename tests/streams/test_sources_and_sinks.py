@@ -39,7 +39,7 @@ def test_a_record_without_a_valid_time_is_undecodable(time: object) -> None:
 
 
 def test_a_restored_table_has_the_extracted_timestamps() -> None:
-    app = App("app")
+    app = App("app", state_store="memory")
     table = app.table(TIMES, name="latest", history=timedelta(hours=1), timestamp=value_as_time)
     times = range(80, 0, -10)
     with SimulatedTestDriver(app) as driver:
