@@ -9,7 +9,7 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf.timestamp_pb2 import Timestamp
 
-from ottla.client import Consumer, Producer, Topic, UndecodableRecord
+from ottla.client import Consumer, Producer, Topic, UndecodableRecord, nullable
 from ottla.client.schemas import Avro, JsonSchema, Protobuf, SchemaRegistry
 from ottla.client.schemas.registry import RegistryError
 from tests.client.running import run
@@ -29,12 +29,14 @@ def url() -> Iterator[str]:
         yield running
 
 
-@pytest.mark.parametrize("format_", ["avro", "json", "protobuf"])
+@pytest.mark.parametrize("format_", ["avro", "nullable", "json", "protobuf"])
 def test_records_are_written_and_read(ottla_servers: str, topic: str, url: str, format_: str) -> None:
     def a_topic() -> Topic[bytes | None, object]:
         registry = SchemaRegistry(url)
         if format_ == "avro":
             return Topic(topic, value=Avro(registry, VITAL, Vital))
+        if format_ == "nullable":
+            return Topic(topic, value=nullable(Avro(registry, VITAL, Vital)))
         if format_ == "json":
             return Topic(topic, value=JsonSchema(registry, Vital))
         return Topic(topic, value=Protobuf(registry, Timestamp))

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from ottla.client import Admin, Producer
+from ottla.client import Admin, Producer, TopicPartition
+from ottla.client.offsets import delete_before
 from ottla.streams import App, RestoreProgress, Topic
 from ottla.streams.cleaning import delete_unused_state
 from ottla.streams.reset import reset
@@ -118,5 +119,22 @@ def test_a_table_is_read_again_after_its_offsets_were_deleted(ottla_servers: str
             await admin.delete_group(words.id)
         async with app:
             assert await words.results(2) == [("ana", 12)] * 2
+
+    run(work)
+
+
+def test_a_global_table_continues_with_its_state_on_disk(ottla_servers: str) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        await words.create_input(partitions=1)
+        app, beds = words.app()[0], Topic(f"{words.id}-beds", key=str, value=int)
+        table = app.global_table(beds)
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.send(beds, 12, key="ana")
+            async with app:
+                await delete_before(producer.cluster, {TopicPartition(beds.name, 0): 1})
+            await producer.send(beds, 14, key="luis")
+        async with app:
+            assert app.query(table) == {"ana": 12, "luis": 14}
 
     run(work)

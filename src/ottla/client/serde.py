@@ -164,9 +164,11 @@ def format_name(serde: Serde[Any]) -> str:
     return _FORMAT_NAMES.get(type(serde), type(serde).__name__)
 
 
-def needs_registry(serde: Serde[Any]) -> bool:
-    """Return whether a serde uses a schema registry, also inside `nullable`."""
-    return needs_registry(serde.serde) if isinstance(serde, _Nullable) else isinstance(serde, UsesSchemas)
+def schema_serde(serde: "Serde[Any]") -> UsesSchemas | None:
+    """Return `serde`, or the one inside `nullable`, if it needs a schema registry. Otherwise None."""
+    if isinstance(serde, _Nullable):
+        return schema_serde(serde.serde)
+    return serde if isinstance(serde, UsesSchemas) else None
 
 
 def _checked(data: T, type_: type) -> T:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from ottla.client.serde import RawBytes, Serde, UnknownSchema, UsesSchemas, serde_for
+from ottla.client.serde import RawBytes, Serde, UnknownSchema, schema_serde, serde_for
 from ottla.link.consumer.record import ConsumerRecord, RawRecord
 from ottla.model.errors import KafkaError
 
@@ -32,21 +32,22 @@ class Topic(Generic[Key, Value]):
         self.name = name
         self.key: Serde[Any] = RawBytes() if key is None else serde_for(key)
         self.value: Serde[Any] = RawBytes() if value is None else serde_for(value)
-        self.uses_schemas = isinstance(self.key, UsesSchemas) or isinstance(self.value, UsesSchemas)
+        self._schema_serdes = schema_serde(self.key), schema_serde(self.value)
+        self.uses_schemas = any(self._schema_serdes)
 
     def __repr__(self) -> str:
         return f"Topic({self.name!r})"
 
     async def register(self) -> None:
         """Register the schemas of serdes that need this. Called before records are written."""
-        for part, serde in (("key", self.key), ("value", self.value)):
-            if isinstance(serde, UsesSchemas):
+        for part, serde in zip(("key", "value"), self._schema_serdes, strict=True):
+            if serde is not None:
                 await serde.register(f"{self.name}-{part}")
 
     async def look_up_and_deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
         """Load the schemas of a record, and decode it. Raises UndecodableRecord."""
-        for serde, data in ((self.key, record.key), (self.value, record.value)):
-            if isinstance(serde, UsesSchemas) and data is not None:
+        for data, serde in zip((record.key, record.value), self._schema_serdes, strict=True):
+            if serde is not None and data is not None:
                 await serde.look_up(data)
         return self.deserialize(record)
 

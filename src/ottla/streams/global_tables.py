@@ -1,56 +1,79 @@
 """Keeps the global tables of a process up to date."""
 
-from collections.abc import Mapping
+from collections.abc import Callable
 from typing import Any
 
 from ottla.client.consumer import Consumer
+from ottla.link.consumer.record import RawRecord
 from ottla.model.ids import TopicPartition
+from ottla.streams.group.tasks import TaskId
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.skipping import record_processor
-from ottla.streams.state.task_state import MemoryState
 from ottla.streams.task import Task
-from ottla.streams.topology import Topology, TopologyError
+from ottla.streams.task_manager import CreateState
+from ottla.streams.topology import Subtopology, Topology, TopologyError
 
 
 class GlobalTables:
     """The global tables of a process. It reads all partitions of their topics."""
 
-    def __init__(self, topology: Topology, settings: StreamsSettings) -> None:
-        subtopologies = [each for each in topology.subtopologies() if each.is_global]
-        self.tasks = [Task(topology, each, 0, 0, {}, MemoryState()) for each in subtopologies]
-        self._by_topic = {
-            topic: (task, record_processor(task, settings))
-            for task in self.tasks
-            for topic, _ in task.inputs()
-        }
-        self.stores: Mapping[str, Any] = {
-            name: store for task in self.tasks for name, store in task.stores.items()
-        }
-        """The stores by name."""
+    def __init__(
+        self, topology: Topology, settings: StreamsSettings, create_state: CreateState, worker: int
+    ) -> None:
+        """`worker` distinguishes processes with the same state directory. Each has its own copy."""
+        self._topology, self._settings = topology, settings
+        self._create_state, self._worker = create_state, worker
+        self.tasks: list[Task] = []
+        self.stores: dict[str, Any] = {}
+        """The stores by name, after `restore`."""
+        self._by_topic: dict[str, tuple[Task, Callable[[RawRecord], None]]] = {}
 
     async def restore(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         """Read the topics to their current end. Raises TopologyError if one does not exist."""
-        view = await consumer.cluster.refresh(self._by_topic)
-        missing = sorted(topic for topic in self._by_topic if not view.partitions_of(topic))
+        by_topic = {each.topics[0]: each for each in self._topology.subtopologies() if each.is_global}
+        view = await consumer.cluster.refresh(by_topic)
+        missing = sorted(topic for topic in by_topic if not view.partitions_of(topic))
         if missing:
             raise TopologyError(f"Topics that do not exist: [{', '.join(missing)}]. Create them first.")
         partitions = [
-            TopicPartition(topic, partition)
-            for topic in self._by_topic
-            for partition in view.partitions_of(topic)
+            TopicPartition(topic, index) for topic in by_topic for index in view.partitions_of(topic)
         ]
         consumer.assign(partitions)
+        for topic, subtopology in by_topic.items():
+            task = self._open(subtopology, view.topic_id(topic).hex())
+            self._by_topic[topic] = task, record_processor(task, self._settings)
+            for partition in task.offsets.keys() & partitions:
+                consumer.seek(partition, task.offsets[partition])
         ends = await consumer.end_offsets(partitions)
         while any((consumer.position(partition) or 0) < end for partition, end in ends.items()):
             await self._update(consumer, timeout_ms=20)
+        self.stores |= {name: store for task in self.tasks for name, store in task.stores.items()}
 
     async def run(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         """Apply changes until cancelled."""
         while self.tasks:
             await self._update(consumer, timeout_ms=None)
 
+    def close(self) -> None:
+        self.stores.clear()
+        while self.tasks:
+            self.tasks.pop().state.close()
+
+    def _open(self, subtopology: Subtopology, topic_id: str) -> Task:
+        """Add the task of one table. It continues with its stored state if this is from the same topic."""
+        state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
+        if state.changelog_ids != topic_id:
+            state.clear(topic_id)
+        task = Task(self._topology, subtopology, 0, 0, {}, state)
+        task.offsets.update(state.offsets)
+        self.tasks.append(task)
+        return task
+
     async def _update(self, consumer: Consumer[bytes | None, bytes | None], timeout_ms: int | None) -> None:
         for record in await consumer.poll(timeout_ms=timeout_ms):
             task, process = self._by_topic[record.topic]
             process(record)
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
+        for task in self.tasks:
+            if task.offsets != task.state.offsets:
+                task.state.commit(task.offsets)

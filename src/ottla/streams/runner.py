@@ -89,7 +89,7 @@ class Runner:
             self.endpoint = Endpoint(host, port + worker - 1)
         self.locator: KeyLocator | None = None
         """Finds the process that has a key. None before this process is a member of the group."""
-        self.global_tables = GlobalTables(topology, settings)
+        self.global_tables = GlobalTables(topology, settings, self._create_state, worker)
         self._manager: TaskManager | None = None
         self._executor: TaskExecutor | None = None
         self._failure: Exception | None = None
@@ -182,6 +182,7 @@ class Runner:
         check_formats(self._topology, decode_metadata(each.metadata for each in committed.values()).formats)
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
             await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
+        stack.callback(self.global_tables.close)
         await self.global_tables.restore(consumers[-1])
         return consumers
 

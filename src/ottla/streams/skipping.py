@@ -63,7 +63,7 @@ def _process(task: Task, settings: StreamsSettings, record: RawRecord) -> None:
 def _process_global(task: Task, settings: StreamsSettings, record: RawRecord) -> None:
     """Process a record of a global table (KIP-1270).
 
-    There is no dead letter, because each process would write it again at each start.
+    There is no dead letter, because each process would write one.
     """
     try:
         task.process(record)

@@ -6,7 +6,7 @@ from contextlib import suppress
 from types import UnionType
 from typing import Any, NamedTuple, Protocol, TypeVar, Union, get_args, get_origin, get_type_hints
 
-from ottla.client.serde import Serde, format_name, needs_registry, nullable, serde_for
+from ottla.client.serde import Serde, format_name, nullable, schema_serde, serde_for
 from ottla.client.topic import Topic
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology import TopologyError
@@ -71,7 +71,7 @@ def require_serde(format_: Format, needed_by: str) -> Serde[Any]:
 
 def _check_needs_no_registry(serde: Serde[Any], used_by: str) -> None:
     inner = serde.key if isinstance(serde, WindowSerde | SessionSerde) else serde
-    if needs_registry(inner):
+    if schema_serde(inner) is not None:
         raise TopologyError(
             f"{used_by} uses {format_name(inner)} with a schema registry, which ottla.streams does not "
             "support. Pass a serde of your own, with the methods `serialize` and `deserialize`."

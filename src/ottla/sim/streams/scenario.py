@@ -22,7 +22,7 @@ from ottla.streams import App
 _BEATS: Final = Topic("beats", value=str)
 _COUNTS: Final = Topic("counts", key=str, value=int)
 _KEYS: Final = "abcde"
-_STUCK_AFTER_MS: Final = 3_000
+_STUCK_AFTER_MS: Final = 5_000
 _PROCESSES: Final = 3
 _MEAN_TIME_BETWEEN_FAULTS_S, _MEAN_PAUSE_S = 5.0, 0.02
 
@@ -81,6 +81,7 @@ class CountingApplication:
             GROUP,
             state_store="memory" if self._random.random() < 0.3 else "lmdb",
             group_instance_id=self._random.choice([None, None, "static"]),
+            transaction_timeout_ms=self._random.choice([2_000, 10_000]),
             max_poll_interval_ms=_STUCK_AFTER_MS,
             **self._settings("application"),
         )
