@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.our_cluster import START_S, OurCluster, our_cluster
+from tests.e2e.our_cluster import OurCluster, our_cluster
 from tests.streams.conftest import SETTINGS
 from tests.streams.counting_under_load import CountingUnderLoad, counting_under_load
 
@@ -98,16 +98,18 @@ def test_counts_are_exact_although_processes_their_state_and_brokers_are_lost(
         async with counting_under_load(cluster.bootstrap, tmp_path) as app:
             for number in range(_PROCESSES):
                 app.start_process(tmp_path / f"state-{number}")
-            await _wait_for_recovery(app, "after the start")
             for broker in sorted(_BROKERS):
+                await asyncio.to_thread(cluster.start_stopped)
+                await app.wait_for_members(_PROCESSES)
+                await app.wait_for_progress(f"before broker {broker} is killed")
+                await _wait_for_isr(app, _BROKERS)
                 cluster.nodes[broker].kill()
                 _replace_process(app, loses_state=broker != 2)
                 await _wait_for_isr(app, _BROKERS - {broker})
                 await app.wait_for_progress(f"without broker {broker}")
                 await app.wait_for_members(_PROCESSES)
                 _replace_process(app, loses_state=broker == 2)
-                await asyncio.to_thread(cluster.nodes[broker].start, START_S)
-                await _wait_for_recovery(app, f"after the restart of broker {broker}")
+            await app.wait_for_progress("after the last loss")
             await app.expect_exact_counts()
 
     asyncio.run(work())
@@ -121,12 +123,6 @@ def _replace_process(app: CountingUnderLoad, *, loses_state: bool) -> None:
         assert victim.state_dir is not None, "all processes have one"
         shutil.rmtree(victim.state_dir)
     app.start_process(victim.state_dir)
-
-
-async def _wait_for_recovery(app: CountingUnderLoad, situation: str) -> None:
-    await app.wait_for_members(_PROCESSES)
-    await app.wait_for_progress(situation)
-    await _wait_for_isr(app, _BROKERS)
 
 
 async def _wait_for_isr(app: CountingUnderLoad, brokers: set[int]) -> None:
