@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from confluent_kafka import Producer
+
 from ottla.cli.main import run
 from ottla.model.errors import ErrorCode
 from ottla.wire.messages.alter_replica_log_dirs_request import (
@@ -11,16 +13,21 @@ from ottla.wire.messages.alter_replica_log_dirs_request import (
 )
 from ottla.wire.messages.delete_topics_request import DeleteTopicsRequest
 from ottla.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
-from tests.e2e.replicated import Replicated
+from tests.e2e.replicated import TIMEOUT_S, Replicated
 from tests.e2e.served import Served, eventually, serving
+from tests.e2e.test_transactions import read
 from tests.e2e.traffic import Traffic
 
-OFFSETS = "__consumer_offsets"
+OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 
 def overrides(path: Path) -> tuple[str, ...]:
-    return f"log.dirs={path / 'one'},{path / 'two'}", "offsets.topic.num.partitions=1"
+    return (
+        f"log.dirs={path / 'one'},{path / 'two'}",
+        "offsets.topic.num.partitions=1",
+        "transaction.state.log.num.partitions=1",
+    )
 
 
 def other(path: Path, directory: str) -> str:
@@ -44,6 +51,24 @@ def log_dirs_of(node: Served, topic: str) -> dict[str, bool]:
     }
 
 
+def move_to_other_directory(node: Served, topic: str, path: Path) -> None:
+    """Move partition 0 of the topic, and wait until the move is complete."""
+    (before,) = log_dirs_of(node, topic)
+    after = other(path, before)
+    assert move(node, topic, after) is ErrorCode.NONE
+    eventually(lambda: log_dirs_of(node, topic) == {after: False})
+
+
+def begin_transaction(node: Served, value: str) -> Producer:
+    """Return a new producer that has written `value` to the topic "results" in an open transaction."""
+    producer = Producer({"bootstrap.servers": f"127.0.0.1:{node.port}", "transactional.id": value})
+    producer.init_transactions(TIMEOUT_S)
+    producer.begin_transaction()
+    producer.produce("results", value.encode())
+    assert producer.flush(TIMEOUT_S) == 0
+    return producer
+
+
 def throttle(node: Served, change: str) -> None:
     broker = [
         "--bootstrap-server",
@@ -64,17 +89,33 @@ def test_partitions_move_between_directories_while_clients_produce_and_commit(
         orders.create(replicas=1)
         with Traffic(orders) as traffic:
             for _ in range(4):
-                (before,) = log_dirs_of(node, "orders")
-                after = other(tmp_path, before)
-                assert move(node, "orders", after) is ErrorCode.NONE
-                eventually(lambda target=after: log_dirs_of(node, "orders") == {target: False})
+                move_to_other_directory(node, "orders", tmp_path)
         traffic.check()
         first = orders.consume(10)
-        (before,) = log_dirs_of(node, OFFSETS)
-        after = other(tmp_path, before)
-        assert move(node, OFFSETS, after) is ErrorCode.NONE
-        eventually(lambda: log_dirs_of(node, OFFSETS) == {after: False})
+        move_to_other_directory(node, OFFSETS, tmp_path)
         assert orders.consume(10)[0] == str(int(first[-1]) + 1).encode()
+
+
+def test_open_and_aborted_transactions_move_with_their_partition(tmp_path: Path) -> None:
+    with serving(tmp_path, *overrides(tmp_path)) as node:
+        assert node.create("results") is ErrorCode.NONE
+        begin_transaction(node, "aborted before").abort_transaction(TIMEOUT_S)
+        begin_transaction(node, "committed before").commit_transaction(TIMEOUT_S)
+        eventually(lambda: read(node, "results", 4) == [b"committed before"])
+        to_abort = begin_transaction(node, "aborted after")
+        to_commit = begin_transaction(node, "committed after")
+
+        move_to_other_directory(node, "results", tmp_path)
+        move_to_other_directory(node, TRANSACTIONS, tmp_path)
+
+        assert read(node, "results", 4) == [b"committed before"]
+        to_abort.abort_transaction(TIMEOUT_S)
+        to_commit.commit_transaction(TIMEOUT_S)
+        committed = [b"committed after", b"committed before"]
+        eventually(lambda: read(node, "results", 4) == committed)
+    with serving(tmp_path, *overrides(tmp_path)) as node:
+        assert read(node, "results", 4) == committed
+        assert len(read(node, "results", 4, "read_uncommitted")) == 4
 
 
 def test_a_throttled_move_continues_after_a_restart(tmp_path: Path) -> None:

@@ -12,6 +12,8 @@ from tests.e2e.ottla_node import OttlaNode, ottla_node
 from tests.e2e.replicated import until
 
 pytestmark = pytest.mark.needs("kcat")
+READ_COMMITTED = ("-X", "isolation.level=read_committed")
+READ_UNCOMMITTED = ("-X", "isolation.level=read_uncommitted")
 
 
 @pytest.fixture(scope="module")
@@ -76,6 +78,26 @@ def test_a_group_continues_from_its_committed_offset(node: OttlaNode) -> None:
 def test_an_idempotent_producer_works(node: OttlaNode) -> None:
     kcat(node, "-P", "-t", "idempotent", "-X", "enable.idempotence=true", stdin="one\ntwo\n")
     assert kcat(node, "-C", "-t", "idempotent", "-e", "-q").split() == ["one", "two"]
+
+
+def test_a_transactional_producer_commits_at_the_end_of_its_input(node: OttlaNode) -> None:
+    kcat(node, "-P", "-t", "committed", "-X", "transactional.id=committing", stdin="one\ntwo\n")
+    assert kcat(node, "-C", "-t", "committed", *READ_COMMITTED, "-c", "2", "-q").split() == ["one", "two"]
+    assert kcat(node, "-Q", "-t", "committed:0:-1").split()[-1] == "3", "the marker has an offset too"
+
+
+def test_a_new_producer_aborts_the_transaction_of_a_killed_one(node: OttlaNode) -> None:
+    produce = ("-P", "-t", "aborted", "-X", "transactional.id=replaced")
+    consume = ("-C", "-t", "aborted", "-c", "2", "-q")
+    kcat(node, *produce, stdin="before")
+    with subprocess.Popen(["kcat", "-b", node.bootstrap, *produce], stdin=subprocess.PIPE) as killed:
+        assert killed.stdin is not None
+        killed.stdin.write(b"aborted\n" * 1_000)  # kcat reads its input in blocks
+        killed.stdin.flush()
+        assert kcat(node, *consume, *READ_UNCOMMITTED).split() == ["before", "aborted"]
+        killed.kill()
+    kcat(node, *produce, stdin="after")
+    assert kcat(node, *consume, *READ_COMMITTED).split() == ["before", "after"]
 
 
 @contextmanager
