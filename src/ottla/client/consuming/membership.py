@@ -35,6 +35,8 @@ from ottla.wire.messages.join_group_request import JoinGroupRequest
 _JOIN_EXTRA_MS = 5_000
 """Added to the rebalance timeout for JoinGroup requests, like in Kafka's clients."""
 _LEAVE_TIMEOUT_MS = 5_000
+_NOT_JOINED = 0
+"""A generation in which no member has partitions."""
 _log = logging.getLogger("ottla.client")
 
 
@@ -83,7 +85,9 @@ class Membership:
     def identity(self) -> ConsumerGroupMetadata:
         """This member, for committing its offsets in a transaction."""
         member, instance = self._member, self._settings.group_instance_id
-        return ConsumerGroupMetadata(member.group_id, member.generation, member.member_id, instance)
+        # Coordinators accept generation -1 without a check, although others may have the partitions by now.
+        generation = max(member.generation, _NOT_JOINED)
+        return ConsumerGroupMetadata(member.group_id, generation, member.member_id, instance)
 
     def topics_refreshed(self, topics: tuple[str, ...]) -> None:
         """Called with the subscribed topics after a metadata refresh. Their partitions may have changed."""
@@ -227,6 +231,7 @@ class Membership:
         if request is not None:
             with suppress(Disconnected, RetriableError):
                 await self._cluster.request(self._coordinator, request)
+        self._stream.polled_partitions.clear()  # transactions leave the rest of their records to others
         await self._stream.pause()
         await self._handle_events([Lost(lost)])
         self._stream.resume()

@@ -1,0 +1,80 @@
+"""A member that exceeds `max_poll_interval_ms` leaves its group, and commits no more transactions for it."""
+
+import asyncio
+from typing import Any
+
+import pytest
+
+from ottla.client import Consumer, Producer
+from ottla.link.consumer.record import RawRecord
+from ottla.model.errors import ApiError
+from ottla.model.ids import TopicPartition
+from tests.client.conftest import GroupBroker
+from tests.client.running import run
+from tests.e2e.replicated import until
+
+
+def a_member(groups: GroupBroker, topic: str, **more: Any) -> Consumer:
+    return Consumer(
+        topic,
+        bootstrap_servers=groups.bootstrap,
+        group_id=topic,
+        group_protocol=groups.protocol,  # type: ignore[arg-type]
+        auto_offset_reset="earliest",
+        heartbeat_interval_ms=100,
+        **more,
+    )
+
+
+async def write(groups: GroupBroker, topic: str, value: bytes) -> None:
+    async with Producer(bootstrap_servers=groups.bootstrap) as producer:
+        await producer.send(topic, value, partition=0)
+
+
+async def be_replaced(slow: Consumer, groups: GroupBroker, topic: str) -> None:
+    """Wait until `slow` has left the group, and another member has committed its record."""
+    await asyncio.to_thread(until, lambda: slow.group_metadata.generation <= 0, "the member to leave")
+    async with a_member(groups, topic) as other:
+        await other.poll()
+
+
+def test_the_offsets_of_a_member_that_has_left_are_refused(groups: GroupBroker, topic: str) -> None:
+    async def work() -> None:
+        await write(groups, topic, b"first")
+        async with (
+            Producer(bootstrap_servers=groups.bootstrap, transactional_id=topic) as producer,
+            a_member(groups, topic, max_poll_interval_ms=1_000) as slow,
+        ):
+            await slow.poll()
+            await be_replaced(slow, groups, topic)
+            producer.begin_transaction()
+            with pytest.raises(ApiError, match="not aware of this member"):
+                await producer.send_offsets(slow.group_metadata, {TopicPartition(topic, 0): 1})
+
+    run(work)
+
+
+def test_a_slow_service_continues_after_the_records_that_another_member_has_processed(
+    groups: GroupBroker, topic: str
+) -> None:
+    handled: list[bytes | None] = []
+
+    async def work() -> None:
+        await write(groups, topic, b"first")
+        async with (
+            Producer(bootstrap_servers=groups.bootstrap, transactional_id=topic) as producer,
+            a_member(groups, topic, max_poll_interval_ms=1_000) as slow,
+        ):
+
+            async def handle(record: RawRecord) -> None:
+                handled.append(record.value)
+                if len(handled) == 1:
+                    await be_replaced(slow, groups, topic)
+                    await write(groups, topic, b"second")
+                else:
+                    slow.stop()
+
+            await slow.process_in_transactions(handle, producer, retry_delays_ms=(1, 1))
+
+    run(work)
+    assert handled == [b"first", b"second"]
