@@ -5,7 +5,14 @@ import signal
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
+
+_SIGNALS = (signal.SIGINT, signal.SIGTERM)
+_stops: list[Callable[[], Any]] = []
+"""A function for each running service. They share the signal handlers of the process."""
+_earlier_handlers: dict[int, Any] = {}
+"""The handlers before the first service started, by signal number."""
 
 
 @contextmanager
@@ -17,16 +24,22 @@ def stopped_by_signals(stop: Callable[[], Any], loop: asyncio.AbstractEventLoop)
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    earlier = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
-
-    def on_signal(number: int, _: object) -> None:
-        signal.signal(number, earlier[signal.Signals(number)])
-        loop.call_soon_threadsafe(stop)
-
-    for number in earlier:
-        signal.signal(number, on_signal)
+    stop_in_loop = partial(loop.call_soon_threadsafe, stop)
+    _stops.append(stop_in_loop)
+    if len(_stops) == 1:
+        for number in _SIGNALS:
+            _earlier_handlers[number] = signal.getsignal(number)
+            signal.signal(number, _stop_all)
     try:
         yield
     finally:
-        for number, handler in earlier.items():
-            signal.signal(number, handler)
+        _stops.remove(stop_in_loop)
+        if not _stops:
+            for number in _SIGNALS:
+                signal.signal(number, _earlier_handlers[number])
+
+
+def _stop_all(number: int, _: object) -> None:
+    signal.signal(number, _earlier_handlers[number])
+    for stop in _stops:
+        stop()
