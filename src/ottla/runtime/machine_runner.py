@@ -98,8 +98,8 @@ class MachineRunner(Generic[State, Soft, Record]):
         self._timers: dict[Hashable, tuple[Timer, Deadline]] = {}
         self._last_ticket = 0
         self._pending: dict[Ticket, _Request] = {}
-        self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any]]] = deque()
-        """Responses and effects, with the offset that must be committed before they are sent."""
+        self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any], Deadline | None]] = deque()
+        """The offset that must be committed, the responses and effects to send then, and their timeout."""
         self._batch: _Batch[State, Soft, Record] | None = None
         self._end = self._committed_end = log.committed_end
         self._closed = False
@@ -140,7 +140,9 @@ class MachineRunner(Generic[State, Soft, Record]):
         """Send the responses and effects that waited until records below `end` are committed."""
         self._committed_end = max(self._committed_end, end)
         while self._uncommitted and self._uncommitted[0][0] <= end:
-            _, responses, effects = self._uncommitted.popleft()
+            _, responses, effects, timeout = self._uncommitted.popleft()
+            if timeout is not None:
+                timeout.cancel()
             self._send(_pop_all(responses), effects)
 
     def close(self, error: ErrorCode) -> None:
@@ -150,7 +152,7 @@ class MachineRunner(Generic[State, Soft, Record]):
             deadline.cancel()
         self._timers.clear()
         open_requests = [
-            request for _, responses, _ in self._uncommitted for request, _ in _pop_all(responses)
+            request for _, responses, _, _ in self._uncommitted for request, _ in _pop_all(responses)
         ]
         if self._batch is not None:
             open_requests += [request for request, _ in self._batch.responses]
@@ -241,9 +243,10 @@ class MachineRunner(Generic[State, Soft, Record]):
         if end <= self._committed_end:
             self._send(responses, effects)
         elif responses or effects:
-            self._uncommitted.append((end, responses, effects))
+            timeout = None
             if responses and self._commit_timeout_ms is not None:
-                self._deadlines.after(self._commit_timeout_ms, partial(self._time_out, responses))
+                timeout = self._deadlines.after(self._commit_timeout_ms, partial(self._time_out, responses))
+            self._uncommitted.append((end, responses, effects, timeout))
 
     def _send(self, responses: "Sequence[_Response]", effects: Sequence[Any]) -> None:
         for (deferred, _), response in responses:

@@ -111,9 +111,9 @@ class Log:
 
 
 class Bench:
-    def __init__(self) -> None:
+    def __init__(self, commit_timeout_ms: int = 5) -> None:
         clock = Clock()
-        self.log = Log()
+        self.log, self.deadlines = Log(), Deadlines(clock)
         self.runner: MachineRunner[int, Soft, int] = MachineRunner(
             Sum(),
             self.log,
@@ -121,8 +121,8 @@ class Bench:
             soft=(),
             timers={},
             clock=clock,
-            deadlines=Deadlines(clock),
-            commit_timeout_ms=5,
+            deadlines=self.deadlines,
+            commit_timeout_ms=commit_timeout_ms,
         )
         self.heard: list[Any] = []
 
@@ -151,6 +151,18 @@ def test_decisions_of_one_iteration_are_appended_together_and_complete_on_commit
         assert bench.heard == []
         bench.commit()
         assert bench.heard == [1, 3]
+
+    asyncio.run(run())
+
+
+def test_deadlines_of_committed_commands_do_not_accumulate() -> None:
+    async def run() -> None:
+        bench = Bench(commit_timeout_ms=600_000)
+        for _ in range(3_000):
+            bench.submit(Add(1))
+            await an_iteration()
+            bench.commit()
+        assert len(bench.deadlines) < 1_500
 
     asyncio.run(run())
 
