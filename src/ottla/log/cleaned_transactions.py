@@ -30,6 +30,7 @@ class CleanedTransactions:
 
     def can_discard_data(self, header: BatchHeader) -> bool:
         """Return whether a data batch belongs to an aborted transaction."""
+        assert not header.is_control, "a marker does not count as data of its transaction"
         self._start_up_to(header.last_offset)
         if not header.is_transactional:
             return False
@@ -41,6 +42,7 @@ class CleanedTransactions:
 
     def can_discard_marker(self, header: BatchHeader, marker: EndTransactionMarker | None) -> bool:
         """Return whether no batch of the transaction is left. `marker` is None if the batch is empty."""
+        assert header.is_control, "only a control batch ends a transaction"
         self._start_up_to(header.last_offset)
         producer_id = header.producer_id
         if marker is None:

@@ -56,6 +56,7 @@ class Flushing:
         self._waiting.append((end_offset, done))
         if self._under_way_to < 0:
             self._start_sync()
+        assert not self._waiting or self._under_way_to >= 0, "calls wait only while a sync runs"
 
     def has_changed(self, end_offset: int) -> bool:
         """Return whether the log has changed since it was opened."""
@@ -101,6 +102,7 @@ class Flushing:
 
     def restarted(self, end_offset: int) -> None:
         """Called after the log started again at `end_offset`, in a file whose name is not synced yet."""
+        assert len(self._segments) == 1, "a log starts again with one segment"
         self.truncated(end_offset)
         if self._directory not in self._names:
             self._names.append(self._directory)

@@ -77,6 +77,7 @@ class LeaderEpochs:
 
     def observe(self, epoch: int, start_offset: int) -> None:
         """Note the epoch of a batch during recovery. `settle` must follow."""
+        assert epoch >= 0, "batches without an epoch start none"
         if epoch > (self._observed[-1].epoch if self._observed else UNDEFINED_EPOCH):
             self._observed.append(EpochStart(epoch, start_offset))
 

@@ -184,6 +184,7 @@ class _Opening:
         )
 
     def _load_epochs(self) -> Generator[LoadingStep, None, None]:
+        assert not len(self._segments), "epochs are loaded before the recovery of segments adds to them"
         if EPOCHS_FILE not in self._names:
             return
         try:
@@ -193,6 +194,7 @@ class _Opening:
             self._clean, self._recovery_point = False, 0
 
     def _load_segments(self) -> Generator[LoadingStep | None, None, None]:
+        assert not len(self._segments), "segments are loaded once"
         there = set(self._names)
         for name in self._names:
             base = offset_of(name)
@@ -266,6 +268,7 @@ class _Opening:
 
     def _discard(self, to_delete: list[Segment]) -> None:
         for segment in reversed(to_delete):
+            assert segment in self._segments, "only segments of this log are deleted"
             self._segments.remove(segment)
             self._snapshots.remove(segment.base_offset)
             self._folder.discard(segment, self._config, self._now)

@@ -55,6 +55,7 @@ class LogFolder:
     def discard(self, segment: Segment, config: LogConfig, now: Now) -> None:
         """Delete a segment. It can be read until its delay has passed."""
         segment.mark_deleted()
+        assert segment.file.path.endswith(DELETED), "the delayed removal never deletes a new segment"
         self._to_remove.append((now.mono_ms + config.file_delete_delay_ms, segment.file.path))
 
     def remove_discarded(self) -> None:

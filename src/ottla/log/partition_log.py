@@ -457,6 +457,7 @@ class PartitionLog(ReadableLog):
 
     def flush_if_due(self, now: Now) -> None:
         """Flush if `flush.ms` has passed since the last flush."""
+        assert self.recovery_point <= self.log_end_offset, "only records that were appended can be on disk"
         if now.mono_ms - self._flushing.last_flush_ms >= self.config.flush_ms:
             self._flushing.last_flush_ms = now.mono_ms
             self._flushing.flush(self.log_end_offset)

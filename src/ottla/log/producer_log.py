@@ -61,6 +61,7 @@ class ProducerLog:
         self.state.clear()
         self.snapshots.remove_all()
         self.snapshot_offset, self.end_offset = 0, offset
+        assert self.state.first_unstable_offset is None, "an empty log has no open transaction"
 
     def rebuild(
         self, segments: Segments, begin: int, end: int, now_ms: int, *, clean: bool = False
@@ -100,6 +101,7 @@ class ProducerLog:
         self.state.clear()
         self.end_offset = self.snapshot_offset = begin
         while (latest := self.snapshots.latest) is not None:
+            assert begin <= latest <= end, "only a snapshot within the log is loaded"
             try:
                 entries = self.snapshots.read(latest)
             except SnapshotDamaged:

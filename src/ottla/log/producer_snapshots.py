@@ -39,6 +39,7 @@ class ProducerSnapshots:
 
     def find(self, names: Iterable[str]) -> None:
         """Find the snapshots among the files of the folder."""
+        assert not self.offsets, "the folder is searched before any snapshot is written"
         found = (offset_of(name) for name in names if name.endswith(SNAPSHOT))
         self.offsets = sorted(offset for offset in found if offset is not None)
 
@@ -67,6 +68,7 @@ class ProducerSnapshots:
     def remove_all(self) -> None:
         for offset in list(self.offsets):
             self.remove(offset)
+        assert self.latest is None, "no snapshot is left to load"
 
 
 def encode(entries: Iterable[ProducerEntry]) -> bytes:

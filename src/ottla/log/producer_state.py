@@ -57,6 +57,7 @@ class ProducerState:
     ) -> None:
         """Check a batch of a producer at `offset`, and add its changes to `staged`. Raises AppendRefused."""
         producer_id = header.producer_id
+        assert producer_id >= 0, "only batches with a producer id change the state of producers"
         entry = staged.entries.get(producer_id) or self.producers.get(producer_id)
         before = entry or ProducerEntry(producer_id)
         if header.attributes & TRANSACTIONAL_FLAG and origin is not Origin.REPLICATION:

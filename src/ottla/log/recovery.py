@@ -68,6 +68,7 @@ def _apply_batch(
     header: BatchHeader,
     data: memoryview,
 ) -> None:
+    assert len(data) == header.size, "only complete batches are recovered"
     segment.update_indexes(position, header.size, header.last_offset, header.max_timestamp)
     if header.leader_epoch >= 0:
         epochs.observe(header.leader_epoch, header.base_offset)

@@ -240,6 +240,7 @@ class Segment:
         self._positions = {}
         self._bytes_since_index, self._first_timestamp = 0, None
         self._largest = self.time_index.last
+        assert self._largest.timestamp == NO_TIMESTAMP, "recovery uses no timestamp of the old index"
 
     def mark_deleted(self) -> None:
         """Rename the log, so that it is never loaded again, and remove the indexes.

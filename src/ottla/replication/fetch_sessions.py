@@ -125,6 +125,7 @@ class FetchSession:
 
     def mark_idle(self, key: Key) -> None:
         """Do not read the partition again until it changes."""
+        assert key in self.partitions, "only partitions of the session are due"
         del self.due[key]
 
     def mark_due(self, key: Key) -> None:
@@ -156,10 +157,12 @@ class FetchSession:
         """Stop watching all partitions."""
         for key in list(self.partitions):
             self._forget(key)
+        assert not self.due, "a closed session has nothing to send"
 
     def _forget(self, key: Key) -> None:
         self.due.pop(key, None)
         forgotten = self.partitions.pop(key, None)
+        assert len(self.due) <= len(self.partitions), "only partitions of the session are due"
         if forgotten is not None and forgotten.watched is not None:
             forgotten.watched.unwatch(self)
 
@@ -187,6 +190,7 @@ class FetchSessions:
         if session.epoch != epoch:
             raise ApiError(ErrorCode.INVALID_FETCH_SESSION_EPOCH)
         session.epoch = 1 if epoch == _EPOCH_MAX else epoch + 1
+        assert 0 < session.epoch <= _EPOCH_MAX, "epochs 0 and -1 are reserved to open and close sessions"
         session.used_ms = now_ms
         return session
 

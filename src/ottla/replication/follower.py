@@ -197,6 +197,7 @@ class FollowerReplica:
                 return self._back_off(now)
 
     def _append(self, response: LeaderResponse) -> list[Effect]:
+        assert response.offset == self._log.log_end_offset, "only a fetch from the log end is appended"
         self._committed = max(self._committed, Offset(response.high_watermark))
         effects: list[Effect] = [Append(response.records)] if response.records else []
         if response.log_start > self._log.log_start_offset:

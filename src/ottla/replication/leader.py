@@ -299,6 +299,7 @@ class LeaderReplica:
             for each in self._followers.values()
             if each.broker_id in self.isr and not each.is_in_sync(self.log_end, now_ms, self._lag_max_ms)
         }
+        assert self.broker not in lagging, "a leader never removes itself from the ISR"
         return self._propose(self.isr - lagging) if lagging and self._proposal is None else []
 
     def _is_eligible(self, follower: FollowerState) -> bool:
