@@ -1,8 +1,8 @@
 """The group coordinator as a replicated state machine. Each command is in the file of its subject."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import reduce
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from ottla.groups.apply import apply, apply_marker, skip_to
 from ottla.groups.classic.rebalance import prepare_rebalance, renew_session
@@ -65,14 +65,7 @@ class GroupMachine(NamedTuple):
         """
         context = GroupsContext(state, Soft(), NO_TICKET, now, self.image, self.config)
         for group_id, durable in state.groups.sorted_items():
-            if isinstance(durable, GroupMetadata) and durable.members:
-                _start_group(context, ClassicGroup.loaded(group_id, durable))
-            elif isinstance(durable, ConsumerGroup):
-                start_timers(context, group_id, durable)
-            elif isinstance(durable, ShareGroup):
-                start_sessions(context, group_id, durable)
-            elif isinstance(durable, StreamsGroup):
-                start_streams_timers(context, group_id, durable)
+            _START_BY_TYPE[type(durable)](context, group_id, durable)
         schedule_expiry(context)
         return context
 
@@ -117,7 +110,10 @@ class GroupMachine(NamedTuple):
         )
 
 
-def _start_group(context: GroupsContext, group: ClassicGroup) -> None:
+def _start_classic_group(context: GroupsContext, group_id: str, durable: GroupMetadata) -> None:
+    if not durable.members:
+        return
+    group = ClassicGroup.loaded(group_id, durable)
     for member in group.all_members():
         renew_session(context, group.id, member)
     size_max = context.config.group_max_size
@@ -128,3 +124,12 @@ def _start_group(context: GroupsContext, group: ClassicGroup) -> None:
         )
         group = prepare_rebalance(context, group, reason)
     context.keep(group)
+
+
+_START_BY_TYPE: Final[Mapping[type, Callable[[GroupsContext, str, Any], None]]] = {
+    GroupMetadata: _start_classic_group,
+    ConsumerGroup: start_timers,
+    ShareGroup: start_sessions,
+    StreamsGroup: start_streams_timers,
+}
+"""For each type of group, the function that starts the timers of its members after loading."""

@@ -52,7 +52,7 @@ def every_client_may_commit(patch: pytest.MonkeyPatch) -> None:
 
 
 def loaded_members_have_no_session(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(machine, "start_timers", lambda *given: None)
+    patch.setitem(machine._START_BY_TYPE, ConsumerGroup, lambda *given: None)
 
 
 def an_upgrade_forgets_the_assignments(patch: pytest.MonkeyPatch) -> None:

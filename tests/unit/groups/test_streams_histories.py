@@ -75,7 +75,7 @@ def tasks_of_a_lost_response_are_not_repeated(patch: pytest.MonkeyPatch) -> None
 
 
 def loaded_members_have_no_session(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(machine, "start_streams_timers", lambda *given: None)
+    patch.setitem(machine._START_BY_TYPE, StreamsGroup, lambda *given: None)
 
 
 def every_lag_is_acceptable(patch: pytest.MonkeyPatch) -> None:
