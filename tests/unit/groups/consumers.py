@@ -11,6 +11,7 @@ from ottla.metadata.image import EMPTY, MetadataImage, Provenance
 from ottla.metadata.replay import apply
 from ottla.model.ids import TopicIdPartition
 from ottla.wire.messages.partition_record import PartitionRecord
+from ottla.wire.messages.register_broker_record import RegisterBrokerRecord
 from ottla.wire.messages.topic_record import TopicRecord
 
 
@@ -32,6 +33,13 @@ def with_topics(image: MetadataImage = EMPTY, /, **counts: int) -> MetadataImage
                 partition_id=index, topic_id=topic_id(name), replicas=[1], isr=[1], leader=1
             )
             image = apply(image, record)
+    return image._replace(provenance=Provenance(image.provenance.offset + 1))
+
+
+def with_racks(image: MetadataImage, *racks: str | None) -> MetadataImage:
+    """Return metadata with a broker in each of these racks. Their ids start at 1."""
+    for broker_id, rack in enumerate(racks, 1):
+        image = apply(image, RegisterBrokerRecord(broker_id=broker_id, rack=rack))
     return image._replace(provenance=Provenance(image.provenance.offset + 1))
 
 

@@ -8,6 +8,7 @@ from tests.unit.groups.consumers import (
     join,
     partitions,
     topic_id,
+    with_racks,
     with_topics,
 )
 from tests.unit.groups.coordinator import Coordinator
@@ -17,7 +18,9 @@ from ottla.groups.consumer.heartbeat import HeartbeatResponse
 from ottla.groups.delete_group import DeleteGroup
 from ottla.groups.modern.member_assignment import LEAVING_FOR_RESTART, MemberState
 from ottla.groups.offsets.delete import DeleteOffsets
+from ottla.metadata.replay import apply
 from ottla.model.errors import ErrorCode
+from ottla.wire.messages.partition_record import PartitionRecord
 
 
 @pytest.fixture
@@ -102,6 +105,20 @@ def test_new_partitions_are_assigned(coordinator: Coordinator, members: Members)
     members.join("a")
     coordinator.image = with_topics(coordinator.image, t=5)
     assert members.settle() == {"a": partitions("t", 0, 1, 2, 3, 4)}
+
+
+@pytest.mark.parametrize("assignor", ["uniform", "range"])
+def test_a_replica_that_moves_to_another_rack_changes_the_epoch_but_no_assignment(
+    coordinator: Coordinator, members: Members, assignor: str
+) -> None:
+    coordinator.image = with_racks(coordinator.image, "east", "west")
+    members.join("a", rack_id="east", assignor=assignor)
+    members.join("b", rack_id="west", assignor=assignor)
+    owned, epoch = dict(members.settle()), consumer_group(coordinator).epoch
+    moved = PartitionRecord(partition_id=0, topic_id=topic_id("t"), replicas=[2], isr=[2], leader=2)
+    coordinator.image = apply(coordinator.image, moved)
+    assert members.settle() == owned
+    assert consumer_group(coordinator).epoch == epoch + 1
 
 
 def test_a_topic_is_assigned_when_it_is_created(coordinator: Coordinator, members: Members) -> None:

@@ -1,8 +1,27 @@
 """The hash of a group's topics is that of Apache Kafka."""
 
 import pytest
+from tests.unit.groups.consumers import topic_id, with_racks, with_topics
 
+from ottla.groups.modern.topic_hash import hash_of_topics
 from ottla.groups.modern.xxh3 import xxh3_64
+from ottla.metadata.replay import apply
+from ottla.wire.messages.partition_record import PartitionRecord
+
+
+@pytest.mark.parametrize(
+    ("racks", "hash_"),
+    [
+        ((None, None, None), 1313164241212141290),
+        (("west", "east", None), 4570495799902210047),
+        (("west", "east", "west"), 17260310758099879641),
+    ],
+)
+def test_the_hash_includes_the_racks_of_the_replicas(racks: tuple[str | None, ...], hash_: int) -> None:
+    """The values were computed with `Utils.computeGroupHash` of Kafka 4.4.0."""
+    partition = PartitionRecord(partition_id=0, topic_id=topic_id("t"), replicas=[1, 2, 3], isr=[1], leader=1)
+    image = with_racks(apply(with_topics(t=0), partition), *racks)
+    assert hash_of_topics(["t"], image) == hash_
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,8 @@ class Subscriber(NamedTuple):
 class Assignor(Protocol):
     """Computes the target of each member.
 
-    The result does not depend on hash values, so that it is the same in each process.
+    The result does not depend on hash values, so that it is the same in each process. As in Kafka 4.4, it
+    does not depend on racks either.
     """
 
     def __call__(
