@@ -5,7 +5,17 @@ from pathlib import Path
 
 import pytest
 
-from ottla.sim.worlds import CLUSTER, NODE, SECURITY, SHARES, STREAMS, TRANSACTIONS, Run
+from ottla.sim.worlds import (
+    CLUSTER,
+    CLUSTER_CHAIN,
+    NODE,
+    NODE_CHAIN,
+    SECURITY,
+    SHARES,
+    STREAMS,
+    TRANSACTIONS,
+    Run,
+)
 
 pytestmark = pytest.mark.integration
 
@@ -17,6 +27,8 @@ _CHUNKS = [
     (SECURITY, range(1, 11)),
     (STREAMS, range(1, 6)),
     (SHARES, range(1, 11)),
+    (NODE_CHAIN, range(1, 5)),
+    (CLUSTER_CHAIN, range(3, 5)),
     *(pytest.param(NODE, range(first, first + 20), marks=pytest.mark.proof) for first in range(101, 201, 20)),
     *(
         pytest.param(CLUSTER, range(first, first + 10), marks=pytest.mark.proof)

@@ -28,7 +28,7 @@ def main() -> int:
     options = _arguments()
     logging.disable()  # nodes log many errors because of the injected faults; only the checkers decide
     for world in WORLDS:
-        seed = getattr(options, world)
+        seed = getattr(options, world.replace("-", "_"))
         if seed is not None:
             return _run_one(_run(options, world, seed), options.picture)
     return _run_many(options)
@@ -52,6 +52,12 @@ def _arguments() -> argparse.Namespace:
     )
     parser.add_argument(
         "--shares", type=int, metavar="SEED", help="one history of a cluster and the workers of a share group"
+    )
+    parser.add_argument(
+        "--node-chain", type=int, metavar="SEED", help="one history of one node and an exactly-once chain"
+    )
+    parser.add_argument(
+        "--cluster-chain", type=int, metavar="SEED", help="one history of a cluster and an exactly-once chain"
     )
     parser.add_argument("--without", type=_numbers, default="", help="lines of its plan to leave out: 2,5")
     parser.add_argument(

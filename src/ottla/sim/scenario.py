@@ -17,6 +17,7 @@ from ottla.sim.failures import failures_as_violations
 from ottla.sim.faults import NodeFaults, within
 from ottla.sim.history import History
 from ottla.sim.invariants import Invariant, Violation
+from ottla.sim.machine import SimMachine
 from ottla.sim.outcome import Outcome
 from ottla.sim.single_node import HOST, single_node
 from ottla.sim.topics import KINDS, TRANSACTED, TopicKind
@@ -65,22 +66,25 @@ class Workload(Protocol):
     async def run(self) -> None: ...
 
 
-def run_seed(seed: int, options: Options | None = None) -> Outcome:
-    """Run one simulation. Raises Violation."""
-    return _Simulation(seed, options or Options()).run()
+class NodeRun:
+    """A simulation with one node that is controller and broker."""
 
+    _topics: Sequence[TopicKind] = KINDS
 
-class _Simulation:
     def __init__(self, seed: int, options: Options) -> None:
         self._options = options
         self._world = SimWorld(seed)
-        self._machine = single_node(self._world, _SETTINGS)
+        self._machine = self._create_machine(_SETTINGS)
         self._random = self._world.random
         self._history = History()
         self._faults = NodeFaults(self._world, self._machine, self._history)
         self._partitions: dict[str, list[TopicPartition]] = {}
 
+    def _create_machine(self, settings: dict[str, str]) -> SimMachine:
+        return single_node(self._world, settings)
+
     def run(self) -> Outcome:
+        """Run the simulation. Raises Violation."""
         world = self._world
         world.network.mean_latency_s = self._random.choice([0.0005, 0.002, 0.01])
         world.network.split_share = self._random.choice([0.0, 0.1, 0.5])
@@ -96,15 +100,19 @@ class _Simulation:
         return Outcome(
             world.seed,
             world.loop.time(),
-            self._history.operations,
+            self._operations(),
             self._faults.injected,
             world.trace.events,
             trace,
         )
 
+    def _operations(self) -> int:
+        """Return how many results were checked."""
+        return self._history.operations
+
     async def _run(self) -> None:
         await self._machine.start()
-        for kind in KINDS:
+        for kind in self._topics:
             await self._create(kind)
         for group in (*GROUPS, TEAM):
             await create_coordinator(group)
@@ -120,10 +128,13 @@ class _Simulation:
         watch.cancel()
         check_nothing_is_kept(broker_of(self._machine.running))
         self._check()
-        await self._machine.stop()
-        await self._machine.start()
+        await self._restart()
         self._check()
         await self._machine.stop()
+
+    async def _restart(self) -> None:
+        await self._machine.stop()
+        await self._machine.start()
 
     async def _create(self, kind: TopicKind) -> None:
         configs = kind.draw(self._random)

@@ -3,6 +3,7 @@
 from dataclasses import dataclass, replace
 from typing import Final
 
+from ottla.sim.chain.scenarios import ClusterChainRun, NodeChainRun
 from ottla.sim.cluster.plan import Fault
 from ottla.sim.cluster.scenario import ClusterOptions, ClusterRun
 from ottla.sim.cluster.secured_scenario import SecuredRun
@@ -11,7 +12,7 @@ from ottla.sim.cluster.timeline import Timeline
 from ottla.sim.cluster.transactional_scenario import TransactionalRun
 from ottla.sim.invariants import Violation
 from ottla.sim.outcome import Outcome
-from ottla.sim.scenario import Options, run_seed
+from ottla.sim.scenario import NodeRun, Options
 from ottla.sim.streams.scenario import StreamsRun
 
 NODE: Final = "node"
@@ -26,14 +27,20 @@ STREAMS: Final = "streams"
 """The same with an application that has state, and is replaced while it runs."""
 SHARES: Final = "shares"
 """The same with a share group, whose workers are replaced while they have records."""
-WORLDS: Final = (NODE, CLUSTER, TRANSACTIONS, SECURITY, STREAMS, SHARES)
+NODE_CHAIN: Final = "node-chain"
+"""One node, and a group that copies records from topic to topic in transactions while its members fail."""
+CLUSTER_CHAIN: Final = "cluster-chain"
+"""The same group with three controllers and three brokers."""
+WORLDS: Final = (NODE, CLUSTER, TRANSACTIONS, SECURITY, STREAMS, SHARES, NODE_CHAIN, CLUSTER_CHAIN)
 _SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {NODE: 15.0}
+_NODES: Final = {NODE: NodeRun, NODE_CHAIN: NodeChainRun}
 _CLUSTERS: Final = {
     CLUSTER: ClusterRun,
     TRANSACTIONS: TransactionalRun,
     SECURITY: SecuredRun,
     STREAMS: StreamsRun,
     SHARES: ShareRun,
+    CLUSTER_CHAIN: ClusterChainRun,
 }
 
 
@@ -53,13 +60,13 @@ class Run:
 
     def outcome(self, timeline: Timeline | None = None) -> Outcome:
         """Run the simulation. Raises Violation."""
-        if self.world == NODE:
-            return run_seed(self.seed, Options(seconds=self.seconds))
+        if self.world in _NODES:
+            return _NODES[self.world](self.seed, Options(seconds=self.seconds)).run()
         return self._cluster_run(timeline).run()
 
     def plan(self) -> dict[int, Fault]:
         """Return the planned faults by number. The faults of a single node are not planned ahead."""
-        return {} if self.world == NODE else self._cluster_run().plan
+        return {} if self.world in _NODES else self._cluster_run().plan
 
     def violation(self) -> Violation | None:
         """Run the simulation and return its violation, or None."""

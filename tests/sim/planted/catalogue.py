@@ -1,6 +1,7 @@
 """All planted bugs."""
 
 from tests.sim.planted import (
+    chains,
     clients,
     controllers,
     fetching,
@@ -33,6 +34,7 @@ ALL: tuple[PlantedBug, ...] = (
     *keeping.BUGS,
     *transactions.BUGS,
     *transaction_anomalies.BUGS,
+    *chains.BUGS,
     *clients.BUGS,
     *security.BUGS,
     *streams.BUGS,

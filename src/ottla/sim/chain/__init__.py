@@ -1,0 +1,1 @@
+"""Simulations of a consume-transform-produce chain, which must process each record exactly once."""

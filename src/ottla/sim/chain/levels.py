@@ -1,0 +1,53 @@
+"""The topics of a chain, and the check of their records.
+
+Keys are the numbers from 0 on. At every level, key n belongs into partition n modulo `PARTITIONS`.
+"""
+
+from typing import Any, Final
+
+from ottla.client import Consumer
+from ottla.model.ids import TopicPartition
+from ottla.sim.cluster.polling import end_offset
+from ottla.sim.invariants import Invariant, Violation
+
+LEVELS: Final = ("level-0", "level-1", "level-2")
+PARTITIONS: Final = 3
+_POLL_MS: Final = 500
+
+
+class LevelReader:
+    """A `read_committed` consumer that must get each key once and in order, at every level."""
+
+    def __init__(self, settings: dict[str, Any]) -> None:
+        self._consumer = Consumer(
+            LEVELS, auto_offset_reset="earliest", isolation_level="read_committed", **settings
+        )
+        self._next_keys = {
+            TopicPartition(level, index): index for level in LEVELS for index in range(PARTITIONS)
+        }
+
+    async def start(self) -> None:
+        await self._consumer.start(wait=False)
+
+    def has_read(self, key_count: int) -> bool:
+        """Return whether every level had all keys below `key_count`."""
+        return min(self._next_keys.values()) >= key_count
+
+    async def read(self) -> None:
+        """Check the next records, if there are any. Raises Violation."""
+        for record in await self._consumer.poll(timeout_ms=_POLL_MS):
+            name, key = TopicPartition(record.topic, record.partition), int(record.key or b"")
+            if key != self._next_keys[name]:
+                text = f"{name}@{record.offset} has key {key} instead of {self._next_keys[name]}"
+                raise Violation(Invariant.EXACTLY_ONCE, text)
+            self._next_keys[name] += PARTITIONS
+
+    async def finish(self, key_count: int) -> None:
+        """Check the rest of all logs, and close. This waits for open transactions. Raises Violation."""
+        for name in self._next_keys:
+            end = await end_offset(self._consumer, name)
+            while (self._consumer.position(name) or 0) < end:
+                await self.read()
+            if self._next_keys[name] < key_count:
+                raise Violation(Invariant.EXACTLY_ONCE, f"{name} ends before key {self._next_keys[name]}")
+        await self._consumer.close()

@@ -1,0 +1,82 @@
+"""A chain on a single node and on a cluster, each with all its faults."""
+
+from typing import Any, Final
+
+from ottla.link.admin.topics import create_topic
+from ottla.model.ids import TopicPartition
+from ottla.sim.chain.levels import LEVELS, PARTITIONS
+from ottla.sim.chain.member import BROKER_SETTINGS
+from ottla.sim.chain.workload import Chain
+from ottla.sim.cluster.continuous_producer import ContinuousProducer
+from ottla.sim.cluster.members import Members
+from ottla.sim.cluster.scenario import Client, ClusterRun
+from ottla.sim.machine import SimMachine
+from ottla.sim.scenario import NodeRun, Workload
+from ottla.sim.single_node import HOST, PORT
+from ottla.sim.topics import TopicKind
+
+_SEGMENT_BYTES: Final = "5000"
+
+
+class NodeChainRun(NodeRun):
+    """A chain on a node that flushes each batch. Otherwise a power loss could keep half of a transaction."""
+
+    _topics = tuple(
+        TopicKind(level, PARTITIONS, {"internal.segment.bytes": [_SEGMENT_BYTES]}) for level in LEVELS
+    )
+
+    def _create_machine(self, settings: dict[str, str]) -> SimMachine:
+        own = {"log.flush.interval.messages": "1", "transaction.state.log.num.partitions": "2"}
+        return super()._create_machine(settings | BROKER_SETTINGS | own)
+
+    def _clients(self) -> list[Workload]:
+        self._chain = Chain(_client_settings, self._world)
+        return [self._chain]
+
+    async def _restart(self) -> None:
+        await super()._restart()
+        await self._chain.read_again()
+
+    def _operations(self) -> int:
+        return self._chain.key_count
+
+
+def _client_settings(client: str) -> dict[str, Any]:
+    return {"bootstrap_servers": f"{HOST}:{PORT}", "client_id": client, "request_timeout_ms": 5_000}
+
+
+class ClusterChainRun(ClusterRun):
+    """A chain on a cluster. Faults that destroy records on purpose affect the topic of another producer."""
+
+    def _create_members(self, settings: dict[str, str]) -> Members:
+        # There are more partitions, so that one change of leaders needs a larger batch.
+        own = {"internal.metadata.log.segment.bytes": "20000"}
+        return super()._create_members(settings | BROKER_SETTINGS | own)
+
+    async def _create(self) -> list[TopicPartition]:
+        partitions = await super()._create()
+        admin = self._members.connect("admin")
+        configs = {"min.insync.replicas": "2", "internal.segment.bytes": _SEGMENT_BYTES}
+        for level in LEVELS:
+            await admin.call(create_topic(level, PARTITIONS, len(self._members.brokers), configs=configs))
+        await admin.close()
+        return partitions
+
+    def _writers(self, partitions: list[TopicPartition]) -> list[Client]:
+        settings, world = self._members.settings, self._world
+        self._chain = Chain(settings, world)
+        return [self._chain, ContinuousProducer("p0", settings("p0"), partitions, self._delivery, world)]
+
+    def _readers(self, partitions: list[TopicPartition]) -> list[Client]:
+        return [self._reader("c0", partitions)]
+
+    def _group(self, partitions: list[TopicPartition]) -> list[Client]:
+        del partitions
+        return []
+
+    async def _restart_all(self) -> None:
+        await super()._restart_all()
+        await self._chain.read_again()
+
+    def _operations(self) -> int:
+        return self._chain.key_count
