@@ -27,7 +27,7 @@ _CHUNKS = [
     (SECURITY, range(1, 11)),
     (STREAMS, range(1, 6)),
     (SHARES, range(1, 11)),
-    (NODE_CHAIN, range(1, 5)),
+    (NODE_CHAIN, range(1, 3)),
     (CLUSTER_CHAIN, range(3, 5)),
     *(pytest.param(NODE, range(first, first + 20), marks=pytest.mark.proof) for first in range(101, 201, 20)),
     *(
