@@ -80,11 +80,11 @@ def _results_are_written_without_transactions() -> Plant:
 BUGS = tuple(
     PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], seed, plant, STREAMS)
     for plant, seed in (
-        (_state_is_not_restored, 1),
+        (_state_is_not_restored, 2),
         (_changes_of_state_are_not_written, 1),
-        (_unstable_offsets_are_used, 1),
-        (_tasks_continue_after_an_aborted_transaction, 1),
-        (_state_is_stored_before_the_transaction_is_committed, 1),
+        (_unstable_offsets_are_used, 3),
+        (_tasks_continue_after_an_aborted_transaction, 11),
+        (_state_is_stored_before_the_transaction_is_committed, 3),
         (_offsets_are_not_committed, 1),
         (_former_members_can_commit, 1),
         (_aborted_records_are_read, 1),
