@@ -56,10 +56,11 @@ class _StoreMapping(MutableMapping[K, V]):
         self[key] = None
 
     def __iter__(self) -> Iterator[K]:
-        return (key for key, _ in self._store.items())
+        # Copy the keys: otherwise a loop that adds keys might never end.
+        return iter([key for key, _ in self._store.items()])
 
     def __len__(self) -> int:
-        return sum(1 for _ in self)
+        return sum(1 for _ in self._store.items())
 
 
 class WindowMapping(_StoreMapping[Windowed[K], V]):

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ottla.model.ids import TopicPartition
+from ottla.streams.state.scans import scan_in_blocks
 from ottla.streams.state.state_folder import StateFolder, decode_offset, encode_offset
 
 _SIZE_MAX: Final = 2**36
@@ -117,7 +118,7 @@ class DiskStorage:
         return cursor.key()[1:] if cursor.last() else None
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
-        return iter(list(self._range(start, end)))
+        return scan_in_blocks(self._range, start, end)
 
     def _range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
         cursor = self._state.reading().cursor(db=self._database)

@@ -10,6 +10,7 @@ from ottla.client.serde import Serde
 from ottla.records.records import Header
 from ottla.streams.state.key_value import TIMESTAMP, Log
 from ottla.streams.state.logged import LoggedStore
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.time_order import TimeOrderedStorage
 
@@ -50,8 +51,6 @@ class PendingStore(LoggedStore, Generic[K, V]):
         self._changes = TimeOrderedStorage(storage)
         self._uncounted: int | None = None
         """The number of changes minus the counter, or None before `start_counting`."""
-        self._oldest_ms = 0
-        """Where the search for the oldest change starts."""
 
     def get(self, key: K) -> PendingChange[V] | None:
         data = self._changes.get(self._key.serialize(key) or b"")
@@ -94,11 +93,7 @@ class PendingStore(LoggedStore, Generic[K, V]):
 
     def oldest(self) -> tuple[K, PendingChange[V]]:
         """Return the change with the earliest `start_ms`. The store must not be empty."""
-        span_ms = 0  # grows in steps, because storages read a whole range at once
-        while (found := next(self.until(self._oldest_ms + span_ms), None)) is None:
-            span_ms = 2 * span_ms + 1
-        self._oldest_ms = found[1].start_ms
-        return found
+        return next(self.until(TIME_MAX - 1))
 
     def until(self, time_ms: int) -> Iterator[tuple[K, PendingChange[V]]]:
         """Iterate over the changes whose `start_ms` is at most `time_ms`, the earliest first."""

@@ -1,11 +1,13 @@
 """State on disk, in RocksDB, like that of Kafka Streams in Java. Its keys can be long."""
 
 from collections.abc import Iterator, Mapping
+from heapq import merge
 from itertools import islice, takewhile
 from pathlib import Path
 from typing import Any, Final
 
 from ottla.model.ids import TopicPartition
+from ottla.streams.state.scans import scan_in_blocks
 from ottla.streams.state.state_folder import StateFolder, decode_offset, encode_offset
 from ottla.streams.state.storage import MemoryStorage
 
@@ -111,15 +113,15 @@ class RocksStorage:
         return max([*changed[-1:], *islice(committed, 1)], default=None)
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
-        # Read all entries now: an iterator that is still in use would keep the database locked after `close`.
-        committed = self._committed.items(from_key=start)
-        found = dict(takewhile(lambda item: end is None or item[0] < end, committed))
-        for key, change in self.changes.range(start, end):
-            if change == _DELETED:
-                found.pop(key, None)
-            else:
-                found[key] = change[1:]
-        return iter(sorted(found.items()))
+        return scan_in_blocks(self._range, start, end)
+
+    def _range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        committed = takewhile(
+            lambda item: end is None or item[0] < end, self._committed.items(from_key=start)
+        )
+        unchanged = (item for item in committed if self.changes.get(item[0]) is None)
+        changed = ((key, change[1:]) for key, change in self.changes.range(start, end) if change != _DELETED)
+        return iter(merge(unchanged, changed))
 
     def close(self) -> None:
         self._committed.close()

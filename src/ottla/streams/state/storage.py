@@ -4,6 +4,8 @@ from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterator
 from typing import Protocol
 
+from ottla.streams.state.scans import scan_in_blocks
+
 _BLOCK_MAX = 2_000
 
 
@@ -21,7 +23,10 @@ class Storage(Protocol):
         """Return the greatest key, or None."""
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
-        """Iterate from `start` to before `end`, or to the last key. Changes meanwhile are allowed."""
+        """Iterate from `start` to before `end`, or to the last key.
+
+        Changes meanwhile are allowed. The iterator may or may not see those of keys that it has not reached.
+        """
 
 
 class MemoryStorage:
@@ -61,7 +66,10 @@ class MemoryStorage:
         return self._blocks[-1][-1] if self._values else None
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
-        return iter([(key, self._values[key]) for key in self._keys(start, end)])
+        return scan_in_blocks(self._range, start, end)
+
+    def _range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        return ((key, self._values[key]) for key in self._keys(start, end))
 
     def _keys(self, start: bytes, end: bytes | None) -> Iterator[bytes]:
         at = bisect_right(self._firsts, start) - 1

@@ -1,0 +1,29 @@
+"""Reads a range of keys in blocks, so that a scan needs little memory and keeps no cursor open."""
+
+from collections.abc import Callable, Iterator
+from itertools import islice
+from typing import Final
+
+_FIRST_ENTRIES: Final = 16
+"""The first block is small, because many callers only need the first entries."""
+_ENTRIES_MAX: Final = 512
+
+Entries = Iterator[tuple[bytes, bytes]]
+
+
+def scan_in_blocks(
+    read: Callable[[bytes, bytes | None], Entries], start: bytes, end: bytes | None
+) -> Entries:
+    """Iterate like `Storage.range`. The iterators of `read` only need to be valid until the next change."""
+    count = _FIRST_ENTRIES
+    while True:
+        block = list(islice(read(start, end), count))
+        yield from block
+        if len(block) < count:
+            return
+        start, count = key_after(block[-1][0]), min(2 * count, _ENTRIES_MAX)
+
+
+def key_after(key: bytes) -> bytes:
+    """Return the lowest key that is greater than `key`."""
+    return key + b"\0"
