@@ -3,14 +3,15 @@
 import asyncio
 from contextlib import AsyncExitStack
 from datetime import timedelta
+from typing import Any
 from urllib.error import HTTPError
 from urllib.request import urlopen
 from uuid import uuid4
 
 import pytest
 
-from ottla.client import Admin, Producer
-from ottla.streams import App, Table, TimeWindows, Topic, Windowed
+from ottla.client import Admin, Producer, RecordMetadata
+from ottla.streams import App, QueryFailed, Table, TimeWindows, Topic, Windowed
 from tests.client.running import run
 from tests.oracle.ports import free_ports
 
@@ -25,9 +26,11 @@ class Monitor:
         self._id, self._bootstrap = f"beats-{uuid4().hex}", bootstrap
         self.beats = Topic(f"{self._id}-in", value=int, key=str)
 
-    def app(self, port: int | None = None) -> tuple[App, Table[str, int], Table[Windowed[str], int]]:
+    def app(
+        self, port: int | None = None, **settings: Any
+    ) -> tuple[App, Table[str, int], Table[Windowed[str], int]]:
         server = None if port is None else f"localhost:{port}"
-        app = App(self._id, bootstrap_servers=self._bootstrap, application_server=server)
+        app = App(self._id, bootstrap_servers=self._bootstrap, application_server=server, **settings)
         beats = app.stream(self.beats).group_by_key()
         return app, beats.count("totals"), beats.windowed_by(TimeWindows(MINUTE)).count("minutes")
 
@@ -37,6 +40,10 @@ class Monitor:
         async with Producer(bootstrap_servers=self._bootstrap) as producer:
             for patient in BEATS:
                 await producer.send(self.beats, 1, key=patient, timestamp_ms=60_000)
+
+    async def beat(self, patient: str = "ana") -> RecordMetadata:
+        async with Producer(bootstrap_servers=self._bootstrap) as producer:
+            return await producer.send(self.beats, 1, key=patient, timestamp_ms=60_000)
 
 
 def get(port: int, path: str) -> str:
@@ -62,8 +69,69 @@ def test_a_key_is_found_from_every_process_and_over_http(bootstrap: str) -> None
                 assert await app.get(totals, "unknown") is None
             for port in ports:
                 assert await asyncio.to_thread(get, port, "totals/ana") == "1\n"
-                assert await asyncio.to_thread(get, port, "minutes/ana") == '[{"start_ms":60000,"value":1}]\n'
+                windows = await asyncio.to_thread(get, port, "minutes/ana")
+                assert windows == '[{"start_ms":60000,"end_ms":120000,"value":1}]\n'
                 with pytest.raises(HTTPError, match="Not Found"):
                     await asyncio.to_thread(get, port, "totals/unknown")
+
+    run(work)
+
+
+def test_a_query_waits_for_the_given_record_here_and_over_http(ottla_servers: str) -> None:
+    async def work() -> None:
+        monitor, (port,) = Monitor(ottla_servers), free_ports(1)
+        await monitor.send()
+        (app, totals, minutes), (outside, _, _) = monitor.app(port), monitor.app()
+        async with app:
+            sent = await monitor.beat()
+            assert (await app.query_after(totals, sent))["ana"] == 2
+            for count, asked in enumerate((app, outside), start=3):
+                following = sent._replace(offset=sent.offset + 1)
+                found, sent = await asyncio.gather(asked.get(totals, "ana", after=following), monitor.beat())
+                assert found == count
+                assert await asked.get_windows(minutes, "ana") == [(Windowed("ana", 60_000, 120_000), count)]
+                assert await asked.get_windows(minutes, "ana", from_ms=60_001) == []
+            with pytest.raises(ValueError, match="can't wait for a record of other"):
+                await app.get(totals, "ana", after=sent._replace(topic="other"))
+            with pytest.raises(HTTPError, match="Service Unavailable"):
+                await asyncio.to_thread(get, port, f"totals/ana?after={sent.topic}:{sent.partition}:99")
+            for wrong in ("after=1", "after=other:0:0", "from=1", "to_ms=x", "start=1", "from_ms=2&to_ms=1"):
+                with pytest.raises(HTTPError, match="Bad Request"):
+                    await asyncio.to_thread(get, port, f"minutes/ana?{wrong}")
+
+    run(work)
+
+
+def test_a_view_follows_the_current_stores_and_never_reads_closed_ones(ottla_servers: str) -> None:
+    async def work() -> None:
+        monitor = Monitor(ottla_servers)
+        await monitor.send()
+        app, totals, _ = monitor.app()
+        async with app:
+            view = await app.query_after(totals, await monitor.beat())
+            begun = view.range()
+        with pytest.raises(QueryFailed, match="has stopped"):
+            view["ana"]
+        async with app:
+            for patient in BEATS:
+                await app.query_after(totals, await monitor.beat(patient))
+            assert view["ana"] == 3
+            assert [key for key, _ in view.range()] == sorted(BEATS)
+            with pytest.raises(QueryFailed, match="has moved or restarted"):
+                next(begun)
+
+    run(work)
+
+
+def test_a_view_and_its_iterators_refuse_other_threads(ottla_servers: str) -> None:
+    async def work() -> None:
+        monitor = Monitor(ottla_servers)
+        await monitor.send()
+        app, totals, _ = monitor.app()
+        async with app:
+            view = await app.query_after(totals, await monitor.beat())
+            for entries in (view.items(), view.range()):
+                with pytest.raises(QueryFailed, match="Only the thread of the application"):
+                    await asyncio.to_thread(list, entries)
 
     run(work)

@@ -18,6 +18,8 @@ from ottla.streams.dsl import (
 from ottla.streams.failures import BufferFull, Failure, log_and_continue
 from ottla.streams.mock_context import MockContext, MockValuesContext
 from ottla.streams.processor_stores import SessionStateStore, StateStore, WindowStateStore
+from ottla.streams.queries.errors import QueryFailed
+from ottla.streams.queries.views import StoreView
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.state.window_keys import Windowed, windowed
 from ottla.streams.test_driver import Driver, TopologyTestDriver
@@ -37,6 +39,7 @@ __all__ = [
     "JoinWindows",
     "MockContext",
     "MockValuesContext",
+    "QueryFailed",
     "RestoreProgress",
     "SessionCogroupedStream",
     "SessionStateStore",
@@ -44,6 +47,7 @@ __all__ = [
     "SessionWindows",
     "SlidingWindows",
     "StateStore",
+    "StoreView",
     "Stream",
     "Table",
     "TimeWindows",

@@ -6,19 +6,26 @@ from contextlib import ExitStack
 from datetime import datetime, timedelta
 from functools import partial
 from multiprocessing import parent_process
+from threading import get_ident
 from typing import Self
 
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.producing.deliveries import RecordMetadata
 from ottla.client.topic import Key, Topic, Value
 from ottla.link.consumer.record import ConsumerRecord
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.pool import Pool
 from ottla.streams.queries.client import look_up
+from ottla.streams.queries.errors import QueryFailed
+from ottla.streams.queries.key_query import KeyQuery
+from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
+from ottla.streams.queries.views import StoreView
 from ottla.streams.runner import Runner
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.views import StoreView, view
+from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.window_keys import Windowed
 from ottla.streams.state_directory import StateDirectory, locked_state_directory
 from ottla.streams.steps import read_stream
 from ottla.streams.table_steps import read_table
@@ -145,25 +152,84 @@ class App:
         With `as_of_ms`, return the state at this time, which needs a table with a `history` (KIP-960). The
         state includes the changes of the current transaction, which is not committed yet.
 
-        If an error has ended the application, it is raised here.
+        The view stays up to date. It raises QueryFailed in another thread than that of the application, and
+        after its end. If an error has ended the application, the view raises this error.
         """
         check_is_table(table)
-        if self._running is not None and self._running.done():
-            self._running.result()
-        if self._runner is None:
-            raise ValueError(
-                "The application does not run here. Use `async with app`, or `await app.get(…)`."
-            )
-        return view(self._runner.stores(table.store), as_of_ms)
+        return StoreView(lambda: self._readable_runner().stores(table.store), as_of_ms)
 
-    async def get(self, table: Table[Key, Value], key: Key, *, as_of_ms: int | None = None) -> Value | None:
+    async def query_after(
+        self, table: Table[Key, Value] | GlobalTable[Key, Value], record: RecordMetadata
+    ) -> StoreView[Key, Value]:
+        """Like `query`, when this process has applied a record to the table (KIP-796).
+
+        `record` is the result of `producer.send`. Raises QueryFailed after `default_api_timeout_ms`.
+        """
+        view = self.query(table)
+        check_bound(self.topology, table.store, record)
+        now_s, timeout_s = asyncio.get_running_loop().time, self.settings.default_api_timeout_ms / 1000
+        ends_s = now_s() + timeout_s
+        while not self._readable_runner().has_processed(record):
+            if now_s() >= ends_s:
+                raise QueryFailed(
+                    f"This process has not processed {record} within {timeout_s:g} s. If another one has "
+                    "the partition, use `app.get(table, key, after=record)`."
+                )
+            await asyncio.sleep(CHECK_INTERVAL_S)
+        return view
+
+    async def get(
+        self,
+        table: Table[Key, Value],
+        key: Key,
+        *,
+        as_of_ms: int | None = None,
+        after: RecordMetadata | None = None,
+    ) -> Value | None:
         """Return the value of a key from the process that has it. The application can run elsewhere.
 
         With `as_of_ms`, return the value at this time, which needs a table with a `history` (KIP-960).
+        With `after`, a result of `producer.send`, wait until the table has processed this record (KIP-796).
 
         Raises QueryFailed after `default_api_timeout_ms`.
         """
         check_is_table(table)
-        application_id, own = self.topology.application_id, self._runner
-        found: Value | None = await look_up(table, key, self.settings, application_id, own, as_of_ms)
+        query = KeyQuery(table.store, key, as_of_ms, after=after)
+        found: Value | None = await look_up(table, query, self.topology, self.settings, self._own_runner())
         return found
+
+    async def get_windows(
+        self,
+        table: Table[Windowed[Key], Value],
+        key: Key,
+        *,
+        from_ms: int = 0,
+        to_ms: int = TIME_MAX,
+        after: RecordMetadata | None = None,
+    ) -> list[tuple[Windowed[Key], Value]]:
+        """Like `get`, for the windows of a key that start in a period, or its sessions that overlap it."""
+        check_is_table(table)
+        query = KeyQuery(table.store, key, period_ms=(from_ms, to_ms), after=after)
+        return list(await look_up(table, query, self.topology, self.settings, self._own_runner()))
+
+    def _own_runner(self) -> Runner | None:
+        """Return the runner if it runs in this thread."""
+        runner = self._runner
+        return runner if runner and runner.thread_id == get_ident() and not runner.has_ended else None
+
+    def _readable_runner(self) -> Runner:
+        """Return the runner if this thread may read its stores. Otherwise, raise the reason."""
+        if self._runner is None:
+            raise QueryFailed(
+                "The application does not run here. Use `async with app`, or `await app.get(…)`."
+            )
+        if self._runner.failure is not None:
+            raise self._runner.failure
+        if self._runner.has_ended:
+            raise QueryFailed("The application has stopped. To keep its state, copy it before: dict(view).")
+        if self._runner.thread_id != get_ident():
+            raise QueryFailed(
+                "Only the thread of the application can read its state. Use an `async def` handler, or "
+                "`asyncio.run_coroutine_threadsafe(app.get(table, key), loop).result()`."
+            )
+        return self._runner

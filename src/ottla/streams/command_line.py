@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.flowchart import mermaid
-from ottla.streams.queries.client import QueryFailed, fetch_json
+from ottla.streams.queries.client import fetch_json
+from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.server import table_formats
 from ottla.streams.reset import reset
 

@@ -11,7 +11,7 @@ from ottla.client.topic import UndecodableRecord
 from ottla.model.errors import KafkaError
 from ottla.streams.failures import BufferFull, WrongResult
 from ottla.streams.pool import WorkerFailed
-from ottla.streams.queries.client import QueryFailed
+from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.settings import UnusableSetting
 from ottla.streams.topology import TopologyError
 

@@ -1,6 +1,5 @@
 """The stores of the processors that users write. A processor uses each of them as a dictionary."""
 
-from abc import abstractmethod
 from collections.abc import Callable, Iterator, MutableMapping
 from datetime import timedelta
 from functools import partial
@@ -8,7 +7,6 @@ from typing import Any, Generic, Protocol, TypeVar
 
 from ottla.client.serde import Serde, serde_for
 from ottla.streams.state.expiring import key_value_store
-from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore
 from ottla.streams.state.window_keys import Windowed, check_has_window
 from ottla.streams.state.windows import WindowStore
@@ -70,12 +68,12 @@ class WindowMapping(_StoreMapping[Windowed[K], V]):
         self._check(key)
         return super().__getitem__(key)
 
-    @abstractmethod
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
         """Return the windows of `key` that start in this period, or its sessions that overlap it.
 
         The period includes both times. The earliest end is first.
         """
+        return list(self._store.find(key, from_ms, to_ms))
 
     def _check(self, window: Windowed[K]) -> None:
         check_has_window(window)
@@ -92,10 +90,6 @@ class _FixedWindows(WindowMapping[K, V]):
         self._check(key)
         self._store.put(key.key, value, key.start_ms, self._context.timestamp)
 
-    def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
-        found = self._store.fetch(key, from_ms, min(to_ms, TIME_MAX - 1))
-        return [(Windowed(key, start_ms, start_ms + self._size_ms), each.value) for start_ms, each in found]
-
     def _check(self, window: Windowed[K]) -> None:
         check_has_window(window)
         if window.end_ms - window.start_ms != self._size_ms:
@@ -106,9 +100,6 @@ class _Sessions(WindowMapping[K, V]):
     def __setitem__(self, key: Windowed[K], value: V | None) -> None:
         self._check(key)
         super().__setitem__(key, value)
-
-    def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
-        return list(self._store.find(key, from_ms, to_ms))
 
 
 class StateStore(ProcessorStore[MutableMapping[K, V]]):

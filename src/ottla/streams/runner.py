@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Coroutine
 from contextlib import AsyncExitStack
+from threading import get_ident
 from typing import Any, Final, TypeVar
 
 from ottla.client.attempt import CallTimedOut
@@ -12,6 +13,7 @@ from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
+from ottla.client.producing.deliveries import RecordMetadata
 from ottla.link.admin.committed_offsets import fetch_offsets
 from ottla.model.errors import ApiError, ErrorCode
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
@@ -25,10 +27,11 @@ from ottla.streams.group.topology_message import topology_message
 from ottla.streams.offset_metadata import decode_metadata
 from ottla.streams.purging import purge_repartition_topics
 from ottla.streams.queries.locator import KeyLocator
+from ottla.streams.queries.positions import has_processed
 from ottla.streams.queries.server import QueryServer
+from ottla.streams.queries.views import ReadableStore
 from ottla.streams.restoring import Restorer
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.views import ReadableStore
 from ottla.streams.state_directory import StateDirectory
 from ottla.streams.stored_formats import check_formats
 from ottla.streams.task import Task
@@ -92,8 +95,12 @@ class Runner:
         self.global_tables = GlobalTables(topology, settings, self._create_state, worker)
         self._manager: TaskManager | None = None
         self._executor: TaskExecutor | None = None
-        self._failure: Exception | None = None
-        """The error that has ended a background task."""
+        self.failure: Exception | None = None
+        """The error that ends the application."""
+        self.has_ended = False
+        """Whether the stores are closed, or will be closed next."""
+        self.thread_id = get_ident()
+        """The only thread that may use the stores, because a transaction of LMDB belongs to one thread."""
         self.running = asyncio.Event()
         """Set when the first tasks have their state and process records."""
         self.stopped = asyncio.Event()
@@ -115,10 +122,12 @@ class Runner:
             return [self.global_tables.stores[name]]
         return [task.stores[name] for task in self.tasks if name in task.stores]
 
-    def store_of(self, name: str, task: TaskId) -> ReadableStore[Any, Any] | None:
-        """Return the part of a store that a task has, or None if this process does not run the task."""
-        running = None if self._manager is None else self._manager.tasks.get(task)
-        return None if running is None else running.stores[name]
+    def find_task(self, id_: TaskId) -> Task | None:
+        """Return a task, or None if this process does not run it."""
+        return None if self._manager is None else self._manager.tasks.get(id_)
+
+    def has_processed(self, record: RecordMetadata) -> bool:
+        return any(has_processed(task, record) for task in self.tasks + self.global_tables.tasks)
 
     async def run(self) -> None:
         """Process records until `stopped` is set. Raises TopologyError if the topology can't run."""
@@ -142,6 +151,7 @@ class Runner:
             instance_id,
         )
         async with AsyncExitStack() as stack:
+            stack.push(self._on_end)
             consumers = await self._unless_stopped(self._connect(stack))
             if consumers is None:
                 return
@@ -160,7 +170,7 @@ class Runner:
             membership = Membership(cluster, description, self._manager.progress)
             self.locator = KeyLocator(self._topology, consumer.cluster, lambda: membership.endpoints)
             if self.endpoint is not None:
-                server = QueryServer(self._topology, self.endpoint, self.locator, self.store_of)
+                server = QueryServer(self._topology, self.endpoint, self.locator, self.find_task)
                 await stack.enter_async_context(server.running())
             heartbeats, background = Background(self._on_error), Background(self._on_error)
             stack.push_async_callback(heartbeats.stop)  # other processes may then open the state
@@ -172,6 +182,7 @@ class Runner:
             background.start(self._purge(consumer.cluster, self._manager))
             if self._path is not None:
                 background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
+            stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, f"{application_id}-{member_id}")
 
@@ -225,8 +236,8 @@ class Runner:
         assert manager is not None, "set before"
         executor.set_tasks(manager.tasks.values())
         while not self.stopped.is_set():
-            if self._failure is not None:
-                raise self._failure
+            if self.failure is not None:
+                raise self.failure
             assigned = membership.assigned or manager.assigned
             if assigned != manager.assigned:
                 manager.assign(assigned)
@@ -240,8 +251,13 @@ class Runner:
             if await executor.poll(wait_ms):
                 await executor.run_transaction(membership)
 
+    def _on_end(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        self.has_ended = True
+        if isinstance(error, Exception):
+            self.failure = error
+
     def _on_error(self, error: Exception) -> None:
-        self._failure = error
+        self.failure = error
 
     def _create_consumer(self) -> RawConsumer:
         return Consumer(

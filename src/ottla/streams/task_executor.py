@@ -143,9 +143,9 @@ class TaskExecutor:
             records, offsets = waiting.take_ready(self._is_at_end)
             for record in records:
                 process(record)
-            task.offsets |= offsets
             task.advance(int(self._wall_s() * 1000))
             await finish_calls(task, self._settings)
+            task.offsets |= offsets  # after the calls, because queries wait for these offsets
             outputs, changes = task.take_results()
             if records or outputs or changes:
                 self._changed_tasks[task] = None

@@ -108,6 +108,7 @@ class TaskManager:
 
     def close(self) -> None:
         """Stop all tasks. Changes that were not committed are discarded."""
+        self.tasks.clear()
         for state in self._states.values():
             state.close()
         for copy in self._restorer.copies.values():

@@ -3,7 +3,7 @@
 import asyncio
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -12,10 +12,10 @@ from ottla.link.consumer.record import ConsumerRecord, RawRecord
 from ottla.records.records import Header
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
+from ottla.streams.queries.views import StoreView
 from ottla.streams.skipping import record_processor
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.task_state import MemoryState
-from ottla.streams.state.views import StoreView, view
 from ottla.streams.task import Output, Task
 from ottla.streams.types import check_is_topic
 from ottla.streams.windows import milliseconds
@@ -68,7 +68,7 @@ class Driver(ABC):
     @abstractmethod
     def query(
         self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
-    ) -> Mapping[Key, Value]:
+    ) -> StoreView[Key, Value]:
         """Return the state of a table, now or at an earlier time, which needs a table with a `history`."""
 
     @abstractmethod
@@ -135,7 +135,7 @@ class TopologyTestDriver(Driver):
     ) -> StoreView[Key, Value]:
         check_is_table(table)
         stores = [task.stores[table.store] for task in self._tasks if table.store in task.stores]
-        return view(stores, as_of_ms)
+        return StoreView(lambda: stores, as_of_ms)
 
     def _append(self, output: Output) -> RawRecord:
         log = self.written[output.topic]

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import timedelta
 from typing import Any, Final, Self
@@ -13,7 +13,7 @@ from ottla.sim.streams.deployment import Deployment
 from ottla.sim.world import SimWorld
 from ottla.streams.app import App
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
-from ottla.streams.state.views import view
+from ottla.streams.queries.views import ReadableStore, StoreView
 from ottla.streams.task import Output
 from ottla.streams.test_driver import Driver
 from ottla.streams.windows import milliseconds
@@ -49,16 +49,15 @@ class SimulatedTestDriver(Driver):
 
     def query(
         self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
-    ) -> Mapping[Key, Value]:
+    ) -> StoreView[Key, Value]:
         check_is_table(table)
 
-        def current() -> Mapping[Key, Value]:
+        def find_stores() -> list[ReadableStore[Key, Value]]:
             self._process()
             self._run(self._deployment.wait_until_stable)
-            return view([self._deployment.store(table.store)], as_of_ms)
+            return [self._deployment.store(table.store)]
 
-        current()
-        return _MovingView(current)
+        return StoreView(find_stores, as_of_ms)
 
     def close(self) -> None:
         """Process the remaining records, and end the simulation."""
@@ -105,25 +104,6 @@ class SimulatedTestDriver(Driver):
 
     def _wall_s(self) -> float:
         return (self.now_ms + 0.5) / 1000  # the middle of the millisecond, which survives rounding
-
-
-class _MovingView(Mapping[Key, Value]):
-    """The state of a table whose task moves between processes. Each access finds its store again."""
-
-    def __init__(self, current: Callable[[], Mapping[Key, Value]]) -> None:
-        self._current = current
-
-    def __getitem__(self, key: Key) -> Value:
-        return self._current()[key]
-
-    def __iter__(self) -> Iterator[Key]:
-        return iter(self._current())
-
-    def __len__(self) -> int:
-        return len(self._current())
-
-    def __repr__(self) -> str:
-        return repr(self._current())
 
 
 def _check_no_loop_runs() -> None:

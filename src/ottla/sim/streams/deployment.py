@@ -19,8 +19,8 @@ from ottla.sim.streams.observer import Observer
 from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, SimProcess, unless_failed
 from ottla.sim.streams.rounds import split_into_rounds
 from ottla.sim.world import SimWorld
+from ottla.streams.queries.views import ReadableStore
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.views import ReadableStore
 from ottla.streams.task import Output
 from ottla.streams.topology import Topology
 

@@ -6,64 +6,88 @@ from functools import partial
 from typing import Any, Final
 from urllib.parse import quote
 
+from msgspec import msgpack
+
 from ottla.client.cluster import Cluster
+from ottla.client.serde import Serde
 from ottla.link.admin.streams_groups import describe_streams_group
 from ottla.streams.dsl import Table
 from ottla.streams.group.tasks import Endpoint
+from ottla.streams.queries.errors import QueryFailed
+from ottla.streams.queries.key_query import KeyQuery
 from ottla.streams.queries.locator import Instance
-from ottla.streams.queries.paths import path_of, without_window
+from ottla.streams.queries.paths import path_of
+from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
 from ottla.streams.queries.server import BYTES
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.views import with_history
+from ottla.streams.state.window_keys import SessionSerde, Windowed, WindowSerde, check_has_window
+from ottla.streams.topology import Topology
 from ottla.streams.types import require_serde
 
 _PAUSE_S: Final = 0.1
 _FOUND, _BAD_REQUEST, _NOT_FOUND = 200, 400, 404
-
-
-class QueryFailed(Exception):
-    """There is no such table, or no process has returned the value in time."""
+_ELSEWHERE: Final = "Neither this process nor one with an application_server has the key."
 
 
 async def look_up(
     table: Table[Any, Any],
-    key: Any,
+    query: KeyQuery,
+    topology: Topology,
     settings: StreamsSettings,
-    application_id: str,
     own: Instance | None,
-    as_of_ms: int | None,
 ) -> Any:
-    """Return the value of a key, or None if the table does not have it.
+    """Return the result of a query from the process that has its key.
 
     `own` is this process if it runs the application. Raises QueryFailed after `default_api_timeout_ms`.
     """
-    key_format, value_format = (
-        require_serde(table.step.key, table.store),
-        require_serde(table.step.value, table.store),
-    )
-    path = path_of(table.store, key_format, key) + ("" if as_of_ms is None else f"?as_of_ms={as_of_ms}")
-    locator = None if own is None else own.locator
+    key_format, value_format = _plain_key_format(table, query), require_serde(table.step.value, table.store)
+    if query.after is not None:
+        check_bound(topology, query.store, query.after)
+    path, locator = path_of(query, key_format), None if own is None else own.locator
     if own is None or locator is None:
         cluster = Cluster(settings.addresses, settings)
         try:
-            find_any = partial(_any_endpoint, cluster, application_id)
-            value = await _fetch(find_any, path, settings)
+            find_any = partial(_any_endpoint, cluster, topology.application_id)
+            return _decode(query, await _fetch(find_any, path, settings), value_format)
         finally:
             await cluster.close()
-    else:
-        inner_format, inner_key = without_window(key_format, key)
-        key_bytes = inner_format.serialize(inner_key) or b""
-        location = await locator.find(table.store, key_bytes)
-        store = own.store_of(table.store, location.task)
-        if store is not None:
-            found = store.get(key) if as_of_ms is None else with_history(store).get(key, as_of_ms)
-            return None if found is None else found.value
+    locate = partial(locator.find, query.store, key_format.serialize(query.plain_key) or b"")
 
-        async def find() -> Endpoint | None:
-            return (await locator.find(table.store, key_bytes)).endpoint
+    async def find() -> Endpoint | None:
+        return (await locate()).endpoint
 
-        value = await _fetch(find, path, settings)
-    return None if value is None else value_format.deserialize(value)
+    now_s, timeout_s = asyncio.get_running_loop().time, settings.default_api_timeout_ms / 1000
+    ends_s = now_s() + timeout_s
+    while True:
+        id_, endpoint = await locate()
+        task = own.find_task(id_)
+        if task is None and endpoint is not None:
+            return _decode(query, await _fetch(find, path, settings), value_format)
+        reason = _ELSEWHERE if task is None else query.reason_to_wait(task)
+        if task is not None and reason is None:
+            return query.answer(task)
+        if now_s() >= ends_s:
+            raise QueryFailed(f"No value for {path} within {timeout_s:g} s: {reason}")
+        await asyncio.sleep(CHECK_INTERVAL_S)
+
+
+def _plain_key_format(table: Table[Any, Any], query: KeyQuery) -> Serde[Any]:
+    """Return the format of keys without their window. Raises TypeError if the query lacks a window."""
+    format_ = require_serde(table.step.key, table.store)
+    if not isinstance(format_, WindowSerde | SessionSerde):
+        return format_
+    if query.period_ms is None:
+        check_has_window(query.key)
+    return format_.key
+
+
+def _decode(query: KeyQuery, data: bytes | None, format_: Serde[Any]) -> Any:
+    if data is None:
+        return None
+    if query.period_ms is None:
+        return format_.deserialize(data)
+    windows = msgpack.decode(data)
+    return [(Windowed(query.key, start, end), format_.deserialize(value)) for start, end, value in windows]
 
 
 async def fetch_json(settings: StreamsSettings, application_id: str, table: str, key: str) -> str:

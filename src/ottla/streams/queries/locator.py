@@ -1,12 +1,13 @@
 """Finds the process that has the state of a key."""
 
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple, Protocol
+from typing import NamedTuple, Protocol
 
 from ottla.client.cluster import Cluster
 from ottla.link.producer.murmur2 import partition_for_key
 from ottla.model.ids import TopicPartition
 from ottla.streams.group.tasks import Endpoint, TaskId
+from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 
 
@@ -52,5 +53,5 @@ class Instance(Protocol):
     def locator(self) -> KeyLocator | None:
         """None before the process is a member of the group."""
 
-    def store_of(self, name: str, task: TaskId) -> Any:
-        """Return the part of a store that a task has, or None if this process does not run the task."""
+    def find_task(self, id_: TaskId) -> Task | None:
+        """Return a task, or None if this process does not run it."""

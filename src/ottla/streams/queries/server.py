@@ -1,6 +1,7 @@
 """Answers queries over HTTP: `GET /word-counts/hello` returns the value of a key as JSON."""
 
-from collections.abc import AsyncIterator, Callable, Mapping
+import asyncio
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -8,23 +9,25 @@ import msgspec
 
 from ottla.client.serde import Serde
 from ottla.streams.group.tasks import Endpoint, TaskId
+from ottla.streams.queries.key_query import KeyQuery
 from ottla.streams.queries.locator import KeyLocator
-from ottla.streams.queries.paths import read_key
+from ottla.streams.queries.paths import read_key, read_query
+from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
 from ottla.streams.settings import UnusableSetting
 from ottla.streams.state.key_value import KeyValueStore, log_nothing
 from ottla.streams.state.sessions import SessionStore
 from ottla.streams.state.storage import MemoryStorage
 from ottla.streams.state.versions import VersionedStore
-from ottla.streams.state.views import with_history
-from ottla.streams.state.window_keys import Windowed
 from ottla.streams.state.windows import WindowStore
+from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 
 if TYPE_CHECKING:
     from aiohttp.web import Request, Response
 
 BYTES = "application/octet-stream"
-_TIME_MAX_MS = 2**62
+_WAIT_S = 1
+"""How long a request waits for its task. The client then retries, maybe at another process."""
 _QUERIED = (KeyValueStore, VersionedStore, WindowStore, SessionStore)
 
 
@@ -43,11 +46,11 @@ class QueryServer:
         topology: Topology,
         endpoint: Endpoint,
         locator: KeyLocator,
-        find_store: Callable[[str, TaskId], Any],
+        find_task: Callable[[TaskId], Task | None],
     ) -> None:
-        """`find_store` returns a store of a task, or None if this process does not run the task."""
-        self._endpoint, self._locator, self._find_store = endpoint, locator, find_store
-        self._formats = table_formats(topology)
+        """`find_task` returns None if this process does not run the task."""
+        self._endpoint, self._locator, self._find_task = endpoint, locator, find_task
+        self._topology, self._formats = topology, table_formats(topology)
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
@@ -82,42 +85,47 @@ class QueryServer:
         location = await self._locator.find(name, key_format.serialize(key) or b"")
         if location.endpoint is not None and location.endpoint != self._endpoint:
             raise web.HTTPTemporaryRedirect(f"{location.endpoint.url}{request.rel_url}")
-        store = self._find_store(name, location.task)
-        if store is None:
-            raise web.HTTPServiceUnavailable(
-                text=f"Task {location.task} is moving to another process. Try again.\n",
-                headers={"Retry-After": "1"},
-            )
+        has_windows = self._topology.stores[name].retention_ms is not None
         try:
-            found = _find(store, key, request.query)
+            query = read_query(name, key, request.query, has_windows=has_windows)
+            if query.after is not None:
+                check_bound(self._topology, name, query.after)
+            found = query.answer(await self._wait_for_task(location.task, query))
         except ValueError as error:
             raise web.HTTPBadRequest(text=f"{error}\n") from None
         if found is None:
             raise web.HTTPNotFound(text="null\n", content_type="application/json")
         if request.headers.get("Accept") == BYTES:
-            return web.Response(body=value_format.serialize(found), content_type=BYTES)
-        return web.Response(body=msgspec.json.encode(found) + b"\n", content_type="application/json")
+            return web.Response(body=_as_bytes(query, found, value_format), content_type=BYTES)
+        return web.Response(body=_as_json(query, found), content_type="application/json")
+
+    async def _wait_for_task(self, id_: TaskId, query: KeyQuery) -> Task:
+        """Return the task when it can answer the query. Raises HTTPServiceUnavailable."""
+        from aiohttp import web
+
+        now_s = asyncio.get_running_loop().time
+        ends_s = now_s() + _WAIT_S
+        while True:
+            task = self._find_task(id_)
+            reason = (
+                f"Task {id_} is moving to another process." if task is None else query.reason_to_wait(task)
+            )
+            if task is None or (reason is not None and now_s() >= ends_s):
+                raise web.HTTPServiceUnavailable(text=f"{reason} Try again.\n", headers={"Retry-After": "1"})
+            if reason is None:
+                return task
+            await asyncio.sleep(CHECK_INTERVAL_S)
 
 
-def _find(store: Any, key: Any, query: Mapping[str, str]) -> Any:
-    """Return the value of a key, or None. Raises ValueError.
+def _as_bytes(query: KeyQuery, found: Any, format_: Serde[Any]) -> bytes | None:
+    if query.period_ms is None:
+        return format_.serialize(found)
+    return msgspec.msgpack.encode(
+        [(start, end, format_.serialize(value)) for (_, start, end), value in found]
+    )
 
-    `query` can have a time or a window. Without a window, return a list of all windows of the key.
-    """
-    if "as_of_ms" in query:
-        found = with_history(store).get(key, int(query["as_of_ms"]))
-    elif isinstance(store, KeyValueStore | VersionedStore):
-        found = store.get(key)
-    elif "start" in query and "end" in query:
-        found = store.get(Windowed(key, int(query["start"]), int(query["end"])))
-    elif isinstance(store, WindowStore):
-        return [
-            {"start_ms": start_ms, "value": each.value}
-            for start_ms, each in store.fetch(key, 0, _TIME_MAX_MS)
-        ]
-    else:
-        return [
-            {"start_ms": session.start_ms, "end_ms": session.end_ms, "value": value}
-            for session, value in store.find(key, 0, _TIME_MAX_MS)
-        ]
-    return None if found is None else found.value
+
+def _as_json(query: KeyQuery, found: Any) -> bytes:
+    if query.period_ms is not None:
+        found = [{"start_ms": start, "end_ms": end, "value": value} for (_, start, end), value in found]
+    return msgspec.json.encode(found) + b"\n"

@@ -56,7 +56,7 @@ class KeyValueStore(Generic[K, V]):
         else:
             self._storage.put(key, TIMESTAMP.pack(timestamp) + value)
 
-    def items(self) -> Iterator[tuple[K, V]]:
-        """Iterate in the order of the keys' bytes."""
-        for key, value in self._storage.range():
+    def items(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[K, V]]:
+        """Iterate in the order of the keys' bytes, from `start` to before `end`."""
+        for key, value in self._storage.range(start, end):
             yield self._key.deserialize(key), self._value.deserialize(value[8:])

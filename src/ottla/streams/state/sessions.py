@@ -47,11 +47,11 @@ class SessionStore(Generic[K, V]):
         end_ms, _ = _SUFFIX.unpack_from(key, len(key) - _SUFFIX.size)
         self._segments.put(end_ms, key, value)
 
-    def items(self) -> Iterator[tuple[Windowed[K], V]]:
-        """Iterate over all sessions, in the order of the keys' bytes."""
-        for key_bytes, value in self._segments.range(0, TIME_MAX):
+    def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
+        """Iterate over all sessions that overlap this time."""
+        for key_bytes, value in self._segments.range(from_ms, TIME_MAX):
             end_ms, start_ms = _SUFFIX.unpack_from(key_bytes, len(key_bytes) - _SUFFIX.size)
-            if self._segments.is_live(end_ms):
+            if from_ms <= end_ms and start_ms <= to_ms and self._segments.is_live(end_ms):
                 key = self._key.deserialize(key_bytes[: -_SUFFIX.size])
                 yield Windowed(key, start_ms, end_ms), self._value.deserialize(value)
 

@@ -1,6 +1,8 @@
 """Tables that also have their earlier values (KIP-889)."""
 
 from collections.abc import Iterator
+from heapq import merge
+from itertools import groupby
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from ottla.client.serde import Serde
@@ -92,12 +94,14 @@ class VersionedStore(Generic[K, V]):
         self._keep(key, _Version(timestamp, until_ms, value))
         return False
 
-    def items(self, as_of_ms: int | None = None) -> Iterator[tuple[K, V]]:
-        """Iterate over the values, now or at an earlier time, in the order of the keys' bytes."""
-        keys = {key for key, _ in self._latest.range()}
-        if as_of_ms is not None:
-            keys |= {key[: -TIMESTAMP.size] for key, _ in self._earlier.range(as_of_ms + 1, TIME_MAX)}
-        for key_bytes in sorted(keys):
+    def items(
+        self, start: bytes = b"", end: bytes | None = None, as_of_ms: int | None = None
+    ) -> Iterator[tuple[K, V]]:
+        """Iterate like `KeyValueStore.items`, over the values now or at an earlier time."""
+        replaced = () if as_of_ms is None else self._earlier.range(as_of_ms + 1, TIME_MAX)
+        earlier = {key[: -TIMESTAMP.size] for key, _ in replaced}
+        in_range = sorted(key for key in earlier if start <= key and (end is None or key < end))
+        for key_bytes, _ in groupby(merge(in_range, (key for key, _ in self._latest.range(start, end)))):
             key = self._key.deserialize(key_bytes)
             found = self.get(key, as_of_ms)
             if found is not None:

@@ -76,20 +76,21 @@ class WindowStore(Generic[K, V]):
             if len(key_bytes) == len(start) and self._segments.is_live(start_ms):  # not a longer key
                 yield start_ms, self._read(value)
 
-    def fetch_all(self, from_ms: int, to_ms: int) -> Iterator[tuple[K, int, Timestamped[V]]]:
-        """Iterate over all windows that start in this time, the earliest first."""
-        found = [
-            (_start(key_bytes), key_bytes[: -_SUFFIX.size], value)
-            for key_bytes, value in self._segments.range(from_ms, to_ms)
-        ]
-        for start_ms, key, value in sorted(found):
-            if from_ms <= start_ms <= to_ms and self._segments.is_live(start_ms):
-                yield self._key.deserialize(key), start_ms, self._read(value)
-
-    def items(self) -> Iterator[tuple[Windowed[K], V]]:
-        """Iterate over all windows, the earliest first."""
-        for key, start_ms, found in self.fetch_all(0, TIME_MAX):
+    def find(self, key: K, from_ms: int, to_ms: int) -> Iterator[tuple[Windowed[K], V]]:
+        """Like `fetch`, with whole windows and without timestamps."""
+        for start_ms, found in self.fetch(key, from_ms, min(to_ms, TIME_MAX - 1)):
             yield Windowed(key, start_ms, start_ms + self._size_ms), found.value
+
+    def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
+        """Iterate over all windows that start in this time, the earliest first."""
+        found = sorted(
+            (start_ms, key_bytes[: -_SUFFIX.size], value)
+            for key_bytes, value in self._segments.range(from_ms, to_ms)
+            if from_ms <= (start_ms := _start(key_bytes)) <= to_ms and self._segments.is_live(start_ms)
+        )
+        for start_ms, key, value in found:
+            window = Windowed(self._key.deserialize(key), start_ms, start_ms + self._size_ms)
+            yield window, self._read(value).value
 
     def _read(self, value: bytes) -> Timestamped[V]:
         return Timestamped(self._value.deserialize(value[8:]), TIMESTAMP.unpack_from(value)[0])

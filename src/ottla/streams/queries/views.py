@@ -1,0 +1,138 @@
+"""Reads the state of a table."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from heapq import merge
+from itertools import islice
+from typing import Any, Final, Protocol, TypeVar
+
+from ottla.streams.queries.errors import QueryFailed
+from ottla.streams.state.key_value import KeyValueStore, Timestamped
+from ottla.streams.state.scans import key_after
+from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.sessions import SessionStore
+from ottla.streams.state.versions import VersionedStore
+from ottla.streams.state.window_keys import Windowed, check_has_window
+from ottla.streams.state.windows import WindowStore
+
+_SHOWN_MAX: Final = 10
+K = TypeVar("K")
+V = TypeVar("V")
+Inner = TypeVar("Inner")
+
+
+class ReadableStore(Protocol[K, V]):
+    """What all kinds of stores have in common."""
+
+    def get(self, key: K, /) -> Timestamped[V] | None: ...
+
+    def items(self) -> Iterator[tuple[K, V]]: ...
+
+
+class StoreView(Mapping[K, V]):
+    """The state of a table as a mapping. Each access finds the current stores, because tasks move."""
+
+    def __init__(
+        self, find_parts: Callable[[], Sequence[ReadableStore[K, V]]], as_of_ms: int | None = None
+    ) -> None:
+        """`find_parts` returns the store of each task, or raises an error if they can't be read now.
+
+        `as_of_ms` selects the values at an earlier time. Raises ValueError if the table has no history.
+        """
+        self._find_parts, self._as_of_ms = find_parts, as_of_ms
+        for part in find_parts():
+            if as_of_ms is not None:
+                _with_history(part)
+
+    def __repr__(self) -> str:
+        """Show the first entries, because there can be many."""
+        entries = [f"{key!r}: {value!r}" for key, value in islice(self.items(), _SHOWN_MAX + 1)]
+        if len(entries) > _SHOWN_MAX:
+            entries[-1] = "…"
+        return f"{{{', '.join(entries)}}}"
+
+    def __getitem__(self, key: K) -> V:
+        for part in self._find_parts():
+            found = self._get(part, key)
+            if found is not None:
+                return found.value
+        raise KeyError(key)
+
+    def __iter__(self) -> Iterator[K]:
+        for part in self._find_parts():
+            for key, _ in self._scan(part):
+                if self._get(part, key) is not None:  # it can be deleted while the caller awaits
+                    yield key
+
+    def __len__(self) -> int:
+        return sum(1 for part in self._find_parts() for _ in self._entries(part))
+
+    def range(self, first: K | None = None, last: K | None = None) -> Iterator[tuple[K, V]]:
+        """Iterate over keys and values from `first` to `last`, including both (KIP-805).
+
+        The order is that of the keys' bytes. None means no limit.
+        """
+        parts = self._find_parts()
+        if not parts:
+            return iter(())
+        if not isinstance(parts[0], KeyValueStore | VersionedStore):
+            raise ValueError("This table has windows. Use `windows` instead of `range`.")
+        serialize = parts[0].formats[0].serialize
+        start = b"" if first is None else serialize(first) or b""
+        end = None if last is None else key_after(serialize(last) or b"")
+        if end is not None and end <= start:
+            raise ValueError(f"{first!r} is after {last!r} in the order of their bytes.")
+        scans = [self._scan(part, start, end) for part in parts]
+        return iter(merge(*scans, key=lambda entry: serialize(entry[0]) or b""))
+
+    def windows(
+        self: "StoreView[Windowed[Inner], V]",
+        key: Inner | None = None,
+        *,
+        from_ms: int = 0,
+        to_ms: int = TIME_MAX,
+    ) -> list[tuple[Windowed[Inner], V]]:
+        """Return the windows that start in a period, or the sessions that overlap it (KIP-806).
+
+        The period includes both times. The earliest start is first. Without `key`, return those of all keys.
+        """
+        if not 0 <= from_ms <= to_ms <= TIME_MAX:
+            raise ValueError(
+                f"from_ms={from_ms} and to_ms={to_ms} are not a period in milliseconds since 1970."
+            )
+        found: list[tuple[Windowed[Inner], V]] = []
+        for part in self._find_parts():
+            if not isinstance(part, WindowStore | SessionStore):
+                raise ValueError("This table has no windows. Query an aggregation after `windowed_by`.")
+            found += part.items(from_ms, to_ms) if key is None else part.find(key, from_ms, to_ms)
+        return sorted(found, key=lambda entry: entry[0].start_ms)
+
+    def _get(self, part: ReadableStore[K, V], key: K) -> Timestamped[V] | None:
+        if isinstance(part, WindowStore | SessionStore):
+            check_has_window(key)
+        return part.get(key) if self._as_of_ms is None else _with_history(part).get(key, self._as_of_ms)
+
+    def _entries(
+        self, part: ReadableStore[K, V], start: bytes = b"", end: bytes | None = None
+    ) -> Iterator[tuple[K, V]]:
+        if self._as_of_ms is not None:
+            return _with_history(part).items(start, end, self._as_of_ms)
+        return part.items(start, end) if isinstance(part, KeyValueStore | VersionedStore) else part.items()
+
+    def _scan(
+        self, part: ReadableStore[K, V], start: bytes = b"", end: bytes | None = None
+    ) -> Iterator[tuple[K, V]]:
+        """Like `_entries`, but check before each entry that the store can still be read."""
+        entries = self._entries(part, start, end)
+        while part in self._find_parts():
+            entry = next(entries, None)
+            if entry is None:
+                return
+            yield entry
+        raise QueryFailed("A task has moved or restarted during this loop over its table. Try again.")
+
+
+def _with_history(store: object) -> VersionedStore[Any, Any]:
+    """Return a store as a versioned one. Raises ValueError if it has only the latest values."""
+    if not isinstance(store, VersionedStore):
+        raise ValueError("This table has no earlier values. Pass a history to the step that creates it.")
+    return store

@@ -1,0 +1,55 @@
+"""Views of tables return ranges of keys and of windows."""
+
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from ottla.streams import App, SessionWindows, TimeWindows, Topic, TopologyTestDriver, Windowed
+
+PULSES = Topic("pulses", key=str, value=int)
+TEN_MS, HOUR = timedelta(milliseconds=10), timedelta(hours=1)
+
+
+def driven(app: App) -> TopologyTestDriver:
+    driver = TopologyTestDriver(app)
+    for key, time_ms in ("c", 0), ("b", 5), ("bb", 10), ("b", 12), ("a", 20), ("b", 30):
+        driver.send(PULSES, time_ms, key=key, timestamp_ms=time_ms)
+    return driver
+
+
+@pytest.mark.parametrize("kind", [{}, {"ttl": HOUR}, {"history": HOUR}])
+def test_a_range_includes_both_of_its_limits(kind: dict[str, Any]) -> None:
+    app = App("ranges")
+    table = app.table(PULSES, name="latest", **kind)
+    view = driven(app).query(table)
+    assert list(view.range("a", "b")) == [("a", 20), ("b", 30)]
+    assert list(view.range("bb")) == [("bb", 10), ("c", 0)]
+    with pytest.raises(ValueError, match="'b' is after 'a'"):
+        view.range("b", "a")
+
+
+def test_a_range_can_have_earlier_values() -> None:
+    app = App("ranges")
+    table = app.table(PULSES, name="latest", history=HOUR)
+    view = driven(app).query(table, as_of_ms=10)
+    assert list(view.range(last="bb")) == [("b", 5), ("bb", 10)]
+    assert list(view.range("c")) == [("c", 0)]
+
+
+def test_windows_are_found_if_they_start_in_the_period() -> None:
+    app = App("ranges")
+    table = app.stream(PULSES).group_by_key().windowed_by(TimeWindows(TEN_MS, grace=HOUR)).count("counts")
+    view = driven(app).query(table)
+    assert view.windows("b", from_ms=1) == [(Windowed("b", 10, 20), 1), (Windowed("b", 30, 40), 1)]
+    assert [window.key for window, _ in view.windows(from_ms=10, to_ms=20)] == ["b", "bb", "a"]
+    with pytest.raises(ValueError, match="Use `windows` instead"):
+        view.range()
+
+
+def test_sessions_are_found_if_they_overlap_the_period() -> None:
+    app = App("ranges")
+    table = app.stream(PULSES).group_by_key().windowed_by(SessionWindows(TEN_MS, grace=HOUR)).count("counts")
+    view = driven(app).query(table)
+    assert view.windows("b", from_ms=12, to_ms=29) == [(Windowed("b", 5, 12), 2)]
+    assert [window.key for window, _ in view.windows(from_ms=11, to_ms=20)] == ["b", "a"]
