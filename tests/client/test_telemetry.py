@@ -8,6 +8,7 @@ import pytest
 
 from ottla.client import Consumer, Producer
 from ottla.client.admin import Admin, ConfigResource, ConfigResourceType
+from ottla.streams import App, Topic
 from tests.client.running import run
 from tests.oracle.apache_kafka import ROOT, ApacheKafka, apache_kafka
 
@@ -90,5 +91,17 @@ def test_the_last_metrics_are_sent_when_a_client_closes(node: ApacheKafka, topic
             await producer.send(topic, b"x")
             await until_received(node, "producer.connection.creation.total")
         assert "pushed terminating=true" in node.output.read_text()
+
+    run(work)
+
+
+def test_a_streams_application_sends_its_metrics(node: ApacheKafka, topic: str) -> None:
+    async def work() -> None:
+        async with Producer(bootstrap_servers=node.bootstrap) as producer:
+            await producer.send(topic, b"x")
+        app = App(topic, bootstrap_servers=node.bootstrap, processing_guarantee="at_least_once")
+        app.stream(Topic(topic, value=str)).foreach(print)
+        async with app:
+            await until_received(node, "stream.client.state", "stream.thread.process.total")
 
     run(work)

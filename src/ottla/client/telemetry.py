@@ -9,7 +9,7 @@ from ottla.client.cluster import Cluster
 from ottla.client.ports import current_ports
 from ottla.dial.channel import Disconnected
 from ottla.link.call import ANYONE, RetriableError
-from ottla.link.telemetry.metrics import Metric
+from ottla.link.telemetry.metrics import ClientMetrics, Metric
 from ottla.link.telemetry.otlp import encode_metrics
 from ottla.model.errors import ApiError, ErrorCode
 from ottla.model.uuid import uuid_text
@@ -34,10 +34,15 @@ class Telemetry:
     """Gets the brokers' subscription, and regularly sends them the metrics that it names."""
 
     def __init__(
-        self, cluster: Cluster, kind: str, member_id: Callable[[], str | None] = lambda: None
+        self,
+        cluster: Cluster,
+        kind: str,
+        member_id: Callable[[], str | None] = lambda: None,
+        metrics: ClientMetrics | None = None,
     ) -> None:
-        """`kind` begins the names of the metrics, such as "producer"."""
+        """`kind` begins the names of the metrics, such as "producer". `metrics` replace the cluster's."""
         self._cluster, self._prefix, self._member_id = cluster, f"org.apache.kafka.{kind}", member_id
+        self._metrics = metrics or cluster.metrics
         self._ports = current_ports()
         self._client_id = ZERO_UUID
         self._subscription: GetTelemetrySubscriptionsResponse | None = None
@@ -115,7 +120,7 @@ class Telemetry:
             return wanted == ("*",) or f"{self._prefix}.{metric.name}".startswith(wanted)
 
         before_ns, self._pushed_ns = self._pushed_ns, self._now_ns()
-        metrics = self._cluster.metrics.report((self._pushed_ns - before_ns) / 1e9, deltas=deltas)
+        metrics = self._metrics.report((self._pushed_ns - before_ns) / 1e9, deltas=deltas)
         period_ns = (before_ns if deltas else self._started_ns, self._pushed_ns)
         return encode_metrics(
             filter(is_wanted, metrics), self._prefix, self._labels(), period_ns, deltas=deltas

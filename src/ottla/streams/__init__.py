@@ -16,6 +16,7 @@ from ottla.streams.dsl import (
     WindowedStream,
 )
 from ottla.streams.failures import BufferFull, Failure, log_and_continue
+from ottla.streams.metrics import MetricName
 from ottla.streams.mock_context import MockContext, MockValuesContext
 from ottla.streams.processor_stores import SessionStateStore, StateStore, WindowStateStore
 from ottla.streams.queries.errors import QueryFailed
@@ -37,6 +38,7 @@ __all__ = [
     "GroupedStream",
     "GroupedTable",
     "JoinWindows",
+    "MetricName",
     "MockContext",
     "MockValuesContext",
     "QueryFailed",

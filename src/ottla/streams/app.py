@@ -16,6 +16,7 @@ from ottla.client.topic import Key, Topic, Value
 from ottla.link.consumer.record import ConsumerRecord
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
+from ottla.streams.metrics import MetricName
 from ottla.streams.pool import Pool
 from ottla.streams.queries.client import look_up
 from ottla.streams.queries.errors import QueryFailed
@@ -143,6 +144,10 @@ class App:
         self._runner.stopped.set()
         with self._exit:
             await self._running
+
+    def metrics(self) -> dict[MetricName, float]:
+        """Return the metrics of this process. There are none before its start. Any thread may call this."""
+        return {} if self._runner is None else self._runner.metrics.values()
 
     def query(
         self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None

@@ -14,6 +14,7 @@ from ottla.client.consumer import Consumer
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.producing.deliveries import RecordMetadata
+from ottla.client.telemetry import Telemetry
 from ottla.link.admin.committed_offsets import fetch_offsets
 from ottla.model.errors import ApiError, ErrorCode
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
@@ -24,6 +25,7 @@ from ottla.streams.group.membership import Membership
 from ottla.streams.group.tasks import Endpoint, TaskId
 from ottla.streams.group.topology_description import describe_steps
 from ottla.streams.group.topology_message import topology_message
+from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import decode_metadata
 from ottla.streams.purging import purge_repartition_topics
 from ottla.streams.queries.locator import KeyLocator
@@ -93,6 +95,7 @@ class Runner:
         self.locator: KeyLocator | None = None
         """Finds the process that has a key. None before this process is a member of the group."""
         self.global_tables = GlobalTables(topology, settings, self._create_state, worker)
+        self.metrics = StreamsMetrics(topology)
         self._manager: TaskManager | None = None
         self._executor: TaskExecutor | None = None
         self.failure: Exception | None = None
@@ -189,6 +192,9 @@ class Runner:
     async def _connect(self, stack: AsyncExitStack) -> list[RawConsumer]:
         """Restore the global tables. Return the consumers for sources, changelogs and global tables."""
         consumers = [await stack.enter_async_context(self._create_consumer()) for _ in range(3)]
+        telemetry = Telemetry(consumers[0].cluster, "stream", metrics=self.metrics.pushed)
+        telemetry.start()
+        stack.push_async_callback(telemetry.close)
         committed = await consumers[0].cluster.call(fetch_offsets(self._topology.application_id, None))
         check_formats(self._topology, decode_metadata(each.metadata for each in committed.values()).formats)
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
@@ -223,7 +229,7 @@ class Runner:
                 transactional_id=transactional_id if self._settings.is_exactly_once else None,
                 transaction_timeout_ms=self._settings.transaction_timeout_ms,
             ) as producer:
-                self._executor = TaskExecutor(consumer, producer, self._settings)
+                self._executor = TaskExecutor(consumer, producer, self._settings, self.metrics)
                 await self._process(membership, self._executor)
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and error.code not in _ABORTED:
@@ -245,7 +251,9 @@ class Runner:
             membership.confirm(assigned)
             if manager.start_restored():
                 executor.set_tasks(manager.tasks.values())
-            if not membership.is_waiting and not manager.is_restoring:
+            is_rebalancing = membership.is_waiting or manager.is_restoring
+            self.metrics.set_state(is_rebalancing=is_rebalancing)
+            if not is_rebalancing:
                 self.running.set()
             wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
             if await executor.poll(wait_ms):
@@ -253,6 +261,7 @@ class Runner:
 
     def _on_end(self, _type: object, error: BaseException | None, _traceback: object) -> None:
         self.has_ended = True
+        self.metrics.set_state(has_ended=True)
         if isinstance(error, Exception):
             self.failure = error
 

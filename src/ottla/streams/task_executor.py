@@ -17,6 +17,7 @@ from ottla.model.errors import ApiError
 from ottla.model.ids import TopicPartition
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.group.membership import Membership
+from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.skipping import record_processor
 from ottla.streams.state.segments import TIME_MAX
@@ -33,11 +34,15 @@ class TaskExecutor:
     """Passes records to the tasks of this process, and writes their results."""
 
     def __init__(
-        self, consumer: Consumer[bytes | None, bytes | None], producer: Producer, settings: StreamsSettings
+        self,
+        consumer: Consumer[bytes | None, bytes | None],
+        producer: Producer,
+        settings: StreamsSettings,
+        metrics: StreamsMetrics,
     ) -> None:
         self._consumer, self._producer = consumer, producer
         self._interval_s, self._wall_s = settings.commit_interval_ms / 1000, current_ports().wall_s
-        self._settings = settings
+        self._settings, self._metrics, self._now_s = settings, metrics, asyncio.get_running_loop().time
         self._waiting: dict[Task, WaitingRecords] = {}
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
         self._partition_counts: dict[str, int] = {}
@@ -59,12 +64,15 @@ class TaskExecutor:
             partition: waiting for task, waiting in self._waiting.items() for partition in task.inputs()
         }
         self._versioned_changelogs = {name for task in self._waiting for name in task.versioned_changelogs()}
+        self._metrics.set_tasks(self._waiting)
 
     async def poll(self, timeout_ms: int) -> bool:
         """Wait for records or a timer, at most `timeout_ms`. Returns whether `run_transaction` has work."""
         if any(self._waiting.values()):
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
+        began_s = self._now_s()
         records = await self._consumer.poll(timeout_ms=min(timeout_ms, self._next_timer_ms()))
+        self._metrics.measure("poll", self._now_s() - began_s)
         for name, new in groupby(records, partition_of):
             partition = TopicPartition(*name)
             self._by_input[partition].add(partition, new)
@@ -83,19 +91,20 @@ class TaskExecutor:
 
     async def run_transaction(self, membership: Membership) -> None:
         """Process all records that wait or arrive during the commit interval, in one transaction."""
-        now_s = asyncio.get_running_loop().time
-        ends_s = now_s() + self._interval_s
+        ends_s = self._now_s() + self._interval_s
         self._is_in_transaction = True
         async with self._committing(membership):
             await self._process()
-            while (left_ms := int((ends_s - now_s()) * 1000)) > 0:
+            while (left_ms := int((ends_s - self._now_s()) * 1000)) > 0:
                 await self.poll(left_ms)
                 await self._process()
+            began_s = self._now_s()
             await self._write_changes()
         # If the process ends here, the next start restores the missing changes from the changelogs.
         for task in self._changed_tasks:
             ends = self._changelog_ends | task.offsets
             task.state.commit({name: ends[name] for name in task.changelogs() if name in ends})
+        self._metrics.measure("commit", self._now_s() - began_s)
         self._changed_tasks.clear()
         self._changelog_ends.clear()
         self._is_in_transaction = False
@@ -141,14 +150,18 @@ class TaskExecutor:
         for task, waiting in self._waiting.items():
             process = record_processor(task, self._settings)
             records, offsets = waiting.take_ready(self._is_at_end)
+            began_s = self._now_s()
             for record in records:
                 process(record)
+            if records:
+                self._metrics.measure("process", self._now_s() - began_s, len(records))
             task.advance(int(self._wall_s() * 1000))
             await finish_calls(task, self._settings)
             task.offsets |= offsets  # after the calls, because queries wait for these offsets
             outputs, changes = task.take_results()
             if records or outputs or changes:
                 self._changed_tasks[task] = None
+                self._metrics.count_batch(task, records, outputs, changes)
                 self._collect_changes(changes)
                 await self._write_outputs(outputs)
         self._limit_waiting_records()
