@@ -50,6 +50,7 @@ class App:
         self.settings = settings
         self._runner: Runner | None = None
         self._running: asyncio.Task[None] | None = None
+        self.is_paused = False
         self._exit = ExitStack()
 
     def stream(
@@ -116,19 +117,24 @@ class App:
             asyncio.run(self._run_until_signal(directory, worker))
 
     async def _run_until_signal(self, directory: StateDirectory, worker: int = 1) -> None:
-        self._runner = runner = Runner(self.topology, self.settings, directory, worker)
+        runner = self._create_runner(directory, worker)
         loop, parent = asyncio.get_running_loop(), parent_process()
         if parent is not None:
             loop.add_reader(parent.sentinel, runner.stopped.set)
         with stopped_by_signals(runner.stopped.set, loop):
             await runner.run()
 
+    def _create_runner(self, directory: StateDirectory, worker: int = 1) -> Runner:
+        self._runner = Runner(self.topology, self.settings, directory, worker)
+        self._runner.is_paused = lambda: self.is_paused
+        return self._runner
+
     async def __aenter__(self) -> Self:
         """Return when the tasks have their state and process records."""
         directory = self._exit.enter_context(
             locked_state_directory(self.settings, self.topology.application_id)
         )
-        self._runner = runner = Runner(self.topology, self.settings, directory)
+        runner = self._create_runner(directory)
         self._running = asyncio.create_task(runner.run())
         started = asyncio.create_task(runner.running.wait())
         await asyncio.wait((self._running, started), return_when=asyncio.FIRST_COMPLETED)
@@ -144,6 +150,29 @@ class App:
         self._runner.stopped.set()
         with self._exit:
             await self._running
+
+    def stop(self, *, leave_group: bool | None = None) -> None:
+        """Let this process finish its transaction and stop. Returns without waiting for this.
+
+        If it does not leave the group, its tasks wait for it until its session times out (KIP-1153). By
+        default, it leaves unless it has a `group_instance_id`. Raises RuntimeError in another thread.
+        """
+        if self._runner is None:
+            return
+        if self._runner.thread_id != get_ident():
+            raise RuntimeError("The application runs in another thread. Use `loop.call_soon_threadsafe`.")
+        self._runner.stop(leave_group=leave_group)
+
+    def pause(self) -> None:
+        """Process no further records in this process until `resume` (KIP-834). Any thread may call this.
+
+        The process keeps its tasks, updates standby replicas and global tables, and answers queries.
+        """
+        self.is_paused = True
+
+    def resume(self) -> None:
+        """Continue after `pause`."""
+        self.is_paused = False
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the metrics of this process. There are none before its start. Any thread may call this."""

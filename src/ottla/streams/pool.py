@@ -8,6 +8,8 @@ from multiprocessing.connection import wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
+_SIGNAL_CHECK_S = 0.1
+"""How soon a signal has an effect."""
 _log = logging.getLogger("ottla.streams")
 
 
@@ -16,39 +18,53 @@ class WorkerFailed(Exception):
 
 
 class Pool:
-    """Starts processes, and restarts those that are killed."""
+    """Starts processes, and restarts those that are killed. SIGTTIN adds one, and SIGTTOU removes one."""
 
     def __init__(self, work: Callable[[int], None], processes: int) -> None:
         """Each process calls `work` with its number. The first one is 1."""
         self._work, self._is_stopping = work, False
         self._running: dict[int, BaseProcess] = {}
         self._count = processes
+        self._terminated: set[int] = set()
+        """Processes that finish their transaction. Another SIGTERM would end them at once."""
 
     def run(self) -> None:
         """Return when all processes have ended after SIGINT or SIGTERM. Raises WorkerFailed."""
-        numbers = (signal.SIGINT, signal.SIGTERM)
-        earlier = {number: signal.signal(number, self._stop) for number in numbers}
+        earlier = {number: signal.signal(number, self._stop) for number in (signal.SIGINT, signal.SIGTERM)}
+        earlier |= {
+            number: signal.signal(number, self._resize) for number in (signal.SIGTTIN, signal.SIGTTOU)
+        }
         failed = False
         try:
-            for number in range(1, self._count + 1):
-                self._start(number)
-            while self._running:
-                wait([process.sentinel for process in self._running.values()])
+            while self._running or not self._is_stopping:
+                self._start_and_terminate()
+                wait([process.sentinel for process in self._running.values()], _SIGNAL_CHECK_S)
                 for number, process in list(self._running.items()):
                     if process.exitcode is None:
                         continue
                     del self._running[number]
                     if process.exitcode > 0:
-                        failed = True
-                        self._stop()
-                    elif not self._is_stopping:
+                        failed = self._is_stopping = True
+                    elif not self._is_stopping and number not in self._terminated:
                         _log.warning("Process %d was killed. It starts again.", number)
-                        self._start(number)
+                    self._terminated.discard(number)
         finally:
             for number, handler in earlier.items():
                 signal.signal(number, handler)
         if failed:
             raise WorkerFailed("A process has failed. Its error is above.")
+
+    def _resize(self, number: int, _frame: object) -> None:
+        self._count = max(1, self._count + (1 if number == signal.SIGTTIN else -1))
+
+    def _start_and_terminate(self) -> None:
+        """Start the processes that are missing, and terminate those that are no longer wanted."""
+        wanted = set() if self._is_stopping else set(range(1, self._count + 1))
+        for number in sorted(wanted - self._running.keys()):
+            self._start(number)
+        for number in self._running.keys() - wanted - self._terminated:
+            self._terminated.add(number)
+            self._running[number].terminate()
 
     def _start(self, number: int) -> None:
         process = multiprocessing.get_context("fork").Process(target=self._run_worker, args=(number,))
@@ -58,10 +74,12 @@ class Pool:
     def _run_worker(self, number: int) -> None:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent passes it on
+        signal.signal(signal.SIGTTIN, signal.SIG_DFL)
+        signal.signal(signal.SIGTTOU, signal.SIG_DFL)
         self._work(number)
 
     def _stop(self, *_: Any) -> None:
-        """Let all processes finish their transactions."""
+        """Let all processes finish their transactions. A second call ends them at once."""
+        if self._is_stopping:
+            self._terminated.clear()
         self._is_stopping = True
-        for process in self._running.values():
-            process.terminate()

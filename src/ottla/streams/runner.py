@@ -104,6 +104,9 @@ class Runner:
         """Whether the stores are closed, or will be closed next."""
         self.thread_id = get_ident()
         """The only thread that may use the stores, because a transaction of LMDB belongs to one thread."""
+        self.is_paused: Callable[[], bool] = lambda: False
+        """While it returns True, tasks process no records and call no timers (KIP-834)."""
+        self._leaves_group: bool | None = None
         self.running = asyncio.Event()
         """Set when the first tasks have their state and process records."""
         self.stopped = asyncio.Event()
@@ -131,6 +134,11 @@ class Runner:
 
     def has_processed(self, record: RecordMetadata) -> bool:
         return any(has_processed(task, record) for task in self.tasks + self.global_tables.tasks)
+
+    def stop(self, *, leave_group: bool | None) -> None:
+        """Set `stopped`, and choose whether to leave the group, as in `App.stop`."""
+        self._leaves_group = leave_group
+        self.stopped.set()
 
     async def run(self) -> None:
         """Process records until `stopped` is set. Raises TopologyError if the topology can't run."""
@@ -179,7 +187,7 @@ class Runner:
             stack.push_async_callback(heartbeats.stop)  # other processes may then open the state
             stack.callback(self._manager.close)
             stack.push_async_callback(background.stop)
-            heartbeats.start(self._run_heartbeats(membership.run()))
+            heartbeats.start(self._run_heartbeats(membership.run(lambda: self._leaves_group)))
             background.start(restorer.run())
             background.start(self.global_tables.run(global_consumer))
             background.start(self._purge(consumer.cluster, self._manager))
@@ -256,8 +264,10 @@ class Runner:
             if not is_rebalancing:
                 self.running.set()
             wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
-            if await executor.poll(wait_ms):
-                await executor.run_transaction(membership)
+            if self.is_paused():
+                await asyncio.sleep(wait_ms / 1000)
+            elif await executor.poll(wait_ms) and not self.is_paused():
+                await executor.run_transaction(membership, self.is_paused)
 
     def _on_end(self, _type: object, error: BaseException | None, _traceback: object) -> None:
         self.has_ended = True

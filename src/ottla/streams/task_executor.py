@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
 from itertools import groupby
 from typing import Final
@@ -89,7 +89,7 @@ class TaskExecutor:
         next_ms = min((time for time in times if time is not None), default=TIME_MAX)
         return max(0, next_ms - int(self._wall_s() * 1000))
 
-    async def run_transaction(self, membership: Membership) -> None:
+    async def run_transaction(self, membership: Membership, is_paused: Callable[[], bool]) -> None:
         """Process all records that wait or arrive during the commit interval, in one transaction."""
         ends_s = self._now_s() + self._interval_s
         self._is_in_transaction = True
@@ -97,6 +97,8 @@ class TaskExecutor:
             await self._process()
             while (left_ms := int((ends_s - self._now_s()) * 1000)) > 0:
                 await self.poll(left_ms)
+                if is_paused():
+                    break
                 await self._process()
             began_s = self._now_s()
             await self._write_changes()

@@ -57,6 +57,7 @@ class Membership:
         """`run` closes `cluster` at its end. `progress` returns how far the state of tasks is restored."""
         self._cluster, self._member, self._progress = cluster, StreamsMember(description), progress
         self._max_poll_interval_s = description.rebalance_timeout_ms / 1000
+        self._is_static = description.instance_id is not None
         self._confirmations = self._known_confirmations = 0
         self._confirmed_s = 0.0
         """When `_is_stuck` has last seen a new confirmation."""
@@ -99,13 +100,18 @@ class Membership:
         if self._member.confirm(owned) and self._loop is not None:
             self._loop.call_soon_threadsafe(self._confirmed.set)
 
-    async def run(self) -> None:
-        """Stay a member until cancelled, and then leave the group. Raises TopologyError, ApiError."""
+    async def run(self, leaves_group: Callable[[], bool | None]) -> None:
+        """Stay a member until cancelled. Raises TopologyError, ApiError.
+
+        At the end, `leaves_group` returns whether to leave. With None, only static members stay (KIP-1284).
+        """
         self._loop = asyncio.get_running_loop()
         try:
             await self._send_heartbeats()
         finally:
-            await self._leave(returns=True)
+            leaves = leaves_group()
+            if leaves is not False or self._is_static:  # other members stay by sending nothing
+                await self._leave(returns=not leaves)
             await self._cluster.close()
 
     async def _send_heartbeats(self) -> None:

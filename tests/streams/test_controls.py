@@ -1,0 +1,83 @@
+"""A running application can pause, stop with or without leaving its group, grow and shrink."""
+
+import asyncio
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from ottla.client import Admin
+from ottla.link.admin.streams_groups import describe_streams_group
+from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from tests.client.running import run
+from tests.streams.test_queries import Monitor
+
+_POOL = """
+import os, signal
+from ottla.streams.pool import Pool
+
+def work(number):
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+    os.write(1, b"started %d\\n" % number)
+    signal.sigwait([signal.SIGTERM])
+    os.write(1, b"stopped %d\\n" % number)
+
+Pool(work, 1).run()
+"""
+
+
+def test_a_paused_application_answers_queries_and_processes_nothing_until_it_resumes(
+    ottla_servers: str,
+) -> None:
+    async def work() -> None:
+        monitor = Monitor(ottla_servers)
+        await monitor.send()
+        app, totals, _ = monitor.app()
+        async with app:
+            view = await app.query_after(totals, await monitor.beat())
+            app.pause()
+            sent = await monitor.beat()
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(app.query_after(totals, sent), 0.5)
+            assert view["ana"] == 2
+            app.resume()
+            assert await app.get(totals, "ana", after=sent) == 3
+
+    run(work)
+
+
+@pytest.mark.parametrize("instance_id", [None, "static"])
+@pytest.mark.parametrize("leaves", [False, True])
+def test_a_process_chooses_whether_it_leaves_the_group(
+    ottla_servers: str, instance_id: str | None, *, leaves: bool
+) -> None:
+    async def work() -> None:
+        monitor = Monitor(ottla_servers)
+        await monitor.send()
+        app, _, _ = monitor.app(group_instance_id=instance_id)
+        group = ConfigResource(ConfigResourceType.GROUP, app.topology.application_id)
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.alter_configs(group, {"streams.session.timeout.ms": "60000"}, [])
+            async with app:
+                app.stop(leave_group=leaves)
+            described = await admin.cluster.call(describe_streams_group(group.name))
+        assert len(described.members) == (0 if leaves else 1)
+
+    run(work)
+
+
+def test_a_pool_grows_on_sigttin_and_shrinks_on_sigttou() -> None:
+    with subprocess.Popen([sys.executable, "-c", _POOL], stdout=subprocess.PIPE, text=True) as pool:
+        assert pool.stdout is not None
+        try:
+            assert pool.stdout.readline() == "started 1\n"
+            for _ in range(2):
+                pool.send_signal(signal.SIGTTIN)
+                assert pool.stdout.readline() == "started 2\n"
+                pool.send_signal(signal.SIGTTOU)
+                assert pool.stdout.readline() == "stopped 2\n"
+        finally:
+            pool.terminate()
+        assert pool.stdout.read() == "stopped 1\n"
+    assert pool.returncode == 0
