@@ -1,5 +1,9 @@
 """Compares stream-processing libraries: records per second, and CPU time of the process per record."""
 
+import asyncio
+import os
+import random
+import signal
 import subprocess
 import sys
 import time
@@ -23,11 +27,16 @@ from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
 from bench.nodes import ROOT, Nodes
 from bench.stream_apps import STEPS
+from ottla.client import Admin
+from ottla.link.admin.streams_groups import describe_streams_group
+from ottla.model.config_resource import ConfigResource, ConfigResourceType
 
 _JAVA = "Kafka Streams in Java"
 _TITLES = {"map": "map", "count": "count", "windows": "count per minute", "join": "join with a table"}
 _RECORDS, _KEYS = 2_000_000, 1_000
 _START_S, _WARM_UP_S, _MEASURED_S, _RESULT_S = 60, 8, 12, 120
+_SETTLE_S = 8
+"""Members send heartbeats more often for some seconds after a change of their tasks."""
 
 
 class _Sample(NamedTuple):
@@ -153,6 +162,41 @@ def _restart(contender: Contender, library: str) -> Figures:
             return {TIME: time.monotonic() - began_s}
 
 
+def _takeover(contender: Contender) -> Figures:
+    """Measure the time from SIGTERM for the owner of a task to the first committed result of its standby."""
+    nodes, count = _nodes(contender), int(100_000 * contender.scale)
+    with nodes.topic() as topic, TemporaryDirectory() as first, TemporaryDirectory() as second:
+        nodes.create([f"{topic}-out"])
+        _write(nodes.bootstrap, topic, count, keys=count)
+        results = _results(nodes.bootstrap, topic)
+        running = partial(_running, "ottla.streams", "count", nodes.bootstrap, topic)
+        producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
+        producer.list_topics(topic)  # connects before the measurement
+        with running(first) as owner:
+            list(islice(results, count))
+            with running(second):
+                asyncio.run(_add_standby(nodes.bootstrap, topic))
+                time.sleep(_SETTLE_S + random.random())  # at any time between two heartbeats
+                began_s = time.monotonic()
+                os.kill(owner, signal.SIGTERM)
+                os.waitid(os.P_PID, owner, os.WEXITED | os.WNOWAIT)
+                producer.produce(topic, b"72", b"ana")
+                next(results)
+                return {TIME: time.monotonic() - began_s}
+
+
+async def _add_standby(bootstrap: str, group_id: str) -> None:
+    """Configure a standby replica, and wait until a member has it."""
+    async with asyncio.timeout(_START_S), Admin(bootstrap_servers=bootstrap) as admin:
+        group = ConfigResource(ConfigResourceType.GROUP, group_id)
+        await admin.alter_configs(group, {"streams.num.standby.replicas": "1"}, [])
+        while True:
+            members = (await admin.cluster.call(describe_streams_group(group_id))).members
+            if any(member.tasks.standby for member in members):
+                return
+            await asyncio.sleep(0.1)
+
+
 def _results(bootstrap: str, topic: str) -> Iterator[int]:
     """Yield the timestamps of committed results."""
     consumer = Consumer(
@@ -194,4 +238,5 @@ CASES = [
         )
         for library in ("ottla.streams", _JAVA)
     ),
+    Case("ottla.streams: takeover by a standby", _takeover, (Contender,)),
 ]

@@ -73,6 +73,14 @@ def test_heartbeats_are_frequent_while_tasks_move() -> None:
     assert member.interval_ms == 100
 
 
+def test_heartbeats_stay_frequent_while_a_member_has_a_standby_task() -> None:
+    member = joined(FIRST)
+    member.confirm(Tasks(frozenset([FIRST]), standby=frozenset([SECOND])))
+    for _ in range(8):
+        respond(member)
+    assert member.interval_ms == 250
+
+
 def test_a_refused_topology_is_an_error_with_the_text_of_the_coordinator() -> None:
     member = joined()
     refused = StreamsGroupHeartbeatResponse(

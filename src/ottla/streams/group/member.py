@@ -31,8 +31,8 @@ _LEAVE: Final = -1
 _LEAVE_FOR_RESTART: Final = -2
 _MEMBERSHIP_LOST: Final = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 _FIRST_INTERVAL_MS: Final = 100
-_WARMUP_INTERVAL_MS: Final = 500
-"""A task pauses from its stop at the owner until the next heartbeat of the member that has warmed it up."""
+_COPYING_INTERVAL_MS: Final = 250
+"""A task pauses from its stop at the owner until the next heartbeat of the member that has a copy of it."""
 
 
 class MemberDescription(NamedTuple):
@@ -88,7 +88,7 @@ class StreamsMember:
     def interval_ms(self) -> int:
         """Time until the next heartbeat. Short after a change: moving tasks takes several heartbeats."""
         interval_ms = min(self._interval_ms, _FIRST_INTERVAL_MS << self._unchanged_heartbeats)
-        return min(interval_ms, _WARMUP_INTERVAL_MS) if self.owned.warmup else interval_ms
+        return min(interval_ms, _COPYING_INTERVAL_MS) if self.owned.copied else interval_ms
 
     def confirm(self, owned: Tasks) -> bool:
         """Set the tasks that the member runs now. Returns whether to report this immediately."""
