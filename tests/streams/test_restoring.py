@@ -27,7 +27,7 @@ def test_a_task_does_not_start_between_the_fetch_of_records_and_their_use(bootst
         (subtopology,) = app.topology.subtopologies()
         copy = StateCopy(app.topology, subtopology, TaskId(0, 0), MemoryState())
         async with Consumer((), bootstrap_servers=bootstrap, isolation_level="read_committed") as consumer:
-            restorer = Restorer(consumer, id_)
+            restorer = Restorer(consumer, consumer.cluster, id_)
             restoring = asyncio.create_task(restorer.run())
             restorer.add(copy, becomes_active=True)
             while not restorer.take_restored():

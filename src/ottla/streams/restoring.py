@@ -85,10 +85,15 @@ class Restorer:
     def __init__(
         self,
         consumer: Consumer[bytes | None, bytes | None],
+        cluster: Cluster,
         group_id: str,
         listener: Callable[[RestoreProgress], object] | None = None,
     ) -> None:
-        """`consumer` reads committed records, and has no group."""
+        """`consumer` reads committed records, and has no group.
+
+        `cluster` finds offsets. On the consumer's connections, each such request would wait for a fetch.
+        """
+        self._cluster = cluster
         self._consumer, self._group_id, self._listener = consumer, group_id, listener
         self.copies: dict[TaskId, StateCopy] = {}
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
@@ -149,7 +154,7 @@ class Restorer:
         For such a task, first wait until all transactions of its previous owner have ended. Their changes
         are then below the end of the changelogs, even if the consumer can't read them yet.
         """
-        cluster, changelogs = self._consumer.cluster, list(copy.stores)
+        cluster, changelogs = self._cluster, list(copy.stores)
         await self._update_limits([copy], require_stable=becomes_active)
         firsts = (await find_offsets(cluster, dict.fromkeys(changelogs, EARLIEST))).complete()
         ends = (await find_offsets(cluster, dict.fromkeys(changelogs, LATEST))).complete()
@@ -213,7 +218,7 @@ class Restorer:
         if not inputs:
             return
         call = fetch_offsets(self._group_id, inputs, require_stable=require_stable)
-        found = await self._consumer.cluster.call(call)
+        found = await self._cluster.call(call)
         committed = {name: each.offset for name, each in found.items()}
         for copy in copies:
             if copy.has_final_limits:

@@ -167,7 +167,11 @@ class Runner:
             if consumers is None:
                 return
             consumer, changelog_consumer, global_consumer = consumers
-            restorer = Restorer(changelog_consumer, application_id, self._settings.restore_listener)
+            offsets_cluster = Cluster(self._settings.addresses, self._settings)
+            stack.push_async_callback(offsets_cluster.close)
+            restorer = Restorer(
+                changelog_consumer, offsets_cluster, application_id, self._settings.restore_listener
+            )
             self._manager = TaskManager(
                 self._topology,
                 self._settings,
