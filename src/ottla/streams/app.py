@@ -155,7 +155,7 @@ class App:
         """Let this process finish its transaction and stop. Returns without waiting for this.
 
         If it does not leave the group, its tasks wait for it until its session times out (KIP-1153). By
-        default, it leaves unless it has a `group_instance_id`. Raises RuntimeError in another thread.
+        default, it leaves unless it has a `group_instance_id`. Raises RuntimeError outside its thread.
         """
         if self._runner is None:
             return
@@ -186,8 +186,8 @@ class App:
         With `as_of_ms`, return the state at this time, which needs a table with a `history` (KIP-960). The
         state includes the changes of the current transaction, which is not committed yet.
 
-        The view stays up to date. It raises QueryFailed in another thread than that of the application, and
-        after its end. If an error has ended the application, the view raises this error.
+        The view stays up to date. It raises QueryFailed outside the thread of the application, and after the
+        application has stopped. If an error has ended the application, the view raises this error.
         """
         check_is_table(table)
         return StoreView(lambda: self._readable_runner().stores(table.store), as_of_ms)
@@ -195,7 +195,7 @@ class App:
     async def query_after(
         self, table: Table[Key, Value] | GlobalTable[Key, Value], record: RecordMetadata
     ) -> StoreView[Key, Value]:
-        """Like `query`, when this process has applied a record to the table (KIP-796).
+        """Wait until this process has applied a record to the table, and then call `query` (KIP-796).
 
         `record` is the result of `producer.send`. Raises QueryFailed after `default_api_timeout_ms`.
         """

@@ -60,7 +60,7 @@ class GlobalTables:
             self.tasks.pop().state.close()
 
     def _open(self, subtopology: Subtopology, topic_id: str) -> Task:
-        """Add the task of one table. It continues with its stored state if this is from the same topic."""
+        """Add the task of one table. Its stored state is deleted if the id of the topic has changed."""
         state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
         if state.changelog_ids != topic_id:
             state.clear(topic_id)

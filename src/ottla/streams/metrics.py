@@ -57,7 +57,7 @@ class StreamsMetrics:
         self.pushed.gauges |= {"client.state": state, "alive.stream.threads": int(not has_ended)}
 
     def set_tasks(self, tasks: Collection[Task]) -> None:
-        """Count the tasks that have started or stopped, and remove the metrics of the latter."""
+        """Count the tasks that have started or stopped, and remove the metrics of stopped tasks."""
         self._count("task-created", sum(task not in self._by_task for task in tasks))
         self._count("task-closed", sum(task not in tasks for task in self._by_task))
         self._by_task = {task: self._by_task.get(task, Counter()) for task in tasks}

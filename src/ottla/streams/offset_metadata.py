@@ -1,4 +1,4 @@
-"""The metadata that a task commits with its offsets, as JSON. It has what changelogs can't store."""
+"""The metadata that a task commits with its offsets, as JSON: the formats of its stores, and saved times."""
 
 import json
 from collections.abc import Iterable, Mapping

@@ -9,7 +9,7 @@ from multiprocessing.process import BaseProcess
 from typing import Any
 
 _SIGNAL_CHECK_S = 0.1
-"""How soon a signal has an effect."""
+"""The longest time until the pool reacts to a signal."""
 _log = logging.getLogger("ottla.streams")
 
 
@@ -26,7 +26,7 @@ class Pool:
         self._running: dict[int, BaseProcess] = {}
         self._count = processes
         self._terminated: set[int] = set()
-        """Processes that finish their transaction. Another SIGTERM would end them at once."""
+        """Processes that got SIGTERM and are finishing their transaction. A second one ends them at once."""
 
     def run(self) -> None:
         """Return when all processes have ended after SIGINT or SIGTERM. Raises WorkerFailed."""

@@ -26,7 +26,7 @@ class HasTimestamp(Protocol):
 
 
 class ProcessorStore(Generic[Opened]):
-    """The definition of a store. `open` turns the part that one task has into a dictionary."""
+    """The definition of a store. `open` wraps the store of one task as a dictionary."""
 
     def __init__(self, definition: Store, open_: Callable[[Any, HasTimestamp], Opened]) -> None:
         self.name, self.definition, self.open = definition.name, definition, open_
@@ -71,7 +71,7 @@ class WindowMapping(_StoreMapping[Windowed[K], V]):
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
         """Return the windows of `key` that start in this period, or its sessions that overlap it.
 
-        The period includes both times. The earliest end is first.
+        The period includes both times. The result is sorted by end time.
         """
         return list(self._store.find(key, from_ms, to_ms))
 

@@ -1,4 +1,4 @@
-"""Finds records that the producer would refuse, while their input record can still be skipped."""
+"""Detects results that are too large for the producer, early enough to skip their input record."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -15,5 +15,5 @@ _SMALL_BYTES: Final = RECORD_BYTES_MAX // 2
 def is_too_large(key: bytes | None, value: bytes | None, headers: Sequence[Header] = ()) -> bool:
     """Return whether a record exceeds `max.request.size`."""
     if not headers and len(key or b"") + len(value or b"") < _SMALL_BYTES:
-        return False  # the exact size takes longer
+        return False  # avoids computing the exact size, which is slower
     return record_size(key, value, headers) > RECORD_BYTES_MAX

@@ -8,7 +8,7 @@ _BAR_WIDTH: Final = 20
 
 
 class RestoreProgress(NamedTuple):
-    """How many offsets of its changelogs a task has read, of those that it needs before it can start."""
+    """The progress of a task: it has read `restored` of the `total` changelog offsets that it needs."""
 
     task: TaskId
     restored: int

@@ -35,7 +35,7 @@ _log = logging.getLogger("ottla.streams")
 
 
 def changelog_ids(cluster: Cluster, changelogs: Iterable[TopicPartition]) -> str:
-    """Return the ids of topics whose metadata is known. A topic that is created again has another id."""
+    """Return the topic ids of changelogs, from cached metadata. A topic that is recreated has a new id."""
     return " ".join(sorted({cluster.view.topic_id(name.topic).hex() for name in changelogs}))
 
 

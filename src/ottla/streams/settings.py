@@ -30,7 +30,7 @@ class StreamsSettings(ClientSettings):
     errors_dead_letter_queue_topic_name: str | None = None
     """Topic for records that can't be decoded or processed, or whose results can't be written."""
     error_handler: ErrorHandler | None = None
-    """Decides whether such a record is skipped. By default, it is skipped if there is a dead-letter topic."""
+    """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
     topology_optimization: Optimization = "reuse.ktable.source.topics"
     """With `all`, steps of one stream share a repartition topic, and an inner self-join has one store."""
     state_store: StateDatabase = "lmdb"

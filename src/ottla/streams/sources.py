@@ -1,4 +1,4 @@
-"""Decodes input records for their timestamps, and for tables that are restored from their topic."""
+"""Decodes input records to extract their timestamps, and to restore tables from their source topics."""
 
 from collections.abc import Callable
 from datetime import UTC, datetime

@@ -21,12 +21,12 @@ class StateDirectory(NamedTuple):
     path: Path | None
     """None if the state is in memory."""
     process_id: str
-    """Its id in the group. This is stored, so that a killed program gets its tasks back at once."""
+    """The program's id in the group. It is stored, so that a killed program gets its tasks back at once."""
 
 
 @contextmanager
 def locked_state_directory(settings: StreamsSettings, application_id: str) -> Iterator[StateDirectory]:
-    """Lock the folder in `state_dir`, or without this setting the first free one in the temporary directory.
+    """Lock the application's folder in `state_dir`. By default, use the first free temporary folder.
 
     Raises UnusableSetting, for example if another program uses the same `state_dir`.
     """

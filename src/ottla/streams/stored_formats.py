@@ -28,7 +28,7 @@ def disk_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]
 
 
 def check_formats(topology: Topology, formats: Mapping[str, str]) -> None:
-    """Raise TopologyError if a step needs another format than its stored state has in `formats`."""
+    """Raise TopologyError if the format that a step needs differs from its stored format in `formats`."""
     for name, stored in formats.items():
         store = topology.stores.get(name)
         if store is not None and (needed := _format(store)) != stored:

@@ -80,7 +80,7 @@ class Task:
     ) -> None:
         """`now_ms` is the time by the wall clock. `global_stores` are those of global tables, by name.
 
-        `metadata` is that of the committed offsets at which the task continues.
+        `metadata` was committed with the offsets at which the task continues.
         """
         self.id, self.partition = f"{subtopology.id}_{partition}", partition
         self.timers: dict[Literal["wall", "stream"], Timers] = {"wall": Timers(), "stream": Timers()}
@@ -186,7 +186,7 @@ class Task:
             restore_if_decodable(self.stores[store], source, record)
 
     def _check_sizes(self, outputs: int, changes: int) -> None:
-        """Raise WrongResult if a result after the first `outputs` and `changes` is too large."""
+        """Raise WrongResult if a new result is too large. The arguments count the earlier results."""
         for topic, _, key, value, _, headers, _ in self._outputs[outputs:]:
             if is_too_large(key, value, headers):
                 raise WrongResult(f"A result for the topic {topic} has more than {RECORD_BYTES_MAX} bytes")
@@ -321,7 +321,7 @@ class _TaskContext:
     def call_every(self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]) -> None:
         if clock == "wall":
             first_ms = self._task.now_ms + interval_ms
-        else:  # the first multiple of the interval that the task had not reached before its start
+        else:  # the first multiple of the interval after the stream time at which the task started
             first_ms = (self._task.initial_stream_time_ms // interval_ms + 1) * interval_ms
         self._task.timers[clock].add(first_ms, interval_ms, function)
 

@@ -136,7 +136,7 @@ class TaskExecutor:
                 raise_error(code)
 
     def _offsets_to_commit(self) -> dict[TopicPartition, CommittedOffset]:
-        """Return all offsets of the tasks that have changed, so that those of a task have the same metadata.
+        """Return the offsets of all inputs of each changed task, so that they all get its latest metadata.
 
         A task commits an offset even if only its timers had results. This lets the coordinator refuse the
         transaction of a process that has lost the task.
@@ -210,7 +210,7 @@ class TaskExecutor:
         self._changes.clear()
 
     def _on_delivery(self, result: RecordMetadata | ApiError) -> None:
-        """Remember the end offset of a changelog, or the error. `flush` does not raise this one."""
+        """Remember the end offset of a changelog, or the delivery error, which `flush` does not raise."""
         if isinstance(result, ApiError):
             self._changelog_failure = result
         elif result.offset >= 0:

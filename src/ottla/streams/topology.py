@@ -55,7 +55,7 @@ class ProcessorContext(Protocol):
         """Return a state store of the processor."""
 
     def saved_time(self, name: str) -> SavedTime:
-        """Return the task's time of this name, which begins with the name of a store. A new time is -1."""
+        """Return a saved time of the task, initially -1. `name` must begin with the name of a store."""
 
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         """Call an asynchronous function after the current records, and then `finish` with its result."""
@@ -177,11 +177,11 @@ class Topology:
     copartitioned: list[tuple[str, str]] = field(default_factory=list)
     """Pairs of steps whose records are joined by key. Their topics need the same number of partitions."""
     can_skip_records: bool = False
-    """Whether the inputs can have undecodable records below their committed offsets."""
+    """Whether failed records can be skipped. A restoration must then expect undecodable input records."""
     is_optimized: bool = False
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)
-    """If it is optimized, by step: the source that reads the records of this step, partitioned by key."""
+    """For each step, the source that reads its shared repartition topic. Empty unless `is_optimized`."""
     _index: int = 0
 
     def new_name(self, prefix: str, given: str | None = None) -> str:
@@ -233,7 +233,7 @@ class Topology:
         return f"{self.application_id}-{store}-changelog" if source is None else self.topic(source)
 
     def decoded_tables(self, subtopology: Subtopology) -> dict[str, tuple[str, Source]]:
-        """Return store and source by topic, for tables that must decode their topic to be restored."""
+        """Return the tables whose restoration must decode records, as {topic: (store name, source)}."""
         stores = {self.stores[name].source_topic: name for name in subtopology.stores}
         return {
             topic: (stores[topic], source)

@@ -17,7 +17,7 @@ __all__ = ["Kafka", "broker", "broker_process"]
 
 
 def __getattr__(name: str) -> Any:
-    """Import the broker at its first use: pytest loads this package also in projects with only the client."""
+    """Import the broker lazily: pytest loads this package even if the broker's dependencies are missing."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module("ottla.testing.brokers"), name)

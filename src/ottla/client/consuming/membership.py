@@ -85,7 +85,7 @@ class Membership:
     def identity(self) -> ConsumerGroupMetadata:
         """This member, for committing its offsets in a transaction."""
         member, instance = self._member, self._settings.group_instance_id
-        # Coordinators accept generation -1 without a check, although others may have the partitions by now.
+        # Coordinators accept generation -1 without a check, even if the partitions have a new owner.
         generation = max(member.generation, _NOT_JOINED)
         return ConsumerGroupMetadata(member.group_id, generation, member.member_id, instance)
 
@@ -231,7 +231,7 @@ class Membership:
         if request is not None:
             with suppress(Disconnected, RetriableError):
                 await self._cluster.request(self._coordinator, request)
-        self._stream.polled_partitions.clear()  # transactions leave the rest of their records to others
+        self._stream.polled_partitions.clear()  # so that transactions skip the remaining polled records
         await self._stream.pause()
         await self._handle_events([Lost(lost)])
         self._stream.resume()

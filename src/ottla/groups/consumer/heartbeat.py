@@ -117,7 +117,7 @@ class ConsumerHeartbeat(NamedTuple):
         )
 
     def _keeps_partitions(self, group: ConsumerGroup, context: GroupsContext) -> bool:
-        """Return whether at most the epoch of the member changes. Most heartbeats need no further work."""
+        """Return whether the member stays the same, except maybe for its epoch. This is the usual case."""
         member, assignment = group.members.get(self.member_id), group.assignment(self.member_id)
         return (
             member is not None

@@ -46,7 +46,10 @@ def _next_assignment(editor: Editor, member_id: str, owned: Tasks | None) -> Tas
 
 
 def _needs_new_epoch(before: TaskAssignment, after: TaskAssignment, target_epoch: int) -> bool:
-    """Return whether a member loses tasks in the latest epoch. Only a later one fences its late commits."""
+    """Return whether a member loses tasks while it already has the target epoch.
+
+    It then needs a higher epoch, so that the coordinator can fence its late commits.
+    """
     if after.state is MemberState.UNREVOKED_TASKS:
         return after.epoch >= target_epoch
     return before.epoch >= target_epoch and any(task not in after.epochs for task in before.epochs)

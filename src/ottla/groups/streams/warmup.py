@@ -1,8 +1,10 @@
 """Moves tasks with state without a pause (KIP-1071).
 
-A task stays active at its owner while its successor, the member that has it in its target, restores the state
-as a warm-up task. The targets in the log are the final ones. Each heartbeat derives the next step from them,
-so any coordinator can continue a move, with or without a warm-up.
+The successor of a task is the member in whose target the task is active. The owner keeps running the task
+while the successor restores the state as a warm-up task.
+
+The log has only the final targets. Each heartbeat derives the next step from them, so any coordinator can
+continue a move, with or without a warm-up.
 """
 
 from ottla.groups.streams.members import Editor

@@ -19,7 +19,7 @@ class TaskOffsets(NamedTuple):
     ends: Mapping[TaskId, int] | None = None
     """Each is None until the member reports it."""
     unknown_since_ms: int | None = None
-    """Monotonic time since which the member warms up tasks, but has reported the lag of none of them."""
+    """Monotonic time since which the lags of all its warm-up tasks are unknown, or None."""
 
     def end(self, task: TaskId) -> int | None:
         """Return the end of the changelogs of a task, or None if unknown."""
@@ -38,7 +38,7 @@ class TaskOffsets(NamedTuple):
         warming_up: TaskIds,
         now_ms: int,
     ) -> "TaskOffsets":
-        """Return the offsets after a heartbeat, in which None means unchanged."""
+        """Return the offsets after a heartbeat. If `restored` or `ends` is None, it is unchanged."""
         new = TaskOffsets(
             self.restored if restored is None else restored, self.ends if ends is None else ends
         )

@@ -33,7 +33,7 @@ class Tasks(NamedTuple):
 
     @property
     def copied(self) -> TaskIds:
-        """Tasks of which the member only copies the state."""
+        """The standby and warm-up tasks. The member copies their state, but does not run them."""
         return self.standby | self.warmup
 
     @property
@@ -52,7 +52,7 @@ class MemberState(IntEnum):
     UNREVOKED_TASKS = 2
     """The member must stop tasks before it moves to the next epoch."""
     UNRELEASED_TASKS = 3
-    """The member waits for tasks that other members have not released yet, or are still warming up."""
+    """The member waits until other members release its tasks, or until a warm-up ends."""
     UNKNOWN = 127
     """A newer version has written another state."""
 

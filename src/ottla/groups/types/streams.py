@@ -103,7 +103,7 @@ class StreamsGroup:
         return member
 
     def owner(self, task: TaskId) -> str | None:
-        """Return the member at which a task is active, unless it has been asked to stop it."""
+        """Return the member that runs a task, or None if the task is unassigned or being revoked."""
         holders = self.holders.get(task, frozenset())
         return next((each for each in holders if task in self.assignment(each).assigned.active), None)
 

@@ -24,5 +24,5 @@ def partition_for_key(key: bytes, partitions: int) -> int:
 
 
 def key_hash(key: bytes) -> int:
-    """Return the number whose remainder is the partition of this key, for any number of partitions."""
+    """Return the hash of a key. The key's partition is this hash modulo the number of partitions."""
     return murmur2(key) & _POSITIVE

@@ -11,7 +11,7 @@ _SAME: Final = (
 )
 _FLUSH: Final = ("log.flush.interval.ms", "log.flush.scheduler.interval.ms")
 OF_OAUTHBEARER = "oauthbearer.sasl.oauthbearer."
-"""After the prefix of a listener, the keys `sasl.oauthbearer.*` may also have that of their mechanism."""
+"""Prefix of keys that name their mechanism, as in `listener.name.NAME.oauthbearer.sasl.oauthbearer.*`."""
 OF_MECHANISMS: Final = (
     "sasl.jaas.config",
     "sasl.login.callback.handler.class",

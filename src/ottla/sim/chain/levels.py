@@ -1,6 +1,6 @@
 """The topics of a chain, and the check of their records.
 
-Keys are the numbers from 0 on. At every level, key n belongs into partition n modulo `PARTITIONS`.
+Each topic is one level. The keys are 0, 1, 2 and so on, and key n is in partition n modulo `PARTITIONS`.
 """
 
 from typing import Any, Final
@@ -30,7 +30,7 @@ class LevelReader:
         await self._consumer.start(wait=False)
 
     def has_read(self, key_count: int) -> bool:
-        """Return whether every level had all keys below `key_count`."""
+        """Return whether the reader has got all keys below `key_count` from every level."""
         return min(self._next_keys.values()) >= key_count
 
     async def read(self) -> None:

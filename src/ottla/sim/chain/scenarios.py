@@ -46,10 +46,10 @@ def _client_settings(client: str) -> dict[str, Any]:
 
 
 class ClusterChainRun(ClusterRun):
-    """A chain on a cluster. Faults that destroy records on purpose affect the topic of another producer."""
+    """A chain on a cluster. Faults that destroy records on purpose only affect a separate topic."""
 
     def _create_members(self, settings: dict[str, str]) -> Members:
-        # There are more partitions, so that one change of leaders needs a larger batch.
+        # This scenario has more partitions, so the metadata batch of a leader change is larger.
         own = {"internal.metadata.log.segment.bytes": "20000"}
         return super()._create_members(settings | BROKER_SETTINGS | own)
 

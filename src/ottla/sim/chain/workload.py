@@ -57,7 +57,7 @@ class Chain:
         """Run one member after the other."""
         while not self._is_copied:
             host = f"{name}{next(self._numbers)}"
-            # The same id aborts the transaction of an earlier member. With a new id, it must time out.
+            # Reusing an id aborts the earlier member's transaction. Otherwise that transaction times out.
             transactional_id = self._random.choice([name, name, host])
             await self._inject_faults(
                 CopyingMember(host, transactional_id, self._settings(host), self._world)

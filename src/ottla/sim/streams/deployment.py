@@ -1,4 +1,4 @@
-"""Any application on a simulated cluster, with faults while it processes the records of a test."""
+"""Runs an application on a simulated cluster, and injects faults while it processes the records of a test."""
 
 import asyncio
 import logging

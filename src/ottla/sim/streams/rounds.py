@@ -14,7 +14,7 @@ from ottla.streams.topology import ChoosingSink, Sink, Topology
 def split_into_rounds(
     records: Sequence[Output], topology: Topology, random: Random, rounds_min: int
 ) -> list[list[Output]]:
-    """Return at least `rounds_min` rounds, if there are so many records. Each has records of one topic."""
+    """Return at least `rounds_min` rounds, if there are enough records. Each has records of one topic."""
     if _can_overtake(topology):
         return [[record] for record in records]
     starts = random.sample(range(len(records)), min(len(records), rounds_min))

@@ -30,12 +30,12 @@ _MEAN_TIME_BETWEEN_FAULTS_S, _MEAN_PAUSE_S = 5.0, 0.02
 class StreamsRun(ClusterRun):
     """Counts records with an application. The counts must be exact.
 
-    Faults that destroy records on purpose (DELETE, EXPIRE and ROT) affect the topic of another producer.
+    Faults that destroy records on purpose (DELETE, EXPIRE and ROT) only affect a separate topic.
     """
 
     def _create_members(self, settings: dict[str, str]) -> Members:
         own = {
-            # There are more partitions, so that one change of leaders needs a larger batch.
+            # This scenario has more partitions, so the metadata batch of a leader change is larger.
             "internal.metadata.log.segment.bytes": "20000",
             "group.streams.num.standby.replicas": self._world.random.choice(["0", "1"]),
         }

@@ -32,7 +32,10 @@ _LEAVE_FOR_RESTART: Final = -2
 _MEMBERSHIP_LOST: Final = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 _FIRST_INTERVAL_MS: Final = 100
 _COPYING_INTERVAL_MS: Final = 250
-"""A task pauses from its stop at the owner until the next heartbeat of the member that has a copy of it."""
+"""Longest heartbeat interval of a member with standby or warm-up tasks.
+
+After its owner has stopped a task, the task pauses until the next heartbeat of this member.
+"""
 
 
 class MemberDescription(NamedTuple):

@@ -110,7 +110,7 @@ class Membership:
             await self._send_heartbeats()
         finally:
             leaves = leaves_group()
-            if leaves is not False or self._is_static:  # other members stay by sending nothing
+            if leaves is not False or self._is_static:  # a dynamic member stays by sending nothing
                 await self._leave(returns=not leaves)
             await self._cluster.close()
 

@@ -53,7 +53,7 @@ class Progress(NamedTuple):
     end: int
 
     def is_within(self, lag: int) -> bool:
-        """Return whether a copy lacks at most `lag` offsets. For a running task: whether a new copy would."""
+        """Return whether at most `lag` offsets are missing. A running task counts as an empty copy."""
         return self.end - (self.offset or 0) <= lag
 
 

@@ -22,7 +22,7 @@ class Aggregation(NamedTuple):
     merge: Combine | None = None
     """Combines the aggregates of two sessions that become one."""
     stream: int = 0
-    """The number of the stream in a `cogroup`. As in Java, each closes windows by its own records."""
+    """Index of the stream in a `cogroup`. As in Java, each stream closes windows by its own timestamps."""
 
     def add(self, found: Timestamped[Any] | None, value: Any, timestamp: int) -> Timestamped[Any]:
         """Return the new aggregate, with the timestamp of the latest record."""

@@ -67,7 +67,7 @@ class _Suppression:
             self._pass_on(self._excess(self._bound), timestamp)
 
     def _excess(self, bound: Bound) -> Iterator[tuple[Any, PendingChange[Any]]]:
-        """Yield the oldest change until the caller has removed enough of them. Raises BufferFull."""
+        """Yield the oldest change while there are too many. The caller removes each. Raises BufferFull."""
         while self._pending.count > bound.max_records:
             if bound.when_full == "fail":
                 raise BufferFull(

@@ -8,7 +8,7 @@ from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 
 CHECK_INTERVAL_S: Final = 0.005
-"""Queries poll the offsets, so that tasks have no work with them."""
+"""How often a waiting query checks the offsets. Polling saves tasks the work of notifying queries."""
 
 
 def check_bound(topology: Topology, store: str, record: object) -> None:

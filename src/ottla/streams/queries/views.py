@@ -93,7 +93,7 @@ class StoreView(Mapping[K, V]):
     ) -> list[tuple[Windowed[Inner], V]]:
         """Return the windows that start in a period, or the sessions that overlap it (KIP-806).
 
-        The period includes both times. The earliest start is first. Without `key`, return those of all keys.
+        The period includes both times. The result is sorted by start time. Without `key`, it has all keys.
         """
         if not 0 <= from_ms <= to_ms <= TIME_MAX:
             raise ValueError(

@@ -25,7 +25,7 @@ class DiskState:
     """
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
-        """`stores` are their formats, by name."""
+        """`stores` has the format of each store, by name."""
         boot_id = _BOOT_ID.read_text().strip() if _BOOT_ID.exists() else ""
         self._stores, self._syncs = len(stores), not boot_id
         self._folder = StateFolder(directory, {"boot": boot_id, "stores": stores})

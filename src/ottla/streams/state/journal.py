@@ -10,10 +10,10 @@ from ottla.streams.state.task_state import TaskState
 
 @runtime_checkable
 class Reloadable(Protocol):
-    """A store that also keeps a part of its storage in attributes."""
+    """A store that caches values from its storage in attributes."""
 
     def reload(self) -> None:
-        """Read this part again, after `Journal.undo` has changed the storage."""
+        """Read the cached values again, after `Journal.undo` has changed the storage."""
 
 
 class Journal:

@@ -24,7 +24,7 @@ _CLOSED: Final = b""
 _CHANGE: Final = b"\0"
 """Before the keys of changes in the changelog."""
 _COUNTER: Final = b"\2"
-"""The key of added minus removed changes. It is in the storage, so that it is undone together with them."""
+"""The key of a counter: changes added minus changes removed. It is stored so that `Journal` can undo it."""
 
 
 class PendingChange(NamedTuple, Generic[V]):

@@ -27,7 +27,7 @@ class RocksState:
     """
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
-        """`stores` are their formats, by name. Raises ModuleNotFoundError if `rocksdict` is not installed."""
+        """`stores` has the format of each store, by name. Raises ModuleNotFoundError without `rocksdict`."""
         self._folder, self._stores = StateFolder(directory, {"rocksdb": stores}), stores
         self._open()
 

@@ -9,7 +9,7 @@ from ottla.streams.state.storage import Storage
 _SEGMENT: Final = Struct(">q")
 _SEGMENT_MS_MIN = 60_000
 _LATEST: Final = b""
-"""The key of the latest time of all entries. The keys of entries are not empty."""
+"""The key under which the latest time of all entries is stored. No entry has an empty key."""
 TIME_MAX: Final = 2**63 - 1
 
 

@@ -48,7 +48,7 @@ class SessionStore(Generic[K, V]):
         self._segments.put(end_ms, key, value)
 
     def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
-        """Iterate over all sessions that overlap this time."""
+        """Iterate over all sessions that overlap this period."""
         for key_bytes, value in self._segments.range(from_ms, TIME_MAX):
             end_ms, start_ms = _SUFFIX.unpack_from(key_bytes, len(key_bytes) - _SUFFIX.size)
             if from_ms <= end_ms and start_ms <= to_ms and self._segments.is_live(end_ms):

@@ -50,7 +50,7 @@ def delete_if_unused(path: Path, since_s: float) -> bool:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            os.utime(lock.fileno())  # the process can't do this when it is killed
+            os.utime(lock.fileno())  # record the use now, in case the holder of the lock is killed
             return False
         if os.fstat(lock.fileno()).st_mtime > since_s:
             return False

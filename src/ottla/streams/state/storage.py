@@ -25,7 +25,7 @@ class Storage(Protocol):
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
         """Iterate from `start` to before `end`, or to the last key.
 
-        Changes meanwhile are allowed. The iterator may or may not see those of keys that it has not reached.
+        The caller may change the storage meanwhile. The iterator may or may not see changes of later keys.
         """
 
 
