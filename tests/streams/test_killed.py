@@ -70,9 +70,11 @@ def test_a_frozen_process_commits_nothing_that_others_have_processed(bootstrap: 
     asyncio.run(work())
 
 
-@pytest.fixture(params=["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))])
+@pytest.fixture(
+    params=["ottla", pytest.param("apache", marks=[pytest.mark.needs("kafka"), pytest.mark.proof])]
+)
 def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OurCluster]:
-    """Three brokers that the test may kill, and a controller."""
+    """Three brokers that the test may kill, and a controller. With four JVMs, the test takes minutes."""
     apache = {*_BROKERS, _CONTROLLER} if request.param == "apache" else ()
     with our_cluster(
         tmp_path,

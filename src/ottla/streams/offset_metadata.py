@@ -44,5 +44,5 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
         if text.startswith(('{"formats"', '{"times"')):
             decoded = json.loads(text)
             formats |= decoded.get("formats", {})
-            times |= decoded["times"]
+            times |= decoded.get("times", {})
     return OffsetMetadata(formats, {}, times)

@@ -81,8 +81,11 @@ def _write(node: ApacheKafka, seed: int, process: "subprocess.Popen[Any]") -> No
     if random.random() < 0.7:
         time.sleep(random.random() * 0.02)
         process.send_signal(signal.SIGSTOP)
-        shutil.copytree(node.data, node.directory / "killed")
-        process.send_signal(signal.SIGCONT)
+        try:
+            os.waitpid(process.pid, os.WUNTRACED)  # until all threads have stopped, they can rename files
+            shutil.copytree(node.data, node.directory / "killed")
+        finally:
+            process.send_signal(signal.SIGCONT)
         _tear(node.directory / "killed", random)
     script.end()
 

@@ -180,10 +180,12 @@ def _groups(broker: Broker) -> Served:
 
 def _transactions(broker: Broker) -> Served:
     request = DescribeTransactionsRequest(transactional_ids=broker.transactional_ids())
-    return {
-        f"transactional id {each.transactional_id}": repr(each)
-        for each in broker.ask("describe_transactions", 0, request).transaction_states
-    }
+    states = broker.ask("describe_transactions", 0, request).transaction_states
+    for state in states:  # in Apache Kafka, the order depends on hash codes
+        state.topics.sort(key=lambda each: each.topic)
+        for topic in state.topics:
+            topic.partitions = sorted(topic.partitions)
+    return {f"transactional id {each.transactional_id}": repr(each) for each in states}
 
 
 def _records(

@@ -1,9 +1,10 @@
 """Bugs in `streams`, the applications with state."""
 
+import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from ottla.client import Consumer
+from ottla.client import Consumer, Producer
 from ottla.link.admin.committed_offsets import fetch_offsets
 from ottla.link.producer.transactions import ConsumerGroupMetadata
 from ottla.model.ids import TopicPartition
@@ -17,7 +18,18 @@ from ottla.streams.runner import RawConsumer, Runner
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.task_executor import TaskExecutor
 from ottla.streams.task_manager import TaskManager
-from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
+
+
+def _slow_commits() -> Plant:
+    """Harmless, but faults then often begin between the offsets of a transaction and its end."""
+    commit = Producer.commit_transaction
+
+    async def commit_later(self: Producer) -> None:
+        await asyncio.sleep(1)
+        await commit(self)
+
+    return instead(Producer, "commit_transaction", commit_later)
 
 
 def _state_is_not_restored() -> Plant:
@@ -35,11 +47,11 @@ def _unstable_offsets_are_used() -> Plant:
     def fetch_unstable(group: str, partitions: Sequence[TopicPartition], **_: Any) -> Any:
         return fetch_offsets(group, partitions)
 
-    return instead(restoring, "fetch_offsets", fetch_unstable)
+    return all_of(instead(restoring, "fetch_offsets", fetch_unstable), _slow_commits())
 
 
 def _tasks_continue_after_an_aborted_transaction() -> Plant:
-    return instead(TaskManager, "restart", lambda self: None)
+    return all_of(instead(TaskManager, "restart", lambda self: None), _slow_commits())
 
 
 def _state_is_stored_before_the_transaction_is_committed() -> Plant:
