@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 BYTES = "application/octet-stream"
 _WAIT_S = 1
-"""How long a request waits for its task. The client then retries, maybe at another process."""
+"""How long a request waits for the position in `after`. The client then retries, maybe at another process."""
 _QUERIED = (KeyValueStore, VersionedStore, WindowStore, SessionStore)
 
 

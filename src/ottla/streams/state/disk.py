@@ -41,6 +41,7 @@ class DiskState:
             sync=self._syncs,
             metasync=self._syncs,
         )
+        self._storages: dict[str, DiskStorage] = {}
         self._changes: Any = None
         """The LMDB transaction with the changes since the last commit, if there are any."""
         self._offsets = self._environment.open_db(b"offsets")
@@ -58,10 +59,14 @@ class DiskState:
         self._open()
 
     def storage(self, store: str) -> "DiskStorage":
-        return DiskStorage(self, self._environment.open_db(b"store " + store.encode()))
+        if store not in self._storages:
+            self._storages[store] = DiskStorage(self, self._environment.open_db(b"store " + store.encode()))
+        return self._storages[store]
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Make all changes durable, together with these new offsets."""
+        for storage in self._storages.values():
+            storage.flush()
         if not offsets and self._changes is None:
             return
         changes = self.changes()
@@ -97,9 +102,13 @@ class DiskStorage:
 
     def __init__(self, state: DiskState, database: Any) -> None:
         self._state, self._database = state, database
+        self._buffer: dict[bytes, bytes] = {}
+        """New values that LMDB does not have yet. A key that changes often is written only once."""
 
     def get(self, key: bytes) -> bytes | None:
-        found: bytes | None = self._state.reading().get(_PREFIX + key, db=self._database)
+        found: bytes | None = self._buffer.get(key)
+        if found is None:
+            found = self._state.reading().get(_PREFIX + key, db=self._database)
         return found
 
     def put(self, key: bytes, value: bytes) -> None:
@@ -108,12 +117,20 @@ class DiskStorage:
                 f"A key has {len(key)} bytes, but LMDB allows {_KEY_MAX}. Set state_store to 'rocksdb' or "
                 "'memory'."
             )
-        self._state.changes().put(_PREFIX + key, value, db=self._database)
+        self._buffer[key] = value
 
     def delete(self, key: bytes) -> None:
+        self._buffer.pop(key, None)
         self._state.changes().delete(_PREFIX + key, db=self._database)
 
+    def flush(self) -> None:
+        """Move the buffered values into the open LMDB transaction."""
+        for key, value in self._buffer.items():
+            self._state.changes().put(_PREFIX + key, value, db=self._database)
+        self._buffer.clear()
+
     def last_key(self) -> bytes | None:
+        self.flush()
         cursor = self._state.reading().cursor(db=self._database)
         return cursor.key()[1:] if cursor.last() else None
 
@@ -121,6 +138,7 @@ class DiskStorage:
         return scan_in_blocks(self._range, start, end)
 
     def _range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        self.flush()
         cursor = self._state.reading().cursor(db=self._database)
         if cursor.set_range(_PREFIX + start):
             for key_bytes, value in cursor:
