@@ -120,3 +120,31 @@ def test_a_skipped_record_closes_no_window() -> None:
     for number, timestamp_ms in ((1, 0), (-1, 1_000_000), (2, 1)):
         driver.send(NUMBERS, number, key="a", timestamp_ms=timestamp_ms)
     assert list(driver.query(sums).values()) == [3]
+
+
+def test_keys_expire_although_a_record_with_a_later_timestamp_was_skipped() -> None:
+    app = app_with_dead_letters()
+    table = app.stream(NUMBERS).map_values(text_of).to_table("texts", ttl=timedelta(seconds=10))
+    driver = TopologyTestDriver(app)
+    for key, number, time_ms in [("old", 1, 0), ("refused", -1, 1_000_000), ("new", 1, 500_000)]:
+        driver.send(NUMBERS, number, key=key, timestamp_ms=time_ms)
+    assert list(driver.query(table)) == ["new"]
+
+
+def test_a_record_with_several_failed_calls_has_one_dead_letter(caplog: pytest.LogCaptureFixture) -> None:
+    async def call(length: int) -> str:
+        return text_of(length)
+
+    app = app_with_dead_letters()
+    app.stream(NUMBERS).flat_map_values(lambda number: [number, number]).map_values_async(call).to(TEXTS)
+    driver = TopologyTestDriver(app)
+    driver.send(NUMBERS, -1, key="ana")
+    assert len(driver.read(FAILED)) == 1
+    assert caplog.messages == ["Skipped numbers-0, offset 0, because of ValueError. See the topic failed."]
+
+
+def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() -> None:
+    app = App("app")
+    app.stream(NUMBERS).map_values(text_of).to(TEXTS)
+    with pytest.raises(ValueError, match="no topic textz"):
+        TopologyTestDriver(app).read(Topic("textz"))

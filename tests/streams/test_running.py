@@ -487,3 +487,21 @@ def test_a_refused_change_of_state_ends_an_application_without_transactions(ottl
     with pytest.raises(ApiError) as raised:
         run(work)
     assert raised.value.code is ErrorCode.MESSAGE_TOO_LARGE
+
+
+def test_an_error_is_logged_when_it_ends_an_application_beside_other_code(
+    ottla_servers: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        await words.create_input(partitions=1)
+        app = App(words.id, bootstrap_servers=ottla_servers)
+        app.stream(words.lines).map_values(int)
+        async with app:
+            await words.send("no number")
+            while "processes no more records" not in caplog.text:
+                await asyncio.sleep(0.01)
+
+    with pytest.raises(ValueError, match="no number") as raised:
+        run(work)
+    assert [each.exc_info[1] for each in caplog.records if each.exc_info] == [raised.value]

@@ -12,9 +12,10 @@ from hypothesis import strategies as st
 from ottla.model.ids import TopicPartition
 from ottla.streams.state import storage
 from ottla.streams.state.disk import DiskState
+from ottla.streams.state.journal import Journal
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.storage import MemoryStorage, Storage
-from ottla.streams.state.task_state import TaskState
+from ottla.streams.state.task_state import MemoryState, TaskState
 from ottla.streams.state.time_order import TimeOrderedStorage
 
 _KEYS = st.binary(max_size=3)
@@ -137,3 +138,16 @@ def test_cleared_state_has_only_the_ids_of_its_changelogs(open_state: OpenState)
     state.close()
     state = open_state(COUNTS)
     assert (state.changelog_ids, state.offsets, state.storage("counts").get(b"ana")) == ("new ids", {}, None)
+
+
+def test_a_task_gets_another_folder_while_a_stuck_process_holds_its_own(open_state: OpenState) -> None:
+    with closing(open_state(COUNTS)) as stuck:
+        stuck.commit({TopicPartition("app-counts-changelog", 3): 7})
+        assert open_state(COUNTS).offsets == {}
+
+
+def test_a_journal_forgets_old_values_at_a_commit() -> None:
+    journal = Journal(MemoryState())
+    journal.storage("counts").put(b"ana", b"1")
+    journal.commit({})
+    assert journal.old_values == []

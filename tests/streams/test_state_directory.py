@@ -138,3 +138,33 @@ def test_a_global_table_continues_with_its_state_on_disk(ottla_servers: str) -> 
             assert app.query(table) == {"ana": 12, "luis": 14}
 
     run(work)
+
+
+def test_a_restored_table_is_resumed_although_its_topic_ends_with_a_marker(
+    ottla_servers: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        beds = Topic(words.lines.name, key=str, value=int)
+        producer = Producer(bootstrap_servers=ottla_servers, transactional_id=words.id)
+        async with producer, producer.transaction():
+            await producer.send(beds, 12, key="ana")
+        for start in range(3):
+            app = App(words.id, bootstrap_servers=ottla_servers, state_store="lmdb" if start else "memory")
+            app.table(beds, name="beds").to(words.totals)
+            async with app:
+                await words.results(1)
+        assert "does not fit its changelogs" not in caplog.text
+
+    run(work)
+
+
+def test_a_cancelled_start_releases_the_state_directory(tmp_path: Path) -> None:
+    app, _ = WordCount("127.0.0.1:1").app(state_dir=str(tmp_path))
+
+    async def work() -> None:
+        for _ in range(2):
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(app.__aenter__(), 0.05)
+
+    run(work)

@@ -1,6 +1,7 @@
 """An application: its topology, and how to run it."""
 
 import asyncio
+import logging
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from datetime import datetime, timedelta
@@ -31,6 +32,8 @@ from ottla.streams.state_directory import StateDirectory, locked_state_directory
 from ottla.streams.steps import read_stream
 from ottla.streams.table_steps import read_table
 from ottla.streams.topology import Topology
+
+_log = logging.getLogger("ottla.streams")
 
 
 class App:
@@ -104,6 +107,8 @@ class App:
 
         Several `processes` share the work. One that is killed is started again.
         """
+        if processes < 1:
+            raise ValueError(f"processes is {processes}, but must be at least 1.")
         with locked_state_directory(self.settings, self.topology.application_id) as directory:
             if processes == 1:
                 asyncio.run(self._run_until_signal(directory))
@@ -137,11 +142,21 @@ class App:
         runner = self._create_runner(directory)
         self._running = asyncio.create_task(runner.run())
         started = asyncio.create_task(runner.running.wait())
-        await asyncio.wait((self._running, started), return_when=asyncio.FIRST_COMPLETED)
-        if not started.done():
-            started.cancel()
-            await self.__aexit__()
+        try:
+            await asyncio.wait((self._running, started), return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            if not started.done():
+                started.cancel()
+                await self.__aexit__()
+        self._running.add_done_callback(self._log_error)
         return self
+
+    def _log_error(self, running: "asyncio.Task[None]") -> None:
+        """Report an error at once. The `async with` block only raises it at its end, which may never come."""
+        if not running.cancelled() and (error := running.exception()) is not None:
+            _log.error(
+                "%s has failed, and processes no more records", self.topology.application_id, exc_info=error
+            )
 
     async def __aexit__(self, *error: object) -> None:
         """Finish the current transaction and stop. Raises the error that ended the application, if any."""

@@ -85,6 +85,7 @@ class Stream(Generic[K, V]):
         `transaction_timeout_ms`.
         """
         step = self.step.then("KSTREAM-MAPVALUES-", stateless.map_values_async(function))
+        step.topology.has_async_steps = True
         return Stream(replace(step, value=format_of(function, value, step.name, "value")))
 
     def flat_map_values(

@@ -46,7 +46,8 @@ class Pool:
                     if process.exitcode > 0:
                         failed = self._is_stopping = True
                     elif not self._is_stopping and number not in self._terminated:
-                        _log.warning("Process %d was killed. It starts again.", number)
+                        reason = "was killed" if process.exitcode else "has stopped"
+                        _log.warning("Process %d %s. It starts again.", number, reason)
                     self._terminated.discard(number)
         finally:
             for number, handler in earlier.items():

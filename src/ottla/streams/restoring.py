@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from sys import maxsize
 from typing import Any, Final
 
 from ottla.client.background import Background
@@ -271,9 +272,16 @@ class Restorer:
                 copy.stores[name].restore(record.key, record.value, record.timestamp)
                 copy.has_records = copy.has_records or name not in copy.inputs
         for copy in dict.fromkeys(self._by_changelog.values()):
-            offsets = {name: self._position(name) for name in copy.stores}
+            # The consumer skips transaction markers, so its position can be beyond the limit.
+            offsets = {
+                name: min(self._position(name), copy.limits.get(name, maxsize)) for name in copy.stores
+            }
             copy.state.commit(
-                {name: offset for name, offset in offsets.items() if copy.state.offsets.get(name) != offset}
+                {
+                    name: offset
+                    for name, offset in offsets.items()
+                    if offset > copy.state.offsets.get(name, -1)
+                }
             )
         self._update_progress()
 

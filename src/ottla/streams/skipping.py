@@ -15,6 +15,7 @@ from ottla.streams.task import Output, Task
 
 _DETAIL_CHARACTERS_MAX: Final = 20_000
 """Per header of a dead letter. The message of an error can contain a whole value."""
+_DEAD_LETTER: Final = "Skipped %s-%d, offset %d, because of %s. See the topic %s."
 _log = logging.getLogger("ottla.streams")
 
 
@@ -34,7 +35,7 @@ def run_or_skip(
     """
     assert isinstance(task.state, Journal), "tasks that can skip records have one"
     task.state.begin()
-    times = [(time, time.ms) for time in task.step_times] if task.step_times else ()
+    times = [(time, time.ms) for time in task.saved_times.values()]
     try:
         step(record)
     except Exception as error:
@@ -47,10 +48,14 @@ def run_or_skip(
         for store in task.stores.values():
             if isinstance(store, Reloadable):
                 store.reload()
-        if settings.errors_dead_letter_queue_topic_name is None:
+        topic = settings.errors_dead_letter_queue_topic_name
+        if topic is None:
             _warn(failure)
         else:
-            task.write(_dead_letter(failure, settings.errors_dead_letter_queue_topic_name))
+            task.write(_dead_letter(failure, topic))
+            _log.warning(
+                _DEAD_LETTER, record.topic, record.partition, record.offset, type(error).__name__, topic
+            )
         return False
     return True
 

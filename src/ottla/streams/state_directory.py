@@ -1,6 +1,5 @@
 """The folder with the state of an application, which only one program uses at a time."""
 
-import fcntl
 import os
 import stat
 from collections.abc import Iterator
@@ -13,6 +12,7 @@ from typing import NamedTuple, TextIO
 from ottla.client.ports import current_ports
 from ottla.model.uuid import uuid_text
 from ottla.streams.settings import StreamsSettings, UnusableSetting
+from ottla.streams.state.state_folder import try_lock
 
 
 class StateDirectory(NamedTuple):
@@ -37,7 +37,7 @@ def locked_state_directory(settings: StreamsSettings, application_id: str) -> It
     for number in count(1):
         path = Path(settings.state_dir or _default_root() / str(number)) / application_id
         with _open_id_file(path) as file:
-            if _try_lock(file):
+            if try_lock(file):
                 file.seek(0)
                 known_id = file.read()
                 if not known_id:
@@ -81,11 +81,3 @@ def _open_id_file(directory: Path) -> TextIO:
         raise UnusableSetting(
             f"The state directory {directory} can't be written: {error.strerror}. Choose another state_dir."
         ) from None
-
-
-def _try_lock(file: TextIO) -> bool:
-    try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return False
-    return True

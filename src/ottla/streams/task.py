@@ -87,7 +87,8 @@ class Task:
         self._run_stream_timers = self.timers["stream"].run
         self.now_ms, self.headers = now_ms, tuple[Header, ...]()
         self._topology, self._metadata = topology, metadata or OffsetMetadata()
-        self._times: dict[str, SavedTime] = {}
+        self.saved_times = {name: SavedTime(ms) for name, ms in self._metadata.times.items()}
+        """By name. Those of removed steps stay, like their state."""
         self._stream_time = self.saved_time("")
         """The latest timestamp of all records."""
         self.initial_stream_time_ms = self._stream_time.ms
@@ -110,8 +111,6 @@ class Task:
             for forward in [_TaskContext(self, node).forward]
             for topic in node.topics
         }
-        self.step_times = [time for time in self._times.values() if time is not self._stream_time]
-        """The saved times of the steps, such as those that close windows."""
         self.is_global, self._decoded_tables = subtopology.is_global, topology.decoded_tables(subtopology)
         extracting = {topic: each for topic, each in subtopology.sources.items() if each.timestamp}
         self.timestamp_of = partial(_timestamp_of, extracting) if extracting else None
@@ -134,11 +133,13 @@ class Task:
         ]
 
     def saved_time(self, name: str) -> SavedTime:
-        return self._times.setdefault(name, SavedTime(self._metadata.times.get(name, -1)))
+        return self.saved_times.setdefault(name, SavedTime(-1))
 
     def offset_metadata(self) -> str:
         """Return the metadata to commit with the current `offsets`."""
-        return self._metadata._replace(times={name: time.ms for name, time in self._times.items()}).encode()
+        return self._metadata._replace(
+            times={name: time.ms for name, time in self.saved_times.items()}
+        ).encode()
 
     def process(self, record: RawRecord) -> None:
         """Process a record. Raises UndecodableRecord or an error of a step, without results in both cases."""

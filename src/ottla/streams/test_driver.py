@@ -17,6 +17,7 @@ from ottla.streams.skipping import record_processor
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.task_state import MemoryState
 from ottla.streams.task import Output, Task
+from ottla.streams.topology import ChoosingSink, Sink
 from ottla.streams.types import check_is_topic
 from ottla.streams.windows import milliseconds
 
@@ -30,7 +31,8 @@ class Driver(ABC):
     Time only passes when a record has a later timestamp, or by `advance`.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, app: "App") -> None:
+        self._topics = _possible_topics(app)
         self._read: defaultdict[str, int] = defaultdict(int)
         self.now_ms = 0
         """The wall-clock time of this test. It is also the default timestamp of records."""
@@ -57,13 +59,15 @@ class Driver(ABC):
     def read_records(self, topic: Topic[Key, Value]) -> list[ConsumerRecord[Key, Value]]:
         """Like `read`, with timestamps and headers."""
         check_is_topic(topic)
+        if self._topics is not None and topic.name not in self._topics:
+            raise ValueError(f"The application has no topic {topic.name}. It has: {', '.join(self._topics)}")
         written, start = self._records(topic.name), self._read[topic.name]
         self._read[topic.name] = len(written)
         return [topic.deserialize(record) for record in written[start:]]
 
     @abstractmethod
     def advance(self, duration: timedelta) -> None:
-        """Let time pass, and call the timers that are due by the wall clock."""
+        """Let time pass, and call each wall-clock timer that is due. It is called only once."""
 
     @abstractmethod
     def query(
@@ -80,11 +84,22 @@ class Driver(ABC):
         """Return all records of a topic, after the application has processed its input."""
 
 
+def _possible_topics(app: "App") -> list[str] | None:
+    """Return the topics that an application reads or writes, or None if a function chooses them."""
+    topology, dead_letters = app.topology, app.settings.errors_dead_letter_queue_topic_name
+    if any(isinstance(node, ChoosingSink) for node in topology.nodes.values()):
+        return None
+    names = [topic for each in topology.subtopologies() for topic in each.topics]
+    names += [node.topic for node in topology.nodes.values() if isinstance(node, Sink)]
+    names += [] if dead_letters is None else [dead_letters]
+    return sorted({*map(topology.topic, names), *map(topology.changelog, topology.stores)})
+
+
 class TopologyTestDriver(Driver):
     """A driver without a broker. `send` processes each record at once, and raises the errors of steps."""
 
     def __init__(self, app: "App") -> None:
-        super().__init__()
+        super().__init__(app)
         topology, subtopologies = app.topology, app.topology.subtopologies()
         self._settings = settings = app.settings
         self._tasks: list[Task] = []

@@ -182,6 +182,7 @@ class Topology:
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)
     """For each step, the source that reads its shared repartition topic. Empty unless `is_optimized`."""
+    has_async_steps: bool = False
     _index: int = 0
 
     def new_name(self, prefix: str, given: str | None = None) -> str:

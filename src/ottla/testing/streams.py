@@ -33,7 +33,7 @@ class SimulatedTestDriver(Driver):
     """
 
     def __init__(self, app: App, *, seed: int = 1) -> None:
-        super().__init__()
+        super().__init__(app)
         _check_no_loop_runs()
         self._world = SimWorld(seed)
         self._deployment = Deployment(self._world, app.topology, app.settings, self._wall_s)

@@ -10,6 +10,7 @@ from ottla.link.producer.transactions import ConsumerGroupMetadata
 from ottla.model.ids import TopicPartition
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
+from ottla.sim.streams.process import SESSION_S, ProcessFault, SimProcess
 from ottla.sim.worlds import STREAMS
 from ottla.streams import restoring
 from ottla.streams.group.member import StreamsMember
@@ -47,7 +48,15 @@ def _unstable_offsets_are_used() -> Plant:
     def fetch_unstable(group: str, partitions: Sequence[TopicPartition], **_: Any) -> Any:
         return fetch_offsets(group, partitions)
 
-    return all_of(instead(restoring, "fetch_offsets", fetch_unstable), _slow_commits())
+    def freeze_until_tasks_have_moved(self: SimProcess, *_: Any) -> Any:
+        return inject(self, ProcessFault.FREEZE, 3 * SESSION_S)
+
+    inject = SimProcess.inject
+    return all_of(
+        instead(restoring, "fetch_offsets", fetch_unstable),
+        instead(SimProcess, "inject", freeze_until_tasks_have_moved),
+        _slow_commits(),
+    )
 
 
 def _tasks_continue_after_an_aborted_transaction() -> Plant:
@@ -94,8 +103,8 @@ BUGS = tuple(
     for plant, seed in (
         (_state_is_not_restored, 2),
         (_changes_of_state_are_not_written, 1),
-        (_unstable_offsets_are_used, 3),
-        (_tasks_continue_after_an_aborted_transaction, 11),
+        (_unstable_offsets_are_used, 5),
+        (_tasks_continue_after_an_aborted_transaction, 2),
         (_state_is_stored_before_the_transaction_is_committed, 3),
         (_offsets_are_not_committed, 1),
         (_former_members_can_commit, 1),

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from ottla.streams import App, Topic, TopologyTestDriver
 from ottla.streams.test_driver import Driver
-from ottla.streams.topology import Topology
+from ottla.streams.topology import Sink, Topology
 from ottla.testing.streams import SimulatedTestDriver
 from tests.streams.comparison.inputs import Input, inputs
 from tests.streams.comparison.topologies import LEFT, RIGHT, TOPOLOGIES
@@ -19,7 +19,8 @@ def results_with_and_without_faults(name: str, seed: int) -> tuple[Results, Resu
     TOPOLOGIES[name](app)
     records, plain = list(inputs(seed, count=40)), TopologyTestDriver(app)
     _send(plain, app.topology, records)
-    topics = sorted(topic for topic in {"out", *plain.written} if not topic.startswith("app-"))
+    sinks = [app.topology.topic(node.topic) for node in app.topology.nodes.values() if isinstance(node, Sink)]
+    topics = sorted(topic for topic in {*sinks, *plain.written} if not topic.startswith("app-"))
     with SimulatedTestDriver(app, seed=seed) as simulated:
         _send(simulated, app.topology, records)
         return _results(simulated, topics), _results(plain, topics)

@@ -3,7 +3,6 @@
 from tests.unit.link.test_fetcher import T0, T1, AFetcher
 
 from ottla.link.consumer.fetcher import Fetch
-from ottla.wire.messages.fetch_response import FetchResponse
 
 
 def partitions(fetch: Fetch) -> list[int]:
@@ -14,7 +13,7 @@ def opened(fetcher: AFetcher) -> None:
     """Complete the first fetch without records, so that the node has a session."""
     fetch = fetcher.fetch()
     assert (fetch.request.session_id, fetch.request.session_epoch) == (0, 0)
-    fetcher.core.handle_response(fetch, FetchResponse(session_id=7), fetcher.now_ms)
+    fetcher.respond(fetch, session_id=7)
 
 
 def test_later_requests_contain_only_changed_partitions() -> None:

@@ -324,7 +324,7 @@ class ProducerCore:
 
     def _note_failure(self, batch: Batch, error: ApiError) -> None:
         if self._transactions is not None:
-            self._transactions.failure = error
+            self._transactions.failure = ApiError(error.code, f"{batch.partition}: {error}")
         elif batch.attempts:
             # It is unknown whether the broker wrote this batch, so its sequence numbers cannot be reused.
             self._retire(batch.identity)

@@ -82,6 +82,7 @@ class Deployment:
         self._timeout_s = _TIMEOUT_S + settings.transaction_timeout_ms // 1000
         self._injector = FaultInjector(world, members, LogStartChecker((), ()), DeliveryChecker())
         self._processes: list[SimProcess] = []
+        self._has_restarted = False
         self._is_stable = False
         """Whether the group has recovered from the last fault."""
 
@@ -111,6 +112,9 @@ class Deployment:
         faulty = self._random.sample(range(len(rounds)), min(len(rounds), _FAULTY_ROUNDS))
         for number, each in enumerate(rounds):
             await self._supervise(self._run_round(each, has_faults=number in faulty))
+        if records and not self._has_restarted:
+            self._has_restarted = True
+            await self._supervise(self._restart_all())
 
     async def wait_until_stable(self) -> None:
         """Wait until each task runs in exactly one process, and stays there."""
@@ -121,6 +125,7 @@ class Deployment:
 
     async def run_timers(self) -> None:
         """Wait until the observer has read the results of the timers that are due by the wall clock."""
+        self._log(f"advance the clock of the application to {self._wall_s():.1f} s")
         await self._supervise(self._wait_until_idle())
         await self._supervise(self._run_round((), has_faults=False))
 
@@ -146,6 +151,7 @@ class Deployment:
         work = [self._write(records)]
         if has_faults:
             self._is_stable = False
+            self._log(f"send {len(records)} record(s) to {records[0].topic}")
             work.append(self._fail_process())
             if self._random.random() < _BROKER_FAULT_PROBABILITY:
                 work.append(self._fail_broker())
@@ -185,10 +191,17 @@ class Deployment:
         working = [process for process in self._processes if process.runner.tasks]
         process = self._random.choice(working or self._processes)
         fault, lasts_s = self._random.choice(list(ProcessFault)), self._random.uniform(0, 2 * SESSION_S)
-        _log.warning(
-            "%6.2f s  %s %s, for %.2f s", self._world.loop.time(), fault.value, process.name, lasts_s
-        )
+        self._log(f"{fault.value} {process.name}, for {lasts_s:.2f} s")
         await process.inject(fault, lasts_s)
+
+    async def _restart_all(self) -> None:
+        """Lose all state outside of stores. In a short test, the random faults may never do this."""
+        self._log("restart both processes")
+        await asyncio.gather(*(process.inject(ProcessFault.RESTART, 0) for process in self._processes))
+        await self._wait_until_idle()
+
+    def _log(self, event: str) -> None:
+        _log.warning("%6.2f s  %s", self._world.loop.time(), event)
 
     async def _fail_broker(self) -> None:
         await asyncio.sleep(self._random.uniform(0, _ROUND_S))

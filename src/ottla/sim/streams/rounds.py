@@ -29,10 +29,11 @@ def split_into_rounds(
 def _can_overtake(topology: Topology) -> bool:
     """Return whether a record might overtake the results of an earlier record of the same topic.
 
-    This needs two paths that meet, one of them through a topic that the application writes and reads again.
+    This happens where two paths meet, and one is slower: it has an asynchronous step, or a topic that the
+    application writes and reads again.
     """
     nodes, subtopologies = topology.nodes.values(), topology.subtopologies()
-    if any(isinstance(node, ChoosingSink) for node in nodes):
+    if topology.has_async_steps or any(isinstance(node, ChoosingSink) for node in nodes):
         return True
     written = [node.topic for node in nodes if isinstance(node, Sink)]
     read_again = {topic for each in subtopologies for topic in each.topics if topic in written}

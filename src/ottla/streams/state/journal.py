@@ -52,6 +52,7 @@ class Journal:
         self.old_values.clear()
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
+        self.old_values.clear()
         self._state.commit(offsets)
 
     def close(self) -> None:

@@ -4,21 +4,29 @@ import fcntl
 import json
 import os
 import shutil
+from itertools import count
 from pathlib import Path
-from typing import BinaryIO
+from typing import IO, Any, BinaryIO
 
 from ottla.model.ids import TopicPartition
 
 
 class StateFolder:
-    """The folder of one task. Until `close`, it has a lock that protects it from `delete_if_unused`."""
+    """The folder of one task. It is locked until `close`, so that no other process uses or deletes it."""
 
     def __init__(self, path: Path, valid_for: object) -> None:
-        """Create the folder. If it exists, but was created with another `valid_for`, delete its content."""
-        self.path, self._valid_for = path, json.dumps(valid_for)
+        """Create the folder. If it exists, but was created with another `valid_for`, delete its content.
+
+        A stuck process of the same pool can still hold `path`. Then use a folder beside it, such as `0_3.1`.
+        """
+        self._valid_for = json.dumps(valid_for)
         path.parent.mkdir(parents=True, exist_ok=True)
-        self._lock = _open_lock(path)
-        fcntl.flock(self._lock, fcntl.LOCK_SH)
+        for number in count():
+            self.path = path.with_suffix(f".{number}") if number else path
+            self._lock = _open_lock(self.path)
+            if try_lock(self._lock):
+                break
+            self._lock.close()
         os.utime(self._lock.fileno())
         if self._read("valid-for") != self._valid_for:
             self.clear("")
@@ -47,15 +55,22 @@ class StateFolder:
 def delete_if_unused(path: Path, since_s: float) -> bool:
     """Delete the folder of a task if no process has used it since this Unix time. Returns whether it did."""
     with _open_lock(path) as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
+        if not try_lock(lock):
             os.utime(lock.fileno())  # record the use now, in case the holder of the lock is killed
             return False
         if os.fstat(lock.fileno()).st_mtime > since_s:
             return False
         _delete(path)
         return True
+
+
+def try_lock(file: IO[Any]) -> bool:
+    """Lock a file until it is closed. Returns False if it is locked already."""
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
 
 
 def _open_lock(path: Path) -> BinaryIO:
