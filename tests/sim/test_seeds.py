@@ -22,7 +22,7 @@ pytestmark = pytest.mark.integration
 _REGRESSIONS = tomllib.loads((Path(__file__).parent / "regressions.toml").read_text())
 _CHUNKS = [
     *((NODE, range(first, first + 20)) for first in range(1, 101, 20)),
-    *((CLUSTER, range(first, first + 10)) for first in range(1, 51, 10)),
+    *((CLUSTER, range(first, first + 10)) for first in range(1, 21, 10)),
     (TRANSACTIONS, range(1, 11)),
     (SECURITY, range(1, 11)),
     (STREAMS, range(1, 6)),
@@ -32,7 +32,7 @@ _CHUNKS = [
     *(pytest.param(NODE, range(first, first + 20), marks=pytest.mark.proof) for first in range(101, 201, 20)),
     *(
         pytest.param(CLUSTER, range(first, first + 10), marks=pytest.mark.proof)
-        for first in range(51, 151, 10)
+        for first in range(21, 151, 10)
     ),
 ]
 

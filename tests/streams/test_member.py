@@ -45,7 +45,7 @@ def test_only_the_first_heartbeat_has_the_topology() -> None:
 def test_a_member_confirms_when_it_has_stopped_a_task() -> None:
     member = joined(FIRST, SECOND)
     respond(member, FIRST, epoch=2)
-    assert member.heartbeat().active_tasks is None
+    assert member.heartbeat().active_tasks is not None, "the tasks are reported even if they are unchanged"
     assert member.confirm(Tasks(frozenset([FIRST])))
     assert member.heartbeat().active_tasks == write_tasks([FIRST])
 

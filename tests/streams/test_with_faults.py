@@ -21,8 +21,9 @@ _FAILED_BEFORE = {
     "suppress": 67,
     "process_with_stream_time": 73,
     "foreign_key_left_join": 79,
+    "repartition": 201,
 }
-"""Seeds with which closed windows accepted records again, timers were called twice, or joins stood still."""
+"""Seeds with which closed windows accepted records again, timers were called twice, or tasks stood still."""
 _ALL = [pytest.param(name, seed, marks=pytest.mark.proof) for seed, name in enumerate([*TOPOLOGIES] * 3, 100)]
 
 

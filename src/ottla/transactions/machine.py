@@ -115,7 +115,9 @@ class TransactionMachine(NamedTuple):
         self, context: TransactionsContext, transactional_id: str, transaction: TransactionMetadata | None
     ) -> None:
         """Set the timer for a changed transactional id. If its outcome is decided, write the markers."""
-        timeout_ms = None if transaction is None else timeout_at_ms(transaction, self.config)
+        timeout_ms = (
+            None if transaction is None else timeout_at_ms(transaction, self.config, context.now.wall_ms)
+        )
         if timeout_ms is None:
             context.cancel_timer(transactional_id)
         else:

@@ -36,7 +36,7 @@ class TimeoutReached(NamedTuple):
             context.soft = context.soft.with_last_epoch(self.transactional_id, None)
 
 
-def timeout_at_ms(transaction: TransactionMetadata, config: TransactionsConfig) -> int | None:
+def timeout_at_ms(transaction: TransactionMetadata, config: TransactionsConfig, now_ms: int) -> int | None:
     """Return the wall-clock time at which the transaction must be aborted or its id removed, if any."""
     if transaction.is_prepared:
         return None
@@ -44,4 +44,5 @@ def timeout_at_ms(transaction: TransactionMetadata, config: TransactionsConfig) 
         return transaction.updated_at_ms + config.transactional_id_expiration_ms
     if transaction.timeout_ms == NO_TIMEOUT_MS:
         return None
-    return transaction.started_at_ms + transaction.timeout_ms
+    # The start is in the future if the clock of an earlier coordinator was ahead.
+    return min(transaction.started_at_ms, now_ms) + transaction.timeout_ms

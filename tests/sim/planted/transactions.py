@@ -95,7 +95,7 @@ def _the_coordinator_responds_before_its_records_are_replicated() -> Plant:
 
 
 def _a_transaction_has_no_timeout() -> Plant:
-    return instead(machine, "timeout_at_ms", lambda transaction, config: None)
+    return instead(machine, "timeout_at_ms", lambda *_: None)
 
 
 def _an_old_producer_may_go_on() -> Plant:

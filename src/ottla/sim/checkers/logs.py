@@ -45,7 +45,10 @@ def check_log(log: PartitionLog, *, lost_power: bool = False) -> None:
         end, epoch = header.last_offset + 1, header.leader_epoch
         if not log.config.compacts:
             _check_sequence(log, header, next_sequences)
-    if end != log.log_end_offset and (end > log.log_end_offset or log.segments.active.size or not lost_power):
+    may_have_gaps = lost_power or log.config.compacts
+    if end != log.log_end_offset and (
+        end > log.log_end_offset or log.segments.active.size or not may_have_gaps
+    ):
         raise Violation(
             Invariant.CONTIGUOUS_OFFSETS,
             f"{log.partition} ends at {end}, but its log end offset is {log.log_end_offset}",

@@ -68,7 +68,7 @@ class StreamsMember:
         self.must_stop = False
         """Whether to stop all tasks before the next heartbeat, because other members may have them."""
         self._confirmed: Tasks | None = None
-        """The tasks that the member has last reported to the coordinator, or None to report them again."""
+        """The tasks that the member has last reported to the coordinator, or None after a failure."""
         self.problems: Sequence[Problem] = ()
         """Problems of the application that the coordinator has reported."""
         self.endpoints: Mapping[TopicPartition, Endpoint] = {}
@@ -117,8 +117,9 @@ class StreamsMember:
             request.client_tags = []
             if own.endpoint is not None:
                 request.user_endpoint = messages.Endpoint(host=own.endpoint.host, port=own.endpoint.port)
-        if self._epoch == _JOIN or self.owned != self._confirmed:
-            request.active_tasks, request.standby_tasks, request.warmup_tasks = map(write_tasks, self.owned)
+        # Always sent, so that the coordinator notices if the member has missed an assignment. It can be in
+        # the response to a delayed heartbeat, for which the member no longer waits.
+        request.active_tasks, request.standby_tasks, request.warmup_tasks = map(write_tasks, self.owned)
         if progress is not None:
             request.task_offsets = [
                 _offset(id_, each.offset) for id_, each in progress.items() if each.offset is not None
@@ -191,7 +192,7 @@ class StreamsMember:
         self.progress_reports.reset()
 
     def handle_disconnect(self) -> None:
-        """Report everything again, because the coordinator may have missed the last heartbeat."""
+        """Send the next heartbeats soon, because the coordinator may have missed the last one."""
         self._confirmed = None
         self.progress_reports.reset()
 
