@@ -181,6 +181,17 @@ def test_a_new_coordinator_keeps_the_timeout_of_ongoing_transactions() -> None:
     assert coordinator.is_in(Status.PREPARE_ABORT)
 
 
+def test_a_transaction_times_out_although_the_clock_of_its_first_coordinator_was_ahead() -> None:
+    coordinator = Coordinator()
+    coordinator.wait(3_600_000)
+    _, producer = coordinator.init(timeout_ms=5_000)
+    coordinator.add(producer, A)
+    coordinator.now_ms = 0
+    coordinator.fail_over()
+    coordinator.wait(5_000)
+    assert coordinator.is_in(Status.PREPARE_ABORT)
+
+
 def test_an_unused_transactional_id_expires() -> None:
     coordinator = Coordinator()
     producer = coordinator.start_producer()
