@@ -86,8 +86,9 @@ def _cases(verbs: Sequence[str], size: int, keys: str = "keys") -> list[Case]:
 
 CASES = [
     *_cases(("writes", "reads", "copies"), 100),
-    *_cases(("writes", "reads"), 100, "none"),
+    *_cases(("writes", "reads", "copies"), 100, "none"),
     *_cases(("writes", "reads", "copies"), 1_000),
+    *_cases(("writes", "reads", "copies"), 1_000, "none"),
     *(
         Case(f"event loop while ottla.client {verb} 100 B", partial(_loop_pause, verb=verb), (Contender,))
         for verb in ("writes", "reads", "copies")
