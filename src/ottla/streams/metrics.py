@@ -48,8 +48,9 @@ class StreamsMetrics:
         gauges = self.pushed.gauges.copy().items()
         found = {MetricName(name.replace(".", "-"), "stream-metrics"): value for name, value in gauges}
         found |= {MetricName(name, _THREAD): value for name, value in self._thread.copy().items()}
-        for totals in list(self._by_task.values()):
+        for task, totals in list(self._by_task.items()):
             found.update(totals)
+            found[MetricName("dropped-records-total", "stream-task-metrics", task.id)] = task.dropped_records
         return found
 
     def set_state(self, *, is_rebalancing: bool = False, has_ended: bool = False) -> None:

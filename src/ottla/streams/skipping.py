@@ -42,6 +42,7 @@ def run_or_skip(
         failure = Failure(record, error)
         if isinstance(error, BufferFull) or not _continues(settings, failure):
             raise
+        task.dropped_records += 1
         task.state.undo()
         for time, before_ms in times:
             time.ms = before_ms

@@ -97,6 +97,8 @@ class Task:
         self._calls: list[Call] = []
         self._record: RawRecord | None = None
         """The record that is being processed."""
+        self.dropped_records = 0
+        """How many records were late, lacked a key or value, or were skipped after an error."""
         self.state = state
         self.offsets: dict[TopicPartition, int] = {}
         """The next offset to process, for the inputs that have one. The caller of `process` updates it."""
@@ -312,6 +314,9 @@ class _TaskContext:
         if name not in self._node.stores:
             raise ValueError(f"{self._node.name} has no store {name!r}. Pass the store to this step.")
         return self._task.stores[name]
+
+    def drop(self) -> None:
+        self._task.dropped_records += 1
 
     def headers(self) -> Sequence[Header]:
         return self._task.headers

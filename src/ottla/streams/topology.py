@@ -60,6 +60,9 @@ class ProcessorContext(Protocol):
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         """Call an asynchronous function after the current records, and then `finish` with its result."""
 
+    def drop(self) -> None:
+        """Count a record that the processor can't use, because it is late or lacks a key or value."""
+
     def headers(self) -> Sequence[Header]:
         """Return the headers of the current record."""
 

@@ -58,6 +58,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> Start:
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None or value is None:
+                context.drop()
                 return
             # Read the aggregate twice, because `combine` may change the object that it gets.
             old = aggregation.old_value(store.get(key)) if sends_old else None

@@ -19,6 +19,7 @@ def join_global(table: Values, select: Callable[[Any], Any], function: Join, *, 
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if value is None:
+                context.drop()
                 return
             selected = select(value)
             found = None if selected is None else get(selected)
@@ -41,6 +42,7 @@ def join_stream(table: Values, function: Join, *, is_left: bool) -> Start:
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if value is None or (key is None and not is_left):
+                context.drop()
                 return
             found = None if key is None else get(key, timestamp) if is_versioned else get(key)
             if found is not None or is_left:

@@ -25,10 +25,12 @@ def aggregate_sliding(values: StoredValues, windows: SlidingWindows, aggregation
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None or value is None:
+                context.drop()
                 return
             latest.ms = max(latest.ms, timestamp)
             sliding.closed_ms = latest.ms - grace_ms
             if timestamp + difference_ms < sliding.closed_ms:
+                context.drop()
                 return
             if timestamp < difference_ms:
                 sliding.add_early(key, value, timestamp)

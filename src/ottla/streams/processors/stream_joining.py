@@ -73,6 +73,7 @@ class _Side:
         self._before_ms, self._after_ms = (
             (join.before_ms, join.after_ms) if is_left else (join.after_ms, join.before_ms)
         )
+        self._context = context
         self._others: WindowStore[Any, Any] = context.store(others)
         self._unmatched: UnmatchedStore[Any] | None = None
         if join.unmatched is not None:
@@ -87,10 +88,13 @@ class _Side:
         if unmatched is not None:
             self._latest.ms = max(self._latest.ms, timestamp)
         if value is None:
+            self._context.drop()
             return
         if key is None:
             if self._keeps_unmatched:
                 self._forward(None, self._combine(value, None), timestamp)
+            else:
+                self._context.drop()
             return
         if unmatched is not None and timestamp == self._latest.ms:
             self._forward_expired(unmatched, timestamp)

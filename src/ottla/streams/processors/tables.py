@@ -33,6 +33,7 @@ def read_table(values: SourceValues) -> Start:
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None:
+                context.drop()
                 return
             old = None
             if store is not None:
@@ -55,12 +56,15 @@ def read_versions(store_name: str) -> Start:
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None:
+                context.drop()
                 return
             found = store.get(key)
             change = value, None if found is None else found.value
             is_latest = store.put(key, value, timestamp)
             if is_latest is not None:
                 forward(key, change if is_latest else LateChange(change), timestamp)
+            else:
+                context.drop()
 
         return process
 
@@ -78,6 +82,8 @@ def without_late_changes(values: Values, start: Start) -> Start:
         def process(key: Any, change: Change, timestamp: int) -> None:
             if not isinstance(change, LateChange):
                 process_latest(key, change, timestamp)
+            else:
+                context.drop()
 
         return process
 

@@ -25,6 +25,7 @@ def aggregate_windows(values: StoredValues, windows: TimeWindows, aggregation: A
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None:
+                context.drop()
                 return
             latest.ms = max(latest.ms, timestamp)
             for start_ms in windows.starts(timestamp):
@@ -34,6 +35,8 @@ def aggregate_windows(values: StoredValues, windows: TimeWindows, aggregation: A
                     new, at = aggregation.add(store.get(window), value, timestamp)
                     store.put(key, new, start_ms, at)
                     forward(window, (new, old), at)
+                else:
+                    context.drop()
 
         return process
 
@@ -56,6 +59,7 @@ def aggregate_sessions(values: StoredValues, windows: SessionWindows, aggregatio
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None:
+                context.drop()
                 return
             latest.ms = max(latest.ms, timestamp)
             total, start_ms, end_ms = aggregation.initial(), timestamp, timestamp
@@ -64,6 +68,7 @@ def aggregate_sessions(values: StoredValues, windows: SessionWindows, aggregatio
                 total = merge(total, found)
                 start_ms, end_ms = min(start_ms, session.start_ms), max(end_ms, session.end_ms)
             if end_ms < latest.ms - grace_ms - gap_ms:
+                context.drop()
                 return
             if start_ms < end_ms:
                 for session, found in near:
