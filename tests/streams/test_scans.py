@@ -3,6 +3,7 @@
 import tracemalloc
 from collections.abc import Iterator
 from contextlib import closing
+from itertools import combinations_with_replacement
 from pathlib import Path
 
 import pytest
@@ -42,10 +43,23 @@ def test_a_scan_returns_each_key_once_while_the_caller_deletes_and_commits(state
     assert not list(storage.range())
 
 
-def test_a_scan_keeps_only_a_part_of_the_store_in_memory(state: TaskState) -> None:
+def test_a_descending_scan_has_the_entries_of_an_ascending_one(state: TaskState) -> None:
+    storage = state.storage("store")
+    for key in _KEYS[::3]:
+        storage.put(key, b"new")
+    for key in _KEYS[::10]:
+        storage.delete(key)
+    limits = b"", _KEYS[2], _KEYS[4_001], _KEYS[4_004] + b"\0", _KEYS[9_998], b"z"
+    for start, end in combinations_with_replacement(limits, 2):
+        assert list(storage.reverse_range(start, end)) == list(storage.range(start, end))[::-1]
+    assert list(storage.reverse_range(b"", None)) == list(storage.range())[::-1]
+
+
+@pytest.mark.parametrize("scan", ["range", "reverse_range"])
+def test_a_scan_keeps_only_a_part_of_the_store_in_memory(state: TaskState, scan: str) -> None:
     tracemalloc.start()
     try:
-        total_bytes = sum(len(key) for key, _ in state.storage("store").range())
+        total_bytes = sum(len(key) for key, _ in getattr(state.storage("store"), scan)(b"", None))
         _, peak_bytes = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()

@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import timedelta
+from itertools import zip_longest
 from uuid import uuid4
 
 import pytest
@@ -11,6 +12,7 @@ from hypothesis import strategies as st
 from ottla.client import Admin, Producer, nullable
 from ottla.client.serde import serde_for
 from ottla.streams import App, Table, Topic, TopologyError, TopologyTestDriver
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.storage import MemoryStorage
 from ottla.streams.state.versions import VersionedStore
 from tests.client.running import run
@@ -102,6 +104,14 @@ def test_each_value_is_valid_until_the_next_one(changes: list[tuple[int, int | N
     found, latest = store.get("k", as_of_ms), store.get("k")
     assert (found and found.value) == (expected[max(past)] if is_known else None)
     assert (latest and latest.value) == expected.get(latest_ms)
+    times = sorted(expected)
+    versions = [
+        (expected[start], start, end)
+        for start, end in zip_longest(times, times[1:])
+        if expected[start] is not None and (end is None or end > now_ms - HISTORY_MS)
+    ]
+    assert list(store.versions("k", 0, TIME_MAX)) == versions
+    assert [each[:2] for each in store.versions("k", as_of_ms, as_of_ms)] == ([found] if found else [])
 
 
 def test_other_tables_have_no_earlier_values() -> None:

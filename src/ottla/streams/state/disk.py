@@ -145,3 +145,15 @@ class DiskStorage:
                 if end is not None and key_bytes[1:] >= end:
                     return
                 yield key_bytes[1:], value
+
+    def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        return scan_in_blocks(self._reverse_range, start, end, descending=True)
+
+    def _reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        self.flush()
+        cursor = self._state.reading().cursor(db=self._database)
+        if cursor.prev() if end is not None and cursor.set_range(_PREFIX + end) else cursor.last():
+            for key_bytes, value in cursor.iterprev():
+                if key_bytes[1:] < start:
+                    return
+                yield key_bytes[1:], value

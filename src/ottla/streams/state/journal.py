@@ -74,3 +74,6 @@ class _JournaledStorage:
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
         return self._storage.range(start, end)
+
+    def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        return self._storage.reverse_range(start, end)

@@ -56,7 +56,10 @@ class KeyValueStore(Generic[K, V]):
         else:
             self._storage.put(key, TIMESTAMP.pack(timestamp) + value)
 
-    def items(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[K, V]]:
+    def items(
+        self, start: bytes = b"", end: bytes | None = None, *, descending: bool = False
+    ) -> Iterator[tuple[K, V]]:
         """Iterate in the order of the keys' bytes, from `start` to before `end`."""
-        for key, value in self._storage.range(start, end):
+        scan = self._storage.reverse_range if descending else self._storage.range
+        for key, value in scan(start, end):
             yield self._key.deserialize(key), self._value.deserialize(value[8:])

@@ -123,5 +123,17 @@ class RocksStorage:
         changed = ((key, change[1:]) for key, change in self.changes.range(start, end) if change != _DELETED)
         return iter(merge(unchanged, changed))
 
+    def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        return scan_in_blocks(self._reverse_range, start, end, descending=True)
+
+    def _reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        committed = takewhile(
+            lambda item: item[0] >= start, self._committed.items(backwards=True, from_key=end)
+        )
+        unchanged = (item for item in committed if item[0] != end and self.changes.get(item[0]) is None)
+        changes = self.changes.reverse_range(start, end)
+        changed = ((key, change[1:]) for key, change in changes if change != _DELETED)
+        return iter(merge(unchanged, changed, reverse=True))
+
     def close(self) -> None:
         self._committed.close()

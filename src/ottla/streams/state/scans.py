@@ -12,7 +12,7 @@ Entries = Iterator[tuple[bytes, bytes]]
 
 
 def scan_in_blocks(
-    read: Callable[[bytes, bytes | None], Entries], start: bytes, end: bytes | None
+    read: Callable[[bytes, bytes | None], Entries], start: bytes, end: bytes | None, descending: bool = False
 ) -> Entries:
     """Iterate like `Storage.range`. The iterators of `read` only need to be valid until the next change."""
     count = _FIRST_ENTRIES
@@ -21,7 +21,8 @@ def scan_in_blocks(
         yield from block
         if len(block) < count:
             return
-        start, count = key_after(block[-1][0]), min(2 * count, _ENTRIES_MAX)
+        last, count = block[-1][0], min(2 * count, _ENTRIES_MAX)
+        start, end = (start, last) if descending else (key_after(last), end)
 
 
 def key_after(key: bytes) -> bytes:

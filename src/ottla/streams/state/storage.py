@@ -28,6 +28,9 @@ class Storage(Protocol):
         The caller may change the storage meanwhile. The iterator may or may not see changes of later keys.
         """
 
+    def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        """Iterate over the same entries as `range`, the greatest key first."""
+
 
 class MemoryStorage:
     """A dictionary, with a sorted list of its keys. The list has several blocks, so that inserts are fast."""
@@ -81,6 +84,17 @@ class MemoryStorage:
             yield from block[skipped:]
             skipped = 0
 
+    def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        return scan_in_blocks(self._reverse_range, start, end, descending=True)
+
+    def _reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        blocks = self._blocks if end is None else self._blocks[: bisect_right(self._firsts, end)]
+        for block in reversed(blocks):
+            for key in reversed(block if end is None else block[: bisect_left(block, end)]):
+                if key < start:
+                    return
+                yield key, self._values[key]
+
 
 class StoragePart:
     """The entries of a storage whose keys begin with the byte `first`. It is not part of the keys here."""
@@ -106,3 +120,7 @@ class StoragePart:
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
         last = self._end if end is None else self._prefix + end
         return ((key[1:], value) for key, value in self._storage.range(self._prefix + start, last))
+
+    def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        last = self._end if end is None else self._prefix + end
+        return ((key[1:], value) for key, value in self._storage.reverse_range(self._prefix + start, last))

@@ -15,6 +15,7 @@ class TimeOrderedStorage:
     def __init__(self, storage: Storage) -> None:
         self._values, self._order = StoragePart(storage, 0), StoragePart(storage, 1)
         self.get, self.last_key, self.range = self._values.get, self._values.last_key, self._values.range
+        self.reverse_range = self._values.reverse_range
 
     def put(self, key: bytes, value: bytes) -> None:
         before, time = self.get(key), value[: _TIME.size]

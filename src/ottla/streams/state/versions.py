@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from heapq import merge
-from itertools import groupby
+from itertools import groupby, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from ottla.client.serde import Serde
@@ -14,6 +14,16 @@ K = TypeVar("K")
 V = TypeVar("V")
 _STREAM_TIME = b""
 """The key of the latest timestamp of all records. The keys of values are not empty."""
+
+
+class Version(NamedTuple, Generic[V]):
+    """A value of a key, with the period in which it is valid."""
+
+    value: V
+    valid_from_ms: int
+    """The timestamp of its record."""
+    valid_to_ms: int | None
+    """The timestamp of the next value or deletion, which is not part of the period. None if there is none."""
 
 
 class _Version(NamedTuple):
@@ -62,6 +72,18 @@ class VersionedStore(Generic[K, V]):
             return None
         return Timestamped(self._value.deserialize(found.value), found.from_ms)
 
+    def versions(self, key: K, from_ms: int, to_ms: int) -> Iterator[Version[V]]:
+        """Iterate over the values that `get` returns at any time from `from_ms` to `to_ms`, oldest first."""
+        key_bytes = self._key.serialize(key) or b""
+        from_ms = max(from_ms, self._stream_time_ms - self._history_ms)
+        earlier = self._all_ending_after(key_bytes, from_ms) if from_ms <= to_ms else ()
+        for each in takewhile(lambda version: version.from_ms <= to_ms, earlier):
+            if each.value is not None:
+                yield Version(self._value.deserialize(each.value), each.from_ms, each.until_ms)
+        latest = self.get(key)
+        if latest is not None and latest.timestamp <= to_ms:
+            yield Version(latest.value, latest.timestamp, None)
+
     def put(self, key: K, value: V | None, timestamp: int) -> bool | None:
         """Add a value, or a deletion with None.
 
@@ -95,13 +117,20 @@ class VersionedStore(Generic[K, V]):
         return False
 
     def items(
-        self, start: bytes = b"", end: bytes | None = None, as_of_ms: int | None = None
+        self,
+        start: bytes = b"",
+        end: bytes | None = None,
+        as_of_ms: int | None = None,
+        *,
+        descending: bool = False,
     ) -> Iterator[tuple[K, V]]:
         """Iterate like `KeyValueStore.items`, over the values now or at an earlier time."""
         replaced = () if as_of_ms is None else self._earlier.range(as_of_ms + 1, TIME_MAX)
         earlier = {key[: -TIMESTAMP.size] for key, _ in replaced}
-        in_range = sorted(key for key in earlier if start <= key and (end is None or key < end))
-        for key_bytes, _ in groupby(merge(in_range, (key for key, _ in self._latest.range(start, end)))):
+        in_range = (key for key in earlier if start <= key and (end is None or key < end))
+        scan = self._latest.reverse_range if descending else self._latest.range
+        latest = (key for key, _ in scan(start, end))
+        for key_bytes, _ in groupby(merge(sorted(in_range, reverse=descending), latest, reverse=descending)):
             key = self._key.deserialize(key_bytes)
             found = self.get(key, as_of_ms)
             if found is not None:
@@ -125,9 +154,11 @@ class VersionedStore(Generic[K, V]):
 
     def _ending_after(self, key: bytes, time_ms: int) -> _Version | None:
         """Return the first of the earlier versions that ends after this time."""
-        start, end = key + TIMESTAMP.pack(time_ms + 1), key + TIMESTAMP.pack(TIME_MAX)
+        return next(self._all_ending_after(key, time_ms), None)
+
+    def _all_ending_after(self, key: bytes, time_ms: int) -> Iterator[_Version]:
+        start, end = key + TIMESTAMP.pack(min(time_ms + 1, TIME_MAX)), key + TIMESTAMP.pack(TIME_MAX)
         for found, data in self._earlier.range(time_ms + 1, TIME_MAX, start, end):
             if len(found) == len(start):  # not a longer key
                 until_ms = TIMESTAMP.unpack_from(found, len(key))[0]
-                return _Version(TIMESTAMP.unpack_from(data)[0], until_ms, data[9:] if len(data) > 8 else None)
-        return None
+                yield _Version(TIMESTAMP.unpack_from(data)[0], until_ms, data[9:] if len(data) > 8 else None)
