@@ -6,15 +6,19 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 from typing import Any
+from urllib.request import urlopen
 
 
 class _Handler(BaseHTTPRequestHandler):
     schemas: list[dict[str, Any]]
+    subjects: set[str]
 
     def do_GET(self) -> None:
         path = self.path.partition("?")[0].strip("/").split("/")
         id_ = int(path[2]) if path[:2] == ["schemas", "ids"] else 0
-        if 1 <= id_ <= len(self.schemas):
+        if path == ["subjects"]:
+            self._respond(200, sorted(self.subjects))
+        elif 1 <= id_ <= len(self.schemas):
             self._respond(200, self.schemas[id_ - 1])
         else:
             self._respond(404, {"error_code": 40403, "message": "Schema not found"})
@@ -23,13 +27,14 @@ class _Handler(BaseHTTPRequestHandler):
         schema = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         if schema not in self.schemas:
             self.schemas.append(schema)
+        self.subjects.add(self.path.split("/")[2])
         id_ = self.schemas.index(schema) + 1
         self._respond(200, {"id": id_, "version": 1, "subject": self.path.split("/")[2], **schema})
 
     def log_message(self, *of: Any) -> None:
         """Print nothing."""
 
-    def _respond(self, status: int, body: dict[str, Any]) -> None:
+    def _respond(self, status: int, body: object) -> None:
         data = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
@@ -38,12 +43,18 @@ class _Handler(BaseHTTPRequestHandler):
         self.wfile.write(data)
 
 
+def subjects(url: str) -> list[str]:
+    """Return the subjects of a registry in alphabetical order."""
+    with urlopen(f"{url}/subjects") as response:
+        return list(json.load(response))
+
+
 @contextmanager
 def schema_registry() -> Iterator[str]:
     """Run a registry and yield its URL."""
-    handler = type("Handler", (_Handler,), {"schemas": []})
+    handler = type("Handler", (_Handler,), {"schemas": [], "subjects": set()})
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
-        thread = Thread(target=server.serve_forever)
+        thread = Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
         try:
             yield f"http://127.0.0.1:{server.server_port}"

@@ -10,10 +10,9 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf.timestamp_pb2 import Timestamp
 
 from ottla.client import Consumer, Producer, Topic, UndecodableRecord, nullable
-from ottla.client.schemas import Avro, JsonSchema, Protobuf, SchemaRegistry
-from ottla.client.schemas.registry import RegistryError
+from ottla.client.schemas import Avro, JsonSchema, Protobuf, RegistryError, SchemaRegistry
 from tests.client.running import run
-from tests.client.schema_registry import schema_registry
+from tests.client.schema_registry import schema_registry, subjects
 
 VITAL = '{"type":"record","name":"Vital","fields":[{"name":"pulse","type":"int"}]}'
 
@@ -75,20 +74,37 @@ def test_confluents_client_reads_and_writes_the_same_avro(ottla_servers: str, to
     run(work)
 
 
-def test_data_without_a_schema_can_be_skipped(ottla_servers: str, topic: str, url: str) -> None:
+@pytest.mark.parametrize(
+    ("data", "reason"),
+    [(b"no schema", "it was written without a schema"), (b"\0\0\0\1\0", "no schema with its id 256")],
+)
+def test_data_without_a_schema_can_be_skipped(
+    ottla_servers: str, topic: str, url: str, data: bytes, reason: str
+) -> None:
     async def work() -> None:
         vitals = Topic(topic, value=Avro(SchemaRegistry(url), VITAL, Vital))
         async with Producer(bootstrap_servers=ottla_servers) as producer:
-            await producer.send(topic, b"no schema")
+            await producer.send(topic, data)
             await producer.send(vitals, Vital(72))
         async with Consumer(
             vitals, bootstrap_servers=ottla_servers, auto_offset_reset="earliest"
         ) as consumer:
-            with pytest.raises(UndecodableRecord, match="it was written without a schema"):
+            with pytest.raises(UndecodableRecord, match=reason):
                 await anext(aiter(consumer))
             assert (await anext(aiter(consumer))).value == Vital(72)
 
     run(work)
+
+
+def test_a_serde_is_registered_for_each_of_its_topics(ottla_servers: str, topic: str, url: str) -> None:
+    async def work() -> None:
+        serde = Avro(SchemaRegistry(url), VITAL, Vital)
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.send(Topic(topic, value=serde), Vital(72))
+            await producer.send(Topic(f"{topic}-copy", value=serde), Vital(72))
+
+    run(work)
+    assert {f"{topic}-value", f"{topic}-copy-value"} <= set(subjects(url))
 
 
 def test_an_unreachable_registry_is_named(ottla_servers: str, topic: str) -> None:

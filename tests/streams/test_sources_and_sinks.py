@@ -1,15 +1,13 @@
 """Applications choose the timestamps of their input, and the partitions of their results."""
 
-from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from uuid import uuid4
 
 import pytest
 
-from ottla.client import Admin, Consumer, ConsumerRecord, Producer, UndecodableRecord, nullable
-from ottla.client.schemas import JsonSchema, SchemaRegistry
-from ottla.streams import App, StateStore, Topic, TopologyError, TopologyTestDriver, windowed
+from ottla.client import Admin, Consumer, ConsumerRecord, Producer, UndecodableRecord
+from ottla.streams import App, Topic, TopologyTestDriver
 from ottla.testing.streams import SimulatedTestDriver
 from tests.client.running import run
 
@@ -95,18 +93,3 @@ def test_a_partitioner_must_return_a_number() -> None:
     app.stream(TIMES).to(lambda *_: OUT, partitioner=print)  # type: ignore[arg-type]
     with pytest.raises(TypeError, match="has returned None instead of an int"):
         TopologyTestDriver(app).send(TIMES, 1, key="a")
-
-
-@pytest.mark.parametrize(
-    "use",
-    [
-        lambda app, serde: app.stream(Topic("in", value=serde)),
-        lambda app, serde: app.table(Topic("in", value=nullable(serde))),
-        lambda app, serde: app.stream(TIMES).to(Topic("out", key=windowed(serde))),
-        lambda app, serde: app.stream(TIMES).map_values(abs, value=serde).to_table("latest"),
-        lambda app, serde: StateStore("seen", key=str, value=serde),
-    ],
-)
-def test_a_serde_with_a_schema_registry_is_refused(use: Callable[[App, Any], object]) -> None:
-    with pytest.raises(TopologyError, match="uses JsonSchema with a schema registry"):
-        use(App("app"), JsonSchema(SchemaRegistry("http://localhost:8081"), int))

@@ -377,6 +377,10 @@ def _deserializer(
 ) -> Callable[[RawRecord], ConsumerRecord[Any, Any]]:
     def deserialize(record: RawRecord) -> ConsumerRecord[Any, Any]:
         topic = topics[record.topic]
-        return record if topic is None else topic.deserialize(record)
+        if topic is None:
+            return record
+        if topic.uses_schemas:
+            topic.check_has_schemas(record)
+        return topic.deserialize(record)
 
     return deserialize

@@ -20,8 +20,8 @@ class Serde(Protocol[T]):
         """Return the object whose bytes are `data`."""
 
 
-class UnknownSchema(Exception):
-    """The schema of this data is not loaded yet."""
+class RegistryError(Exception):
+    """The schema registry refused a request, or can't be reached."""
 
 
 @runtime_checkable
@@ -31,8 +31,14 @@ class UsesSchemas(Protocol):
     async def register(self, subject: str) -> None:
         """Make sure that the registry has the schema for writing."""
 
+    def register_blocking(self, subject: str) -> None:
+        """Like `register`, but the thread waits for the registry."""
+
+    def needs_look_up(self, data: bytes) -> bool:
+        """Return whether `deserialize` would wait for the registry."""
+
     async def look_up(self, data: bytes) -> None:
-        """Load the schema that `data` was written with, after `deserialize` has raised UnknownSchema."""
+        """Load the schema that `data` was written with. Raises ValueError if it does not exist."""
 
 
 class RawBytes:
@@ -169,6 +175,16 @@ def schema_serde(serde: "Serde[Any]") -> UsesSchemas | None:
     if isinstance(serde, _Nullable):
         return schema_serde(serde.serde)
     return serde if isinstance(serde, UsesSchemas) else None
+
+
+def all_schema_serdes(serde: "Serde[Any]") -> list[UsesSchemas]:
+    """Like `schema_serde`, but also look inside of any serde that has other serdes as its attributes."""
+    serdes: list[object] = [serde]
+    for outer in serdes:  # the loop continues with the appended ones
+        for inner in getattr(outer, "__dict__", {}).values():
+            if hasattr(inner, "serialize") and not isinstance(inner, type) and inner not in serdes:
+                serdes.append(inner)
+    return [each for each in serdes if hasattr(each, "register_blocking") and isinstance(each, UsesSchemas)]
 
 
 def _checked(data: T, type_: type) -> T:

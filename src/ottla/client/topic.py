@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from ottla.client.serde import RawBytes, Serde, UnknownSchema, schema_serde, serde_for
+from ottla.client.serde import RawBytes, Serde, all_schema_serdes, schema_serde, serde_for
 from ottla.link.consumer.record import ConsumerRecord, RawRecord
 from ottla.model.errors import KafkaError
 
@@ -33,22 +33,40 @@ class Topic(Generic[Key, Value]):
         self.key: Serde[Any] = RawBytes() if key is None else serde_for(key)
         self.value: Serde[Any] = RawBytes() if value is None else serde_for(value)
         self._schema_serdes = schema_serde(self.key), schema_serde(self.value)
-        self.uses_schemas = any(self._schema_serdes)
+        self._subjects = [
+            (f"{name}-{part}", serde)
+            for part, outer in (("key", self.key), ("value", self.value))
+            for serde in all_schema_serdes(outer)
+        ]
+        self.uses_schemas = bool(self._subjects)
 
     def __repr__(self) -> str:
         return f"Topic({self.name!r})"
 
     async def register(self) -> None:
         """Register the schemas of serdes that need this. Called before records are written."""
-        for part, serde in zip(("key", "value"), self._schema_serdes, strict=True):
-            if serde is not None:
-                await serde.register(f"{self.name}-{part}")
+        for subject, serde in self._subjects:
+            await serde.register(subject)
+
+    def register_blocking(self) -> None:
+        """Like `register`, but the thread waits for the registry."""
+        for subject, serde in self._subjects:
+            serde.register_blocking(subject)
+
+    def check_has_schemas(self, record: RawRecord) -> None:
+        """Raise SchemaMissing if `deserialize` would wait for the registry."""
+        for data, serde in zip((record.key, record.value), self._schema_serdes, strict=True):
+            if serde is not None and data is not None and serde.needs_look_up(data):
+                raise SchemaMissing(self, record)
 
     async def look_up_and_deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
         """Load the schemas of a record, and decode it. Raises UndecodableRecord."""
         for data, serde in zip((record.key, record.value), self._schema_serdes, strict=True):
             if serde is not None and data is not None:
-                await serde.look_up(data)
+                try:
+                    await serde.look_up(data)
+                except ValueError as error:
+                    raise UndecodableRecord(record, f"It can't be decoded: {error}") from error
         return self.deserialize(record)
 
     def serialize(self, value: Value | None, key: Key | None) -> tuple[bytes | None, bytes | None]:
@@ -59,14 +77,12 @@ class Topic(Generic[Key, Value]):
             raise TypeError(f"A record for topic {self.name} can't be encoded: {error}") from error
 
     def deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
-        """Decode key and value. Raises UndecodableRecord, SchemaMissing."""
+        """Decode key and value. Raises UndecodableRecord, RegistryError."""
         part = "key"
         try:
             key = self.key.deserialize(record.key)
             part = "value"
             value = self.value.deserialize(record.value)
-        except UnknownSchema:
-            raise SchemaMissing(self, record) from None
         except (TypeError, ValueError) as error:
             raise UndecodableRecord(record, f"The {part} can't be decoded: {error}") from error
         return ConsumerRecord(

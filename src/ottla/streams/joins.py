@@ -147,6 +147,7 @@ def join_by_foreign_key(
         f"{name}-subscription-{part}" for part in ("store", "registration", "response")
     )
     topology.add_store(Store(store, partial(SubscriptionStore, foreign_key, key)))
+    topology.hashed_values[f"{requests}-topic-vh"] = left_value
     join = ForeignKeyJoin(left_values, right_values, select, function, left_value, store, is_left)
     subscribed = left.then_named(f"{requests}-processor", without_late_changes(left_values, join.subscribe))
     received = _send_through_topic(

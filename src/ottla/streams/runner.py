@@ -36,6 +36,7 @@ from ottla.streams.restoring import Restorer
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state_directory import StateDirectory
 from ottla.streams.stored_formats import check_formats
+from ottla.streams.subjects import register_schemas
 from ottla.streams.task import Task
 from ottla.streams.task_executor import TaskExecutor
 from ottla.streams.task_manager import CreateState, TaskManager, open_state
@@ -163,6 +164,7 @@ class Runner:
         )
         async with AsyncExitStack() as stack:
             stack.push(self._on_end)
+            register_schemas(self._topology)
             consumers = await self._unless_stopped(self._connect(stack))
             if consumers is None:
                 return

@@ -6,6 +6,7 @@ from functools import partial
 from traceback import format_exception
 from typing import Final
 
+from ottla.client.serde import RegistryError
 from ottla.link.consumer.record import RawRecord
 from ottla.streams.failures import BufferFull, Failure, log_and_continue
 from ottla.streams.record_sizes import is_too_large
@@ -80,6 +81,8 @@ def _process_global(task: Task, settings: StreamsSettings, record: RawRecord) ->
 
 
 def _continues(settings: StreamsSettings, failure: Failure) -> bool:
+    if isinstance(failure.error, RegistryError):  # not a fault of the record
+        return False
     response = (settings.error_handler or log_and_continue)(failure)
     if response not in ("continue", "fail"):
         raise TypeError(f"error_handler has returned {response!r}, but must return 'continue' or 'fail'.")

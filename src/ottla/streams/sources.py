@@ -4,6 +4,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.link.consumer.record import RawRecord
 from ottla.streams.state.segments import TIME_MAX
@@ -36,6 +37,8 @@ def decoded_timestamp(source: Source, record: RawRecord) -> int | None:
         if source.timestamp is None:
             return record.timestamp
         return extract_timestamp(source.timestamp, record, key, value)
+    except RegistryError:
+        raise
     except Exception:  # noqa: BLE001  # the task reports the error when it processes the record
         return None
 
@@ -44,4 +47,6 @@ def restore_if_decodable(store: Any, source: Source, record: RawRecord) -> None:
     """Apply a record to the store of a table that is a copy of its topic."""
     timestamp = decoded_timestamp(source, record)
     if record.key is not None and timestamp is not None:
-        store.restore(record.key, record.value, timestamp)
+        # Encode the key like the task does. The producer may have used another version of its schema.
+        key = source.key.serialize(source.key.deserialize(record.key))
+        store.restore(key, record.value, timestamp)

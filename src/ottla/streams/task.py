@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Literal, NamedTuple
 
+from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.link.consumer.record import RawRecord
 from ottla.link.producer.murmur2 import key_hash
@@ -149,6 +150,8 @@ class Task:
         outputs, changes, timestamp = len(self._outputs), len(self._changes), record.timestamp
         try:
             key, value = decode_key(record.key), decode_value(record.value)
+        except RegistryError:
+            raise
         except Exception as error:
             raise UndecodableRecord(
                 record, f"Its key or value does not have the type of the Topic: {error}"
@@ -280,6 +283,7 @@ class Task:
             topic = sink.choose(key, value)
             if topic.name not in sinks:
                 check_is_topic(topic)
+                topic.register_blocking()
                 chosen = Sink(sink.name, (), topic.name, topic.key, topic.value, sink.partitioner)
                 sinks[topic.name] = self._write(chosen)
             sinks[topic.name](key, value, timestamp)

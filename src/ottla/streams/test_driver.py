@@ -16,6 +16,7 @@ from ottla.streams.queries.views import StoreView
 from ottla.streams.skipping import record_processor
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.task_state import MemoryState
+from ottla.streams.subjects import register_schemas
 from ottla.streams.task import Output, Task
 from ottla.streams.topology import ChoosingSink, Sink
 from ottla.streams.types import check_is_topic
@@ -32,6 +33,7 @@ class Driver(ABC):
     """
 
     def __init__(self, app: "App") -> None:
+        register_schemas(app.topology)
         self._topics = _possible_topics(app)
         self._read: defaultdict[str, int] = defaultdict(int)
         self.now_ms = 0
@@ -48,6 +50,7 @@ class Driver(ABC):
     ) -> None:
         """Write a record to a topic. Raises TypeError if it does not have the topic's types."""
         check_is_topic(topic)
+        topic.register_blocking()
         value_bytes, key_bytes = topic.serialize(value, key)
         timestamp = self.now_ms if timestamp_ms is None else timestamp_ms
         self._write(Output(topic.name, 0, key_bytes, value_bytes, timestamp, headers))

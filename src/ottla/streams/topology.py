@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final, Literal, Protocol
 
-from ottla.client.serde import Serde
+from ottla.client.serde import Serde, all_schema_serdes
 from ottla.records.records import Header
 from ottla.streams.state.key_value import Log
 from ottla.streams.state.storage import Storage
@@ -185,6 +185,8 @@ class Topology:
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)
     """For each step, the source that reads its shared repartition topic. Empty unless `is_optimized`."""
+    hashed_values: dict[str, Serde[Any]] = field(default_factory=dict)
+    """Serdes of values that are only encoded for their hash, by the topic name for their subject."""
     has_async_steps: bool = False
     _index: int = 0
 
@@ -242,7 +244,8 @@ class Topology:
         return {
             topic: (stores[topic], source)
             for topic, source in subtopology.sources.items()
-            if topic in stores and (self.can_skip_records or source.timestamp is not None)
+            if topic in stores
+            and (self.can_skip_records or source.timestamp is not None or all_schema_serdes(source.key))
         }
 
     def children(self, name: str) -> list[Node]:

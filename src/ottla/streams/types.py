@@ -6,9 +6,7 @@ from contextlib import suppress
 from types import UnionType
 from typing import Any, NamedTuple, Protocol, TypeVar, Union, get_args, get_origin, get_type_hints
 
-from ottla.client.serde import Serde, format_name, nullable, schema_serde, serde_for
-from ottla.client.topic import Topic
-from ottla.streams.state.window_keys import SessionSerde, WindowSerde
+from ottla.client.serde import Serde, nullable, serde_for
 from ottla.streams.topology import TopologyError
 
 Result = TypeVar("Result")
@@ -58,24 +56,14 @@ def format_of(function: Callable[..., Any] | None, given: Any, step: str, part: 
 
 
 def require_serde(format_: Format, needed_by: str) -> Serde[Any]:
-    """Return the serde of a format. Raises TopologyError if the type is unknown, or needs a registry."""
+    """Return the serde of a format. Raises TopologyError if the type is unknown."""
     if isinstance(format_, Unknown):
         step, part = format_
         raise TopologyError(
             f"{needed_by} ({call_site()}) writes the {part}s of {step}, but their type is not known. "
             f"Pass it to that step, for example {part}=str, or annotate what its function returns."
         )
-    _check_needs_no_registry(format_, needed_by)
     return format_
-
-
-def _check_needs_no_registry(serde: Serde[Any], used_by: str) -> None:
-    inner = serde.key if isinstance(serde, WindowSerde | SessionSerde) else serde
-    if schema_serde(inner) is not None:
-        raise TopologyError(
-            f"{used_by} uses {format_name(inner)} with a schema registry, which ottla.streams does not "
-            "support. Pass a serde of your own, with the methods `serialize` and `deserialize`."
-        )
 
 
 def check_is_function(function: object) -> None:
@@ -93,14 +81,11 @@ def check_is_function_or_none(function: object) -> None:
 
 
 def check_is_topic(topic: object) -> None:
-    """Raise TypeError if `topic` is only the name of a topic, and TopologyError if it needs a registry."""
+    """Raise TypeError if `topic` is only the name of a topic."""
     if isinstance(topic, str):
         raise TypeError(
             f"{topic!r} has no types. Pass a topic, such as Topic({topic!r}, key=str, value=str)."
         )
-    if isinstance(topic, Topic):
-        for serde in (topic.key, topic.value):
-            _check_needs_no_registry(serde, f"The topic {topic.name}")
 
 
 def _returned(function: Callable[..., Any] | None, items: tuple[int, ...]) -> Any:

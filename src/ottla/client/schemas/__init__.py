@@ -7,5 +7,6 @@ from ottla.client.schemas.avro import Avro
 from ottla.client.schemas.json_schema import JsonSchema
 from ottla.client.schemas.protobuf import Protobuf
 from ottla.client.schemas.registry import SchemaRegistry
+from ottla.client.serde import RegistryError
 
-__all__ = ["Avro", "JsonSchema", "Protobuf", "SchemaRegistry"]
+__all__ = ["Avro", "JsonSchema", "Protobuf", "RegistryError", "SchemaRegistry"]

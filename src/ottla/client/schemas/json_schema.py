@@ -5,7 +5,8 @@ from typing import TypeVar
 from msgspec.json import Decoder, Encoder, encode, schema
 
 from ottla.client.schemas.registered import RegisteredSerde
-from ottla.client.schemas.registry import Schema, SchemaRegistry
+from ottla.client.schemas.registry import SchemaRegistry
+from ottla.client.schemas.servers import Schema
 
 T = TypeVar("T")
 

@@ -4,8 +4,9 @@ from abc import ABC, abstractmethod
 from struct import Struct
 from typing import Generic, TypeVar
 
-from ottla.client.schemas.registry import Schema, SchemaRegistry
-from ottla.client.serde import UnknownSchema
+from ottla.client.schemas.registry import SchemaRegistry
+from ottla.client.schemas.servers import Schema
+from ottla.client.serde import RegistryError
 
 T = TypeVar("T")
 _HEADER = Struct(">bi")
@@ -18,32 +19,43 @@ class RegisteredSerde(ABC, Generic[T]):
     def __init__(self, registry: SchemaRegistry, schema: Schema) -> None:
         self._registry, self._schema = registry, schema
         self._header: bytes | None = None
-        self._known: dict[int, Schema] = {}
 
     async def register(self, subject: str) -> None:
-        """Register the schema. Called before the first record is written. Raises RegistryError."""
-        if self._header is None:
-            self._header = _HEADER.pack(_MAGIC, await self._registry.register(subject, self._schema))
+        """Register the schema. Called before a record is written. Raises RegistryError."""
+        self._use_id(await self._registry.register(subject, self._schema))
+
+    def register_blocking(self, subject: str) -> None:
+        """Like `register`, but the thread waits for the registry."""
+        self._use_id(self._registry.register_blocking(subject, self._schema))
+
+    def needs_look_up(self, data: bytes) -> bool:
+        """Return whether the schema that `data` was written with is not loaded yet."""
+        id_ = _schema_id(data)
+        return id_ is not None and id_ not in self._registry
 
     async def look_up(self, data: bytes) -> None:
-        """Load the schema that `data` was written with. Raises RegistryError."""
+        """Load the schema that `data` was written with. Raises RegistryError, ValueError."""
         id_ = _schema_id(data)
         if id_ is not None:
-            self._known[id_] = await self._registry.find(id_)
+            await self._registry.find(id_)
 
     def serialize(self, data: T) -> bytes:
         if data is None:
             raise ValueError("it is null")
-        assert self._header is not None, "the schema is registered first"
+        if self._header is None:
+            raise RegistryError("The schema has no id yet. Call `register(subject)` before `serialize`.")
         return self._header + self._encode(data)
 
     def deserialize(self, data: bytes | None) -> T:
+        """Decode data. If its schema is not loaded, the thread waits for the registry."""
         id_ = None if data is None else _schema_id(data)
         if data is None or id_ is None:
             raise ValueError("it was written without a schema")
-        if id_ not in self._known:
-            raise UnknownSchema
-        return self._decode(data[_HEADER.size :], self._known[id_])
+        return self._decode(data[_HEADER.size :], self._registry.find_blocking(id_))
+
+    def _use_id(self, id_: int) -> None:
+        # A schema has the same id in all subjects.
+        self._header = self._header or _HEADER.pack(_MAGIC, id_)
 
     @abstractmethod
     def _encode(self, data: T) -> bytes: ...

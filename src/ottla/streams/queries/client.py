@@ -21,6 +21,7 @@ from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
 from ottla.streams.queries.server import BYTES
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.window_keys import SessionSerde, Windowed, WindowSerde, check_has_window
+from ottla.streams.subjects import register_store
 from ottla.streams.topology import Topology
 from ottla.streams.types import require_serde
 
@@ -41,6 +42,7 @@ async def look_up(
     `own` is this process if it runs the application. Raises QueryFailed after `default_api_timeout_ms`.
     """
     key_format, value_format = _plain_key_format(table, query), require_serde(table.step.value, table.store)
+    register_store(topology.application_id, topology.stores[query.store])  # keys can have a schema id
     if query.after is not None:
         check_bound(topology, query.store, query.after)
     path, locator = path_of(query, key_format), None if own is None else own.locator

@@ -1,0 +1,108 @@
+"""The places that keep schemas: a server with Confluent's REST interface, or memory in tests."""
+
+import json
+from base64 import b64encode
+from collections.abc import Mapping
+from contextlib import suppress
+from http import HTTPStatus
+from http.client import HTTPException
+from threading import Lock
+from typing import Any, ClassVar, Final, NamedTuple
+from urllib.error import HTTPError
+from urllib.parse import quote
+from urllib.request import Request, urlopen
+
+from msgspec import MsgspecError, Struct, field
+from msgspec.json import decode
+
+from ottla.client.serde import RegistryError
+
+_TYPE: Final = "application/vnd.schemaregistry.v1+json"
+_SCHEMA_NOT_FOUND: Final = 40403
+
+
+class Schema(NamedTuple):
+    """A schema as the registry has it. `kind` is AVRO, JSON or PROTOBUF."""
+
+    kind: str
+    text: str
+
+
+class _Found(Struct):
+    schema: str
+    kind: str = field(name="schemaType", default="AVRO")
+
+
+class _Registered(Struct):
+    id: int
+
+
+class _Refusal(Struct):
+    error_code: int
+
+
+class RestServer:
+    """Confluent's schema registry, or another one with its interface, such as Karapace."""
+
+    def __init__(self, url: str, username: str | None, password: str | None, timeout_s: float) -> None:
+        self._url, self._timeout_s = url.rstrip("/"), timeout_s
+        self._headers = {"Accept": _TYPE, "Content-Type": _TYPE}
+        if username is not None:
+            credentials = b64encode(f"{username}:{password or ''}".encode()).decode()
+            self._headers["Authorization"] = f"Basic {credentials}"
+
+    def find(self, schema_id: int) -> Schema | None:
+        """Return a schema, or None if no schema has this id. Raises RegistryError."""
+        found = self._request("GET", f"/schemas/ids/{schema_id}", _Found)
+        return None if found is None else Schema(found.kind, found.schema)
+
+    def register(self, subject: str, schema: Schema) -> int:
+        """Return the id of a schema, after adding it to a subject. Raises RegistryError."""
+        path = f"/subjects/{quote(subject, safe='')}/versions"
+        id_: int = self._request(
+            "POST", path, _Registered, {"schema": schema.text, "schemaType": schema.kind}
+        ).id
+        return id_
+
+    def _request(self, method: str, path: str, type_: type, body: Mapping[str, str] | None = None) -> Any:
+        """Return the response as a `type_`. Raises RegistryError for any failure, never a ValueError."""
+        data = None if body is None else json.dumps(body).encode()
+        try:
+            status, response = self._send(Request(self._url + path, data, self._headers, method=method))  # noqa: S310
+        except (OSError, HTTPException, ValueError) as error:
+            raise RegistryError(f"The schema registry {self._url} can't be reached: {error}") from error
+        with suppress(MsgspecError):  # a proxy can respond with a web page
+            if status == HTTPStatus.OK:
+                return decode(response, type=type_)
+            if method == "GET" and decode(response, type=_Refusal).error_code == _SCHEMA_NOT_FOUND:
+                return None
+        raise RegistryError(
+            f"The schema registry refused {method} {path}: {response.decode(errors='replace')}"
+        )
+
+    def _send(self, request: Request) -> tuple[int, bytes]:
+        try:
+            with urlopen(request, timeout=self._timeout_s) as response:  # noqa: S310  # the user's URL
+                return response.status, response.read()
+        except HTTPError as error:
+            with error:
+                return error.code, error.read()
+
+
+class MockServer:
+    """Schemas in memory. All objects with the same URL share them. Each subject accepts any schema."""
+
+    _by_url: ClassVar[dict[str, list[Schema]]] = {}
+    _lock: ClassVar = Lock()
+
+    def __init__(self, url: str) -> None:
+        self._schemas = self._by_url.setdefault(url, [])
+
+    def find(self, schema_id: int) -> Schema | None:
+        return self._schemas[schema_id - 1] if 1 <= schema_id <= len(self._schemas) else None
+
+    def register(self, subject: str, schema: Schema) -> int:
+        with self._lock:
+            if schema not in self._schemas:
+                self._schemas.append(schema)
+        return self._schemas.index(schema) + 1

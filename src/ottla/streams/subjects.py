@@ -1,0 +1,28 @@
+"""Registers the schemas that an application writes, under the subjects TOPIC-key and TOPIC-value."""
+
+from functools import partial
+
+from ottla.client.topic import Topic
+from ottla.streams.topology import Sink, Store, Topology
+
+
+def register_schemas(topology: Topology) -> None:
+    """Register the schemas of all sinks and stores. Blocks until this is done. Raises RegistryError."""
+    for sink in topology.nodes.values():
+        if isinstance(sink, Sink):
+            Topic(topology.topic(sink.topic), key=sink.key, value=sink.value).register_blocking()
+    for store in topology.stores.values():
+        register_store(topology.application_id, store)
+    for name, serde in topology.hashed_values.items():
+        Topic(f"{topology.application_id}-{name}", value=serde).register_blocking()
+
+
+def register_store(application_id: str, store: Store) -> None:
+    """Register the schemas of a store, for its changelog.
+
+    A table that is restored from its input topic uses the same name, because the subjects of an input belong
+    to its producers.
+    """
+    assert isinstance(store.create, partial), "all steps create their stores in this way"
+    key, value, *_ = store.create.args  # the third serde of an outer join also belongs to another store
+    Topic(f"{application_id}-{store.name}-changelog", key=key, value=value).register_blocking()
