@@ -62,7 +62,7 @@ def check_assigned(
             )
         found.append(BatchAt(position, header))
         before, last = last, header.last_offset
-        if last <= before:
+        if not before < header.base_offset <= last:
             offsets = ",".join(str(at.header.base_offset) for at in found)
             raise OffsetsOutOfOrder(f"Out of order offsets found in append to {partition}: {offsets}")
     if found and found[0].header.base_offset < log_end:

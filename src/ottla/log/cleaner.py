@@ -20,7 +20,7 @@ from ottla.model.now import Now
 from ottla.model.ports import File
 from ottla.records.batch import HEADER_SIZE, BatchHeader, batch_size, batches, read_header, validate
 from ottla.records.control import end_transaction
-from ottla.records.invalid_record import CorruptBatch
+from ottla.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.records.records import record_bytes, spans
 
 _CHUNK_BYTES = 256 * 1024
@@ -123,8 +123,12 @@ class _Round:
 
     def _map_batch(self, data: memoryview, header: BatchHeader, start: int) -> None:
         content = record_bytes(data, 0, header)
+        offset, last_offset = header.base_offset - 1, header.last_offset
         for span in spans(content, header.record_count):
-            offset = header.base_offset + span.offset_delta
+            before, offset = offset, header.base_offset + span.offset_delta
+            if not before < offset <= last_offset:
+                # Appends do not read the records while a topic is not compacted.
+                raise InvalidRecord(f"The batch at {header.base_offset} has a record with offset {offset}")
             if span.key_size >= 0 and offset >= start:
                 self._offsets.put(content[span.key : span.key + span.key_size], offset)
 
@@ -150,8 +154,7 @@ class _Round:
         log.replace_segments(group, cleaned, self._now)
 
     def _copy_segment(self, segment: Segment, cleaned: Segment) -> Iterator[None]:
-        following = self._log.segments.higher(segment.base_offset)
-        end = segment.next_offset() if following is None else following.base_offset
+        end = self._end_of(segment)
         self._transactions.add_aborted(self._log.segments.aborted_transactions(segment.base_offset, end))
         chunk, summaries, looked_at = bytearray(), list[BatchSummary](), 0
         for data, header in self._batches(segment, 0):
@@ -171,6 +174,7 @@ class _Round:
                 self._check_unchanged([segment])
         self._write(cleaned, chunk, summaries)
         yield
+        self._check_unchanged([segment])
 
     def _write(self, cleaned: Segment, chunk: bytearray, summaries: list[BatchSummary]) -> None:
         assert bool(chunk) == bool(summaries), "each batch that is kept has a summary"
@@ -178,24 +182,34 @@ class _Round:
             cleaned.append_run([chunk], summaries)
             self._bytes_written += len(chunk)
 
+    def _end_of(self, segment: Segment) -> int:
+        """Return the offset below which the records of `segment` lie."""
+        following = self._log.segments.higher(segment.base_offset)
+        return segment.next_offset() if following is None else following.base_offset
+
     def _check_unchanged(self, group: Sequence[Segment]) -> None:
         """Raise CleaningAborted if the segments were truncated or deleted."""
-        if self._log.truncations != self._truncations or not all(
-            segment in self._log.segments for segment in group
-        ):
-            raise CleaningAborted(f"The segments of {self._log.partition} changed during compaction")
+        log = self._log
+        has_segments = all(segment in log.segments for segment in group)
+        if log.is_deleted or log.truncations != self._truncations or not has_segments:
+            raise CleaningAborted(f"The segments of {log.partition} changed during compaction")
 
     def _batches(self, segment: Segment, position: int) -> Iterator[tuple[memoryview, BatchHeader]]:
         """Yield each batch after checking it, because a damaged batch must not get a new checksum."""
-        read_size = _CHUNK_BYTES
+        read_size, next_offset, end = _CHUNK_BYTES, segment.base_offset, self._end_of(segment)
         while position < segment.size:
             block = memoryview(segment.file.read(position, min(read_size, segment.size - position)))
             read, read_size = 0, _CHUNK_BYTES
             for at, header in batches(block):
                 data = block[at : at + header.size]
                 validate(data, 0, header)
+                if not next_offset <= header.base_offset <= header.last_offset < end:
+                    raise CorruptBatch(  # the checksum does not cover the base offset
+                        f"The batch at position {position + at} of {segment.file.path} has the wrong "
+                        f"offset {header.base_offset}"
+                    )
                 yield data, header
-                read = at + header.size
+                read, next_offset = at + header.size, header.last_offset + 1
             if read == 0:
                 read_size = _whole_size(segment, position, block)
             position += read

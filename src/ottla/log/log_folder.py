@@ -21,6 +21,10 @@ class LogFolder:
         self._entropy = entropy
         self._to_remove: list[tuple[int, str]] = []
 
+    @property
+    def is_deleted(self) -> bool:
+        return self.path.endswith(DELETE)
+
     def file(self, offset: int, kind: str) -> str:
         return f"{self.path}/{file_name(offset, kind)}"
 
@@ -74,7 +78,7 @@ class LogFolder:
 
     def rename_for_deletion(self, partition: TopicPartition) -> None:
         """Rename the folder, so that no start loads it."""
-        assert not self.path.endswith(DELETE), "a log is deleted once"
+        assert not self.is_deleted, "a log is deleted once"
         name = marked_folder_name(partition, self._entropy.uuid().hex(), DELETE)
         renamed = f"{self.path.rpartition('/')[0]}/{name}"
         self.disk.rename(self.path, renamed, durable=False)

@@ -124,6 +124,11 @@ class PartitionLog(ReadableLog):
     def directory(self) -> str:
         return self._folder.path
 
+    @property
+    def is_deleted(self) -> bool:
+        """Whether the log is deleted. The paths of its segments may then belong to a new log."""
+        return self._folder.is_deleted
+
     # Appending
 
     def append(

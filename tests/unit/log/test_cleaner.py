@@ -1,6 +1,7 @@
 """Compaction retains the last record of every key and all offsets, and skips open transactions."""
 
 from collections.abc import Mapping
+from itertools import islice
 from typing import Any
 
 import pytest
@@ -29,7 +30,7 @@ from ottla.model.ids import Offset
 from ottla.records.batch import LOG_APPEND_TIME
 from ottla.records.batch_builder import build_batch
 from ottla.records.compression import Codec
-from ottla.records.invalid_record import CorruptBatch
+from ottla.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.records.records import Record
 
 COMPACT: dict[str, Any] = {"cleanup_policy": frozenset({"compact"}), "index_interval_bytes": 100}
@@ -327,6 +328,45 @@ def test_a_round_is_aborted_if_the_log_is_truncated() -> None:
         list(steps)
     assert not any(name.endswith((".cleaned", ".swap")) for name in disk.list(FOLDER))
     assert log.log_end_offset == 0
+
+
+@pytest.mark.parametrize("steps_before", [1, 2, 3])
+def test_a_round_does_not_change_a_new_log_with_the_name_of_its_deleted_one(steps_before: int) -> None:
+    disk = MemoryDisk()
+    log = a_log(disk, segment_bytes=160, **COMPACT)
+    for number in range(4):
+        put_pairs(log, (b"a", b"%d" % number * 50))
+    steps = clean(cleanable(log, 0, log.log_end_offset, at()), OffsetMap(), at())
+    list(islice(steps, steps_before))
+    log.rename_for_deletion(at())
+    put_pairs(a_log(disk), (b"b", b"new"))
+    with pytest.raises(CleaningAborted):
+        list(steps)
+    assert kept(opened(disk)[0]) == [(0, b"b", b"new")]
+
+
+@pytest.mark.parametrize("offsets", [(0, 0), (1, 0), (-1, 1), (0, 2)])
+def test_a_round_refuses_wrong_offsets_from_the_time_before_the_topic_was_compacted(
+    offsets: tuple[int, int],
+) -> None:
+    log = a_log()
+    put(log, build_batch([Record(offset, START_MS, b"a", b"1") for offset in offsets], last_offset=1))
+    log.update_config(a_log(**COMPACT).config)
+    with pytest.raises(InvalidRecord, match="offset"):
+        compact(rolled(log))
+
+
+@pytest.mark.parametrize("base_offset", [0, 7])
+def test_a_round_refuses_a_damaged_base_offset_which_no_checksum_covers(base_offset: int) -> None:
+    disk = MemoryDisk()
+    log = a_log(disk, **COMPACT)
+    put_pairs(log, (b"a", b"1"))
+    position = log.size
+    put_pairs(log, (b"a", b"2"))
+    rolled(log)
+    disk.files[f"{FOLDER}/{0:020d}.log"][position : position + 8] = base_offset.to_bytes(8)
+    with pytest.raises(CorruptBatch, match="offset"):
+        compact(log)
 
 
 def test_an_aborted_round_leaves_no_files() -> None:

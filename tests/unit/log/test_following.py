@@ -101,6 +101,11 @@ def test_offsets_out_of_order_are_refused() -> None:
         follow(a_log(), copied(b"a", base=5) + copied(b"b", base=4))
 
 
+def test_batches_that_overlap_are_refused() -> None:
+    with pytest.raises(OffsetsOutOfOrder):
+        follow(a_log(), copied(b"a", b"b", base=5) + copied(b"c", b"d", base=6))
+
+
 def test_a_follower_does_not_limit_the_batch_size() -> None:
     log = a_log(max_message_bytes=10)
     follow(log, copied(b"x" * 100, base=0))

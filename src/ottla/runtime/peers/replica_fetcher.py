@@ -108,7 +108,7 @@ class ReplicaFetcher:
         locate = carry_out(partition, replica, decided.effects, self._clock.now())
         while locate is not None:
             located = await self._locate(partition, replica, locate)
-            if partition.replica is not replica:
+            if partition.replica is not replica or partition.log.is_deleted:
                 return
             now = self._clock.now()
             locate = carry_out(partition, replica, replica.step(located, now), now)
