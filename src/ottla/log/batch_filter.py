@@ -118,6 +118,7 @@ class BatchFilter:
     def _is_retained(self, data: bytes, span: RecordSpan, offset: int, keeps_tombstones: bool) -> bool:
         if offset > self._offsets.latest_offset:
             return True
+        assert offset < self._end_offset, "records that are not cleanable are never removed"
         if span.key_size < 0:
             self.invalid_records += 1
             return False

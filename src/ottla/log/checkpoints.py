@@ -45,6 +45,7 @@ def write_clean_shutdown(disk: Disk, directory: str, broker_epoch: int) -> None:
     """Write the marker of a clean shutdown to `directory`, as the last step of the shutdown."""
     content = {"version": 0, "brokerEpoch": broker_epoch}
     disk.replace(f"{directory}/{CLEAN_SHUTDOWN}", json.dumps(content, separators=(",", ":")).encode())
+    assert disk.exists(f"{directory}/{CLEAN_SHUTDOWN}"), "the marker is written before the process ends"
 
 
 def delete_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]:
@@ -56,6 +57,7 @@ def delete_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]
     if clean:
         disk.remove(f"{directory}/{CLEAN_SHUTDOWN}")
         disk.sync_dir(directory)
+    assert not disk.exists(f"{directory}/{CLEAN_SHUTDOWN}"), "a later crash does not look like a clean stop"
     return clean, epoch
 
 

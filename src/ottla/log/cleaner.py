@@ -136,6 +136,7 @@ class _Round:
 
     def _clean_group(self, group: Sequence[Segment]) -> Generator[Sequence[File] | None, None, None]:
         log = self._log
+        assert log.truncations == self._truncations, "a round ends when its log is truncated"
         cleaned = log.new_cleaned_segment(group[0].base_offset, self._now)
         self._transactions.index = cleaned.transactions
         try:

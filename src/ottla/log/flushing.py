@@ -95,6 +95,7 @@ class Flushing:
 
     def truncated(self, end_offset: int) -> None:
         """Called after a truncation. A running sync does not cover the records that replace the old ones."""
+        assert self._segments.active.base_offset <= end_offset, "the next sync includes the active segment"
         self.recovery_point = min(self.recovery_point, end_offset)
         self._waiting = [(min(flush_end, end_offset), done) for flush_end, done in self._waiting]
         self._snapshots = []
@@ -111,6 +112,7 @@ class Flushing:
         """The log is deleted: fail all waiting calls, and ignore the result of a running sync."""
         self.on_failure = None  # breaks a reference cycle, so that the partition is freed immediately
         self.fail(FileNotFoundError("the log is deleted"))
+        assert self.failure is not None, "a deleted log accepts no appends"
 
     def _start_sync(self) -> None:
         """Start a sync.

@@ -115,6 +115,7 @@ class LeaderEpochs:
     def clear(self) -> None:
         self._observed = []
         self._replace([])
+        assert self.latest == UNDEFINED_EPOCH, "an empty log has no epoch"
 
     def _replace(self, entries: list[EpochStart]) -> None:
         starts = [entry.start_offset for entry in entries]
@@ -126,6 +127,7 @@ class LeaderEpochs:
 
     def _save(self) -> None:
         self._disk.replace(self.path, self._content())
+        assert not self.unsaved, "the file has all epochs"
 
     def _content(self) -> bytes:
         assert not self._entries or self._entries[-1].epoch == self.latest, (

@@ -25,20 +25,23 @@ def clear_leftovers(folder: LogFolder, names: Sequence[str]) -> bool:
     for name in names:
         if name.endswith(DELETED) and not name.endswith(_QUORUM_SNAPSHOT_DELETED):
             folder.disk.remove(f"{folder.path}/{name}")
-        elif name.endswith(SWAP):
-            offset = offset_of(name)
-            if first_cleaned is not None and offset is not None and offset >= first_cleaned:
+        elif name.endswith(SWAP) and (offset := offset_of(name)) is not None:
+            if first_cleaned is not None and offset >= first_cleaned:
                 folder.disk.remove(f"{folder.path}/{name}")
             else:
                 swaps.append(name)
     for name in cleaned:
         folder.disk.remove(f"{folder.path}/{name}")
     if swaps:
+        assert not any(folder.disk.exists(f"{folder.path}/{name}") for name in cleaned), (
+            "incomplete files are removed before a swap is completed"
+        )
         _complete_swap(folder, swaps)
     return True
 
 
 def _complete_swap(folder: LogFolder, swaps: list[str]) -> None:
+    assert all(name.endswith(SWAP) for name in swaps), "only complete files replace segments"
     covered = [_extent(folder, name) for name in swaps if name.endswith(LOG + SWAP)]
     if covered:
         first, end = min(start for start, _ in covered), max(end for _, end in covered)

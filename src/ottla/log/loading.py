@@ -282,6 +282,7 @@ class _Opening:
         for offset in strays:
             if offset != strays[-1] or offset < newest:
                 self._snapshots.remove(offset)
+        assert len(set(self._snapshots.offsets) - bases) <= 1, "at most one snapshot has no segment"
 
 
 def _is_sound(segment: Segment) -> bool:

@@ -30,6 +30,7 @@ class LogFolder:
 
     def new_segment(self, base_offset: int, config: LogConfig, now: Now, suffix: str = "") -> Segment:
         """Create an empty segment. Removes old files with its name."""
+        assert not self.is_deleted, "a deleted log gets no new segment"
         for kind in SEGMENT_SUFFIXES:
             self.disk.remove(self.file(base_offset, kind) + suffix)
         return self._empty_segment(base_offset, config, now, suffix)
@@ -65,6 +66,7 @@ class LogFolder:
     def remove_discarded(self) -> None:
         """Remove the files of deleted segments without a delay. Used while the log is opened."""
         for _, path in self._to_remove:
+            assert path.endswith(DELETED), "only files of deleted segments are removed"
             self.disk.remove(path)
         self._to_remove = []
 

@@ -76,6 +76,7 @@ class OffsetIndex:
 
     def clear(self) -> None:
         self._offsets, self._positions, self._written = array("I"), array("I"), 0
+        assert not len(self), "a cleared index does not load the old entries of its file"
 
     def write(self) -> None:
         """Write new entries to the file and set its exact size."""

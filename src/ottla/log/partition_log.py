@@ -473,6 +473,7 @@ class PartitionLog(ReadableLog):
 
     def on_disk_failure(self, report: Callable[[OSError], None]) -> None:
         """Call `report` if a flush fails. All later appends raise the error."""
+        assert self._flushing.on_failure is None, "a log reports its failure to one partition"
         self._flushing.on_failure = report
 
     def remove_expired_producers(self, now: Now) -> None:
@@ -480,9 +481,11 @@ class PartitionLog(ReadableLog):
 
     def set_producer_expiration(self, expiration_ms: int) -> None:
         """Set the time after which inactive producers are removed (`producer.id.expiration.ms`)."""
+        assert expiration_ms > 0, "a producer does not expire at the time of its append"
         self._producers.expiration_ms = expiration_ms
 
     def update_config(self, config: LogConfig) -> None:
+        assert not self.is_deleted, "a deleted log is not used"
         self.config = config
 
     def close(self, now: Now) -> None:

@@ -28,6 +28,7 @@ class ProducerLog:
         state = self.state
         state.commit(staged)
         for completed in staged.completed:
+            assert completed.last_offset >= segment.base_offset, "a segment indexes only its own markers"
             if completed.aborted:
                 segment.transactions.append(
                     AbortedTransaction(

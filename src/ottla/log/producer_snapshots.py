@@ -40,11 +40,12 @@ class ProducerSnapshots:
     def find(self, names: Iterable[str]) -> None:
         """Find the snapshots among the files of the folder."""
         assert not self.offsets, "the folder is searched before any snapshot is written"
-        found = (offset_of(name) for name in names if name.endswith(SNAPSHOT))
+        found = {offset_of(name) for name in names if name.endswith(SNAPSHOT)}
         self.offsets = sorted(offset for offset in found if offset is not None)
 
     def write(self, offset: int, entries: Iterable[ProducerEntry]) -> File:
         """Write a snapshot at `offset`. The caller must sync the file."""
+        assert not self._folder.is_deleted, "a deleted log gets no new snapshot"
         file = self._folder.disk.open(self._folder.file(offset, SNAPSHOT))
         data = encode(entries)
         file.write(0, data)
@@ -64,6 +65,7 @@ class ProducerSnapshots:
         if offset in self.offsets:
             self.offsets.remove(offset)
             self._folder.disk.remove(self._folder.file(offset, SNAPSHOT))
+            assert offset not in self.offsets, "an offset has at most one snapshot"
 
     def remove_all(self) -> None:
         for offset in list(self.offsets):

@@ -108,6 +108,9 @@ class ProducerState:
             self._unreplicated = {
                 first: last for first, last in self._unreplicated.items() if last >= high_watermark
             }
+            assert self._ongoing.keys().isdisjoint(self._unreplicated.keys()), (
+                "a transaction with a marker is not ongoing"
+            )
 
     def load(self, entries: Iterable[ProducerEntry]) -> None:
         """Load the entries of a snapshot."""
@@ -121,6 +124,7 @@ class ProducerState:
         self.producers.clear()
         self._ongoing.clear()
         self._unreplicated.clear()
+        assert self.first_unstable_offset is None, "without producers, no transaction holds back consumers"
 
     def remove_expired(self, now_ms: int, expiration_ms: int) -> None:
         """Remove producers without an open transaction that were inactive for `expiration_ms`."""

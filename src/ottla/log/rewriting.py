@@ -95,6 +95,7 @@ def _patch_batch(
     leader_epoch: int,
     now_ms: int,
 ) -> tuple[memoryview | bytearray, BatchHeader]:
+    assert len(data) == header.size, "the new checksum covers exactly one batch"
     set_offset_and_epoch(data, header, first_offset, leader_epoch)
     if config.message_timestamp_type == LOG_APPEND_TIME:
         set_max_timestamp(data, LOG_APPEND_TIME, now_ms)

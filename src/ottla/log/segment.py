@@ -153,6 +153,7 @@ class Segment:
     def update_index_room(self) -> None:
         """Update `index_room`. It is a field because each append reads it."""
         self.index_room = min(self.index.room, self.time_index.room)
+        assert self.index_room < self.time_index.max_entries, "one entry stays free for the roll"
 
     # Timestamps
 
@@ -160,6 +161,7 @@ class Segment:
     def largest(self) -> TimestampOffset:
         """The largest timestamp in the segment, according to its indexes."""
         if self._largest is None:
+            assert self.size > 0, "an empty segment ignores the file of its time index"
             self._largest = self.time_index.last
         return self._largest
 
@@ -175,6 +177,7 @@ class Segment:
         if self._first_timestamp is None:
             if self.size < HEADER_SIZE:
                 return NO_TIMESTAMP
+            assert not self._bytes_since_index, "after an append, the first timestamp is known"
             self._first_timestamp = read_header(self.file.read(0, HEADER_SIZE)).max_timestamp
         return self._first_timestamp
 
@@ -276,6 +279,7 @@ class Segment:
             self._disk.remove(path)
 
     def _moved(self, file: File, path: str) -> File:
+        assert path.startswith(self.directory), "the files of a segment stay in its folder"
         file.close()
         self._disk.rename(file.path, path)
         return self._disk.open(path)

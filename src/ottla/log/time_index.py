@@ -48,6 +48,7 @@ class TimeIndex:
         if self._last is None:
             count = len(self)
             self._last = self[count - 1] if count else TimestampOffset(NO_TIMESTAMP, self.base_offset)
+            assert self._last.offset >= self.base_offset, "entries point into their segment"
         return self._last
 
     def __getitem__(self, slot: int) -> TimestampOffset:
@@ -79,6 +80,7 @@ class TimeIndex:
 
     def clear(self) -> None:
         self._new, self._written, self._last = [], 0, None
+        assert not len(self), "a cleared index does not load the old entries of its file"
 
     def write(self) -> None:
         """Write new entries to the file and set its exact size."""
@@ -97,6 +99,7 @@ class TimeIndex:
     def _in_file(self) -> int:
         """Return the number of entries in the file. After a kill, it may end with unused entries of zeros."""
         if self._written is None:
+            assert not self._new, "the entries of the file are counted before any is added"
             slots = range(self.file.size() // ENTRY_SIZE)
             self._written = bisect_left(slots, True, key=self._is_unused)
         return self._written

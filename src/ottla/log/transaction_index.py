@@ -77,6 +77,7 @@ class TransactionIndex:
         self._entries = []
         if self.file is not None:
             self.file.truncate(0)
+            assert self.file.size() == 0, "the next entry is written at the start of the file"
 
     def check(self) -> None:
         """Raise IndexDamaged if entries can't be right, like Kafka's sanity check."""

@@ -96,4 +96,5 @@ def _pop_through(heap: list[tuple[int, Ticket]], limit: int) -> list[Ticket]:
     taken: list[Ticket] = []
     while heap and heap[0][0] <= limit:
         taken.append(heappop(heap)[1])
+    assert not heap or heap[0] <= heap[-1], "the first entry of a heap is its smallest"
     return taken

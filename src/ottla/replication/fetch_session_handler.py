@@ -90,6 +90,9 @@ class FetchSessionHandler:
         """Stop copying a partition."""
         if self._replicas.pop(key, None) is not None:
             self._changed[key] = None
+        assert key in self._changed or key not in self._in_session, (
+            "the next request removes the partition from the session"
+        )
 
     def next_request(self, now: Now) -> FetchRequest | None:
         """Return the next request, or None if there is nothing to fetch until `next_deadline`."""
@@ -146,6 +149,9 @@ class FetchSessionHandler:
 
     def reset_session(self) -> None:
         """Start a new session with all partitions, because a response was lost."""
+        assert len(self._in_session) <= len(self._replicas) + len(self._changed), (
+            "a partition in the session is copied, or about to be removed"
+        )
         self._session_epoch = INITIAL_EPOCH
         self._in_session.clear()
         self._changed = dict.fromkeys(self._replicas)
@@ -170,6 +176,7 @@ class FetchSessionHandler:
         return effects, is_missed
 
     def _back_off(self, now: Now) -> None:
+        assert self._session_epoch == INITIAL_EPOCH, "the request after a failure opens a new session"
         self._not_before_ms = now.mono_ms + self._config.replica_fetch_backoff_ms
 
     def _count_throttled_bytes(self, response: FetchResponse, now: Now) -> None:
@@ -211,6 +218,7 @@ class FetchSessionHandler:
                 return _PartitionFetch(replica, position)
             due_ms = now.mono_ms + _THROTTLED_MS
         if due_ms is not None:
+            assert due_ms > now.mono_ms, "a partition that waits is fetched later, not in a busy loop"
             heappush(self._backing_off, (due_ms, key))
         return None
 

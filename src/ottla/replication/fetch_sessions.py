@@ -146,6 +146,7 @@ class FetchSession:
             sent = result.requested
             sent.sent_high_watermark, sent.sent_log_start = result.high_watermark, result.log_start_offset
             if result.diverging is not None:
+                assert not result.size, "a follower whose log diverges gets no records"
                 # The follower only truncates its log now, and needs the high watermark afterwards.
                 sent.sent_high_watermark = UNKNOWN
             if result.size and (key := sent.key) in self.due:
@@ -198,6 +199,7 @@ class FetchSessions:
         """Close the session if it exists."""
         session = self._sessions.pop(session_id, None)
         if session is not None:
+            assert session.session_id == session_id, "a client closes only the session that it names"
             session.close()
 
     def open(

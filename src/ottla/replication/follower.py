@@ -168,6 +168,7 @@ class FollowerReplica:
     def stop(self) -> None:
         """Stop fetching."""
         self._is_stopped = True
+        assert self.next_deadline() is None, "a stopped follower is never due for a fetch"
 
     def step(self, event: Event, now: Now) -> list[Effect]:
         match event:
@@ -238,5 +239,6 @@ class FollowerReplica:
         return [TruncateFullyAndStartAt(self._committed)]
 
     def _back_off(self, now: Now) -> list[Effect]:
+        assert not self._is_locating, "a follower backs off only after its request has ended"
         self._not_before_ms = now.mono_ms + self._backoff_ms
         return []

@@ -40,6 +40,7 @@ class FollowerState:
 
         A follower with all records is caught up until its last contact.
         """
+        assert leader_end_offset >= self._leader_end_at_last_fetch, "a leader never truncates"
         if self.log_end_offset >= leader_end_offset:
             self.last_caught_up_ms = max(self.last_caught_up_ms, last_contact_ms)
 
