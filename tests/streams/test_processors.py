@@ -7,11 +7,13 @@ import pytest
 from ottla.streams import (
     App,
     Context,
+    DuplicateWindowStateStore,
     MockContext,
     MockValuesContext,
     SessionStateStore,
     StateStore,
     Topic,
+    VersionedStateStore,
     Windowed,
     WindowStateStore,
 )
@@ -61,6 +63,26 @@ def test_a_window_that_does_not_fit_its_store_is_refused() -> None:
         context.store(WINDOWS)[Windowed("a", 0, 5)] = 1
     with pytest.raises(ValueError, match="ends before its start"):
         context.store(SESSIONS)[Windowed("a", 5, 0)] = 1
+
+
+def test_duplicates_stay_in_the_order_in_which_they_were_added() -> None:
+    store = DuplicateWindowStateStore("all", key=str, value=int, size=SECOND, retention=SECOND)
+    duplicates, window = MockContext[str, int](store).store(store), Windowed("a", 0, 1000)
+    for value in (7, 3, 7):
+        duplicates.add(window, value)
+    assert duplicates.fetch("a", 0, 0) == duplicates.items() == [(window, 7), (window, 3), (window, 7)]
+
+
+def test_a_versioned_store_is_a_dictionary_of_its_latest_values() -> None:
+    store = VersionedStateStore("beds", key=str, value=int, history=SECOND)
+    context = MockContext[str, int](store)
+    beds = context.store(store)
+    beds["ana"] = 1
+    beds.put("bob", 2, 1500)
+    context.advance(SECOND)
+    beds.clear()
+    assert dict(beds) == {"bob": 2}
+    assert beds.version("ana", 999) == (1, 0, 1000)
 
 
 def test_a_mock_context_expires_keys_and_calls_timers() -> None:

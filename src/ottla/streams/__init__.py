@@ -18,7 +18,13 @@ from ottla.streams.dsl import (
 from ottla.streams.failures import BufferFull, Failure, log_and_continue
 from ottla.streams.metrics import MetricName
 from ottla.streams.mock_context import MockContext, MockValuesContext
-from ottla.streams.processor_stores import SessionStateStore, StateStore, WindowStateStore
+from ottla.streams.processor_stores import (
+    DuplicateWindowStateStore,
+    SessionStateStore,
+    StateStore,
+    VersionedStateStore,
+    WindowStateStore,
+)
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.views import StoreView
 from ottla.streams.restore_progress import RestoreProgress
@@ -33,6 +39,7 @@ __all__ = [
     "CogroupedStream",
     "Context",
     "Driver",
+    "DuplicateWindowStateStore",
     "Failure",
     "GlobalTable",
     "GroupedStream",
@@ -57,6 +64,7 @@ __all__ = [
     "TopologyError",
     "TopologyTestDriver",
     "ValuesContext",
+    "VersionedStateStore",
     "WindowStateStore",
     "Windowed",
     "WindowedCogroupedStream",

@@ -1,4 +1,4 @@
-"""The stores of the processors that users write. A processor uses each of them as a dictionary."""
+"""The stores of the processors that users write. A processor uses most of them as a dictionary."""
 
 from collections.abc import Callable, Iterator, MutableMapping
 from datetime import timedelta
@@ -7,11 +7,13 @@ from typing import Any, Generic, Protocol, TypeVar
 
 from ottla.client.serde import Serde, serde_for
 from ottla.streams.state.expiring import key_value_store
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore
+from ottla.streams.state.versions import Version, VersionedStore
 from ottla.streams.state.window_keys import Windowed, check_has_window
 from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology import Store
-from ottla.streams.types import Type, require_serde
+from ottla.streams.types import Type
 from ottla.streams.windows import check_positive, milliseconds
 
 K = TypeVar("K")
@@ -26,7 +28,7 @@ class HasTimestamp(Protocol):
 
 
 class ProcessorStore(Generic[Opened]):
-    """The definition of a store. `open` wraps the store of one task as a dictionary."""
+    """The definition of a store. `open` wraps the store of one task for a processor."""
 
     def __init__(self, definition: Store, open_: Callable[[Any, HasTimestamp], Opened]) -> None:
         self.name, self.definition, self.open = definition.name, definition, open_
@@ -60,6 +62,28 @@ class _StoreMapping(MutableMapping[K, V]):
     def __len__(self) -> int:
         return sum(1 for _ in self._store.items())
 
+    def clear(self) -> None:
+        # The inherited method would never end if a key has a version after the current record.
+        for key in self:
+            self[key] = None
+
+
+class VersionedMapping(_StoreMapping[K, V]):
+    """A store with earlier values, as a dictionary of the latest ones."""
+
+    def put(self, key: K, value: V | None, timestamp: int) -> bool:
+        """Add a value that is valid from `timestamp` on, or a deletion with None.
+
+        Returns False if the store ignores it, because it is older than the history.
+        """
+        if timestamp < 0:
+            raise ValueError(f"timestamp is {timestamp}, but must be in milliseconds since 1970.")
+        return self._store.put(key, value, timestamp) is not None
+
+    def version(self, key: K, as_of_ms: int = TIME_MAX) -> Version[V] | None:
+        """Return the latest value with its period, or the one at a time. None if the store has none."""
+        return next(self._store.versions(key, as_of_ms, as_of_ms), None)
+
 
 class WindowMapping(_StoreMapping[Windowed[K], V]):
     """A store of windows or sessions as a dictionary."""
@@ -91,9 +115,29 @@ class _FixedWindows(WindowMapping[K, V]):
         self._store.put(key.key, value, key.start_ms, self._context.timestamp)
 
     def _check(self, window: Windowed[K]) -> None:
-        check_has_window(window)
-        if window.end_ms - window.start_ms != self._size_ms:
-            raise ValueError(f"{window} does not have the size of this store's windows, {self._size_ms} ms.")
+        _check_size(window, self._size_ms)
+
+
+class DuplicateWindows(Generic[K, V]):
+    """A store in which each window can have several values. They stay in the order of `add`."""
+
+    def __init__(self, size_ms: int, store: WindowStore[K, V], context: HasTimestamp) -> None:
+        self._size_ms, self._store, self._context = size_ms, store, context
+
+    def add(self, window: Windowed[K], value: V) -> None:
+        """Add a value to a window."""
+        _check_size(window, self._size_ms)
+        if value is None:
+            raise ValueError("A store with duplicates can't delete values. They stay until `retention` ends.")
+        self._store.put(window.key, value, window.start_ms, self._context.timestamp)
+
+    def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
+        """Return the values in the windows of `key` that start in this period, which includes both times."""
+        return list(self._store.find(key, from_ms, to_ms))
+
+    def items(self) -> list[tuple[Windowed[K], V]]:
+        """Return all values with their windows, the earliest window first."""
+        return list(self._store.items())
 
 
 class _Sessions(WindowMapping[K, V]):
@@ -109,7 +153,20 @@ class StateStore(ProcessorStore[MutableMapping[K, V]]):
     """
 
     def __init__(self, name: str, *, key: Type[K], value: Type[V], ttl: timedelta | None = None) -> None:
-        super().__init__(Store(name, key_value_store(*_serdes(name, key, value), ttl)), _StoreMapping)
+        super().__init__(Store(name, key_value_store(*_serdes(key, value), ttl)), _StoreMapping)
+
+
+class VersionedStateStore(ProcessorStore[VersionedMapping[K, V]]):
+    """Like `StateStore`, but it also keeps each earlier value, for `history` after its end (KIP-889).
+
+    A value or deletion only becomes the latest one if its key has none with a later timestamp.
+    """
+
+    def __init__(self, name: str, *, key: Type[K], value: Type[V], history: timedelta) -> None:
+        check_positive(history, "history")
+        history_ms = milliseconds(history)
+        create = partial(VersionedStore, *_serdes(key, value), history_ms=history_ms)
+        super().__init__(Store(name, create, history_ms=history_ms), VersionedMapping)
 
 
 class WindowStateStore(ProcessorStore[WindowMapping[K, V]]):
@@ -121,13 +178,18 @@ class WindowStateStore(ProcessorStore[WindowMapping[K, V]]):
     def __init__(
         self, name: str, *, key: Type[K], value: Type[V], size: timedelta, retention: timedelta
     ) -> None:
-        check_positive(size, "size")
-        size_ms, retention_ms = milliseconds(size), milliseconds(retention)
-        if retention_ms < size_ms:
-            raise ValueError("retention is shorter than size, so windows would be deleted before their end.")
-        create = partial(WindowStore, *_serdes(name, key, value), size_ms=size_ms, retention_ms=retention_ms)
-        store = Store(name, create, None, retention_ms, windows="TimeWindows")
-        super().__init__(store, partial(_FixedWindows, size_ms))
+        store = _window_store(name, _serdes(key, value), size, retention, keeps_duplicates=False)
+        super().__init__(store, partial(_FixedWindows, milliseconds(size)))
+
+
+class DuplicateWindowStateStore(ProcessorStore[DuplicateWindows[K, V]]):
+    """Like `WindowStateStore`, but each window keeps all values that are added to it (`retainDuplicates`)."""
+
+    def __init__(
+        self, name: str, *, key: Type[K], value: Type[V], size: timedelta, retention: timedelta
+    ) -> None:
+        store = _window_store(name, _serdes(key, value), size, retention, keeps_duplicates=True)
+        super().__init__(store, partial(DuplicateWindows, milliseconds(size)))
 
 
 class SessionStateStore(ProcessorStore[WindowMapping[K, V]]):
@@ -139,9 +201,34 @@ class SessionStateStore(ProcessorStore[WindowMapping[K, V]]):
     def __init__(self, name: str, *, key: Type[K], value: Type[V], retention: timedelta) -> None:
         check_positive(retention, "retention")
         retention_ms = milliseconds(retention)
-        create = partial(SessionStore, *_serdes(name, key, value), retention_ms=retention_ms)
+        create = partial(SessionStore, *_serdes(key, value), retention_ms=retention_ms)
         super().__init__(Store(name, create, None, retention_ms, windows="SessionWindows"), _Sessions)
 
 
-def _serdes(name: str, key: Type[K], value: Type[V]) -> tuple[Serde[K], Serde[V]]:
-    return require_serde(serde_for(key), name), require_serde(serde_for(value), name)
+def _window_store(
+    name: str,
+    serdes: tuple[Serde[K], Serde[V]],
+    size: timedelta,
+    retention: timedelta,
+    *,
+    keeps_duplicates: bool,
+) -> Store:
+    check_positive(size, "size")
+    size_ms, retention_ms = milliseconds(size), milliseconds(retention)
+    if retention_ms < size_ms:
+        raise ValueError("retention is shorter than size, so windows would be deleted before their end.")
+    create = partial(
+        WindowStore, *serdes, size_ms=size_ms, retention_ms=retention_ms, keeps_duplicates=keeps_duplicates
+    )
+    kind = "TimeWindows with duplicates" if keeps_duplicates else "TimeWindows"
+    return Store(name, create, None, retention_ms, windows=kind)
+
+
+def _check_size(window: Windowed[Any], size_ms: int) -> None:
+    check_has_window(window)
+    if window.end_ms - window.start_ms != size_ms:
+        raise ValueError(f"{window} does not have the size of this store's windows, {size_ms} ms.")
+
+
+def _serdes(key: Type[K], value: Type[V]) -> tuple[Serde[K], Serde[V]]:
+    return serde_for(key), serde_for(value)

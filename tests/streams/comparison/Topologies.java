@@ -23,6 +23,7 @@ import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.TopologyTestDriver;
 import org.apache.kafka.streams.kstream.*;
 import org.apache.kafka.streams.processor.PunctuationType;
+import org.apache.kafka.streams.processor.api.ContextualProcessor;
 import org.apache.kafka.streams.processor.api.FixedKeyProcessor;
 import org.apache.kafka.streams.processor.api.FixedKeyProcessorContext;
 import org.apache.kafka.streams.processor.api.FixedKeyProcessorSupplier;
@@ -35,6 +36,8 @@ import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.SessionStore;
 import org.apache.kafka.streams.state.StoreBuilder;
 import org.apache.kafka.streams.state.Stores;
+import org.apache.kafka.streams.state.VersionedKeyValueStore;
+import org.apache.kafka.streams.state.VersionedRecord;
 import org.apache.kafka.streams.state.WindowStore;
 import org.apache.kafka.streams.test.TestRecord;
 
@@ -329,6 +332,8 @@ public class Topologies {
             write(left(b).process(new Seen(PunctuationType.WALL_CLOCK_TIME, ms(7000)))));
         TOPOLOGIES.put("process_values", b -> write(left(b).processValues(new Numbered())
             .groupByKey(Grouped.with(TEXT, TEXT)).reduce(Topologies::both, store("all", TEXT)).toStream()));
+        TOPOLOGIES.put("process_with_duplicates", b -> write(left(b).process(new Near())));
+        TOPOLOGIES.put("process_with_versions", b -> write(left(b).process(new Earlier())));
         TOPOLOGIES.put("stream_join_by_value", b -> write(left(b).selectKey((key, value) -> value).join(right(b),
             Topologies::both, JoinWindows.ofTimeDifferenceAndGrace(ms(40), ms(50)),
             StreamJoined.with(TEXT, TEXT, TEXT).withName("near").withStoreName("near"))));
@@ -434,6 +439,52 @@ public class Topologies {
 
         public Set<StoreBuilder<?>> stores() {
             return Set.of(Stores.keyValueStoreBuilder(Stores.inMemoryKeyValueStore("seen"), TEXT, TEXT));
+        }
+    }
+
+    /** Passes on all values of a key in the window of a record and the two windows before it. */
+    record Near() implements ProcessorSupplier<String, String, String, String> {
+        public Processor<String, String, String, String> get() {
+            return new ContextualProcessor<>() {
+                public void process(Record<String, String> record) {
+                    WindowStore<String, String> near = context().getStateStore("near");
+                    String key = String.valueOf(record.key());
+                    long start = record.timestamp() / 100 * 100;
+                    near.put(key, String.valueOf(record.value()), start);
+                    StringBuilder all = new StringBuilder();
+                    try (var found = near.fetch(key, start - 200, start)) {
+                        found.forEachRemaining(each -> all.append(each.value + "@" + each.key + " "));
+                    }
+                    context().forward(record.withValue(all.toString()));
+                }
+            };
+        }
+
+        public Set<StoreBuilder<?>> stores() {
+            return Set.of(Stores.windowStoreBuilder(Stores.persistentWindowStore("near", ms(300), ms(100), true), TEXT, TEXT));
+        }
+    }
+
+    /** Passes on whether a record was stored, the latest value of its key, and the value 50 ms before it. */
+    record Earlier() implements ProcessorSupplier<String, String, String, String> {
+        static String text(VersionedRecord<String> found) {
+            return found == null ? " null" : " " + found.value() + "@" + found.timestamp();
+        }
+
+        public Processor<String, String, String, String> get() {
+            return new ContextualProcessor<>() {
+                public void process(Record<String, String> record) {
+                    VersionedKeyValueStore<String, String> versions = context().getStateStore("versions");
+                    String key = String.valueOf(record.key());
+                    long code = versions.put(key, record.value(), record.timestamp());
+                    context().forward(record.withValue((code == VersionedKeyValueStore.PUT_RETURN_CODE_NOT_PUT ? "late" : "stored")
+                        + text(versions.get(key)) + text(versions.get(key, record.timestamp() - 50))));
+                }
+            };
+        }
+
+        public Set<StoreBuilder<?>> stores() {
+            return Set.of(Stores.versionedKeyValueStoreBuilder(Stores.persistentVersionedKeyValueStore("versions", ms(300)), TEXT, TEXT));
         }
     }
 

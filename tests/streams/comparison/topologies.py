@@ -9,6 +9,7 @@ from ottla.streams import (
     App,
     CogroupedStream,
     Context,
+    DuplicateWindowStateStore,
     GroupedStream,
     JoinWindows,
     SessionWindows,
@@ -18,6 +19,7 @@ from ottla.streams import (
     TimeWindows,
     Topic,
     ValuesContext,
+    VersionedStateStore,
     Windowed,
     windowed,
 )
@@ -574,6 +576,49 @@ class Numbered:
 @topology
 def process_values(app: App) -> None:
     app.stream(LEFT).process_values(Numbered, _SEEN, value=str).group_by_key().reduce("all", both).to(OUT)
+
+
+_NEAR = DuplicateWindowStateStore("near", key=str, value=str, size=ms(100), retention=ms(300))
+
+
+class Near:
+    """Passes on all values of a key in the window of a record and the two windows before it."""
+
+    def __init__(self, context: Context[Text, Text]) -> None:
+        self._context, self._near = context, context.store(_NEAR)
+
+    def process(self, key: Text, value: Text) -> None:
+        start_ms = self._context.timestamp // 100 * 100
+        self._near.add(Windowed(text(key), start_ms, start_ms + 100), text(value))
+        found = self._near.fetch(text(key), start_ms - 200, start_ms)
+        self._context.forward(key, "".join(f"{each}@{window.start_ms} " for window, each in found))
+
+
+@topology
+def process_with_duplicates(app: App) -> None:
+    app.stream(LEFT).process(Near, _NEAR).to(OUT)
+
+
+_VERSIONS = VersionedStateStore("versions", key=str, value=str, history=ms(300))
+
+
+class Earlier:
+    """Passes on whether a record was stored, the latest value of its key, and the value 50 ms before it."""
+
+    def __init__(self, context: Context[Text, Text]) -> None:
+        self._context, self._versions = context, context.store(_VERSIONS)
+
+    def process(self, key: Text, value: Text) -> None:
+        now_ms = self._context.timestamp
+        result = "stored" if self._versions.put(text(key), value, now_ms) else "late"
+        for found in (self._versions.version(text(key)), self._versions.version(text(key), now_ms - 50)):
+            result += " null" if found is None else f" {found.value}@{found.valid_from_ms}"
+        self._context.forward(key, result)
+
+
+@topology
+def process_with_versions(app: App) -> None:
+    app.stream(LEFT).process(Earlier, _VERSIONS).to(OUT)
 
 
 @topology

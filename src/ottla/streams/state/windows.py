@@ -84,11 +84,11 @@ class WindowStore(Generic[K, V]):
     def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
         """Iterate over all windows that start in this time, the earliest first."""
         found = sorted(
-            (start_ms, key_bytes[: -_SUFFIX.size], value)
+            (start_ms, key_bytes[: -_SUFFIX.size], key_bytes, value)  # duplicates stay in their order
             for key_bytes, value in self._segments.range(from_ms, to_ms)
             if from_ms <= (start_ms := _start(key_bytes)) <= to_ms and self._segments.is_live(start_ms)
         )
-        for start_ms, key, value in found:
+        for start_ms, key, _, value in found:
             window = Windowed(self._key.deserialize(key), start_ms, start_ms + self._size_ms)
             yield window, self._read(value).value
 
