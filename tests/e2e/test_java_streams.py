@@ -124,32 +124,49 @@ def test_a_process_that_joins_warms_up_a_task_before_it_gets_it(node: OttlaNode,
 def test_an_application_moves_from_java_to_python_and_back_with_its_windows(
     node: OttlaNode, tmp_path: Path
 ) -> None:
-    def send() -> None:
+    def send(closing_ms: int) -> None:
         with Producer(bootstrap_servers=node.bootstrap) as producer:
             producer.send("lines", "beat", key="ana", timestamp_ms=0)
+            for timestamp_ms in (closing_ms - 150_000, closing_ms):
+                producer.send("pulses", "72", key="ana", timestamp_ms=timestamp_ms)
 
-    def run_in_java(name: str, expected: dict[bytes, bytes]) -> None:
-        with application(node, tmp_path / name, "BeatsPerMinute") as process:
-            send()
-            expect_counts(node, expected)
+    def expect(count: int) -> None:
+        """Wait for the results of `count` runs. Each run has closed one window."""
+        expect_counts(node, {b"ana@0": b"%d" % count})
+        with Consumer(
+            "final-counts", bootstrap_servers=node.bootstrap, auto_offset_reset="earliest"
+        ) as reader:
+            closed: list[bytes | None] = []
+            while len(closed) < count:
+                records = reader.poll(timeout_ms=60_000)
+                assert records, closed
+                closed += [record.key for record in records]
+        assert closed == [b"ana@0", b"ana@60000", b"ana@120000"][:count]
+
+    def run_in_java(number: int) -> None:
+        with application(node, tmp_path / str(number), "BeatsPerMinute") as process:
+            send(90_000 + number * 60_000)
+            expect(number)
             process.communicate(b"stop", timeout=60)
 
-    async def run_in_python(expected: dict[bytes, bytes]) -> None:
-        app = App("beats", bootstrap_servers=node.bootstrap)
-        minutes = (
-            app.stream(Topic("lines", key=str, value=str))
-            .group_by_key()
-            .windowed_by(TimeWindows(timedelta(minutes=1)))
-        )
-        counts = minutes.count("per-minute").to_stream()
-        counts.map(as_text).to(Topic("counts", key=str, value=str))
+    async def run_in_python(number: int) -> None:
+        app, minute = App("beats", bootstrap_servers=node.bootstrap), timedelta(minutes=1)
+        lines = app.stream(Topic("lines", key=str, value=str)).group_by_key()
+        counts = lines.windowed_by(TimeWindows(minute)).count("per-minute")
+        counts.to_stream().map(as_text).to(Topic("counts", key=str, value=str))
+        pulses = app.stream(Topic("pulses", key=str, value=str)).group_by_key()
+        final = pulses.windowed_by(TimeWindows(minute, grace=1.5 * minute), emit="close").count("final")
+        final.to_stream().map(as_text).to(Topic("final-counts", key=str, value=str))
         async with app:
-            send()
-            await asyncio.to_thread(expect_counts, node, expected)
+            send(90_000 + number * 60_000)
+            await asyncio.to_thread(expect, number)
 
-    run_in_java("before", {b"ana@0": b"1"})
-    asyncio.run(run_in_python({b"ana@0": b"2"}))
-    run_in_java("after", {b"ana@0": b"3"})
+    with Producer(bootstrap_servers=node.bootstrap) as producer:
+        for topic in ("pulses", "final-counts"):
+            producer.partitions_for(topic)  # creates it
+    run_in_java(1)
+    asyncio.run(run_in_python(2))
+    run_in_java(3)
 
 
 def as_text(window: Windowed[str], count: int) -> tuple[str, str]:

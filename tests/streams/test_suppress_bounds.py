@@ -1,4 +1,4 @@
-"""`suppress` holds back at most `max_records` keys."""
+"""`suppress` holds back at most `max_records` keys and `max_bytes` bytes."""
 
 from datetime import timedelta
 from typing import Any
@@ -28,10 +28,23 @@ def test_a_full_buffer_ends_the_application_and_skipped_records_do_not_fill_it()
         driver.send(NUMBERS, 1, key="c")
 
 
+def test_a_buffer_emits_its_oldest_changes_until_the_others_fit_into_max_bytes() -> None:
+    app, texts, results = App("app"), Topic("texts", key=str, value=str), Topic("results", key=str, value=str)
+    table = app.stream(texts).to_table("latest")
+    table.suppress("slow", time_limit=HOUR, max_bytes=1_000, when_full="emit").to(results)
+    driver = TopologyTestDriver(app)
+    for key, length in (("a", 300), ("b", 300), ("b", 310), ("c", 300)):
+        driver.send(texts, "x" * length, key=key)
+    assert driver.read(results) == []
+    driver.send(texts, "x" * 600, key="d")
+    assert [key for key, _ in driver.read(results)] == ["a", "b"]
+
+
 @pytest.mark.parametrize(
     ("options", "message"),
     [
         ({"max_records": 0}, "at least 1"),
+        ({"max_bytes": "1 MB"}, "must be an int"),
         ({"max_records": 1, "when_full": "drop"}, "must be one of"),
         ({"max_records": 1, "when_full": "emit"}, "needs a time_limit"),
     ],

@@ -10,10 +10,12 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from ottla.client.serde import nullable
+from ottla.client.serde import Serde, nullable
 from ottla.streams.change_serde import ChangeSerde
 from ottla.streams.processors import aggregating, sliding, stateless, windowing
 from ottla.streams.processors.aggregating import Aggregation, Combine
+from ottla.streams.processors.emitting import Emit, Emitter, FinalEmitter, StartEmitter
+from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
 from ottla.streams.state.key_value import Log
 from ottla.streams.state.sessions import SessionStore
 from ottla.streams.state.storage import Storage
@@ -24,15 +26,15 @@ from ottla.streams.table_steps import latest_values_store
 from ottla.streams.table_values import StoredValues
 from ottla.streams.topology import Processor, Source, Start, Store, TopologyError
 from ottla.streams.types import Format, require_serde
-from ottla.streams.windows import SessionWindows, SlidingWindows, TimeWindows, milliseconds
+from ottla.streams.windows import SessionWindows, SlidingWindows, TimeWindows, Windows, milliseconds
 
 AggregatedTable = tuple[Step, StoredValues]
-Windows = TimeWindows | SlidingWindows | SessionWindows
 
 
 def aggregate(
     step: Step,
     windows: Windows | None,
+    emit: Emit,
     name: str,
     kind: str,
     aggregation: Aggregation,
@@ -43,7 +45,7 @@ def aggregate(
     values = StoredValues(name)
     last = step.topology.new_name(f"KSTREAM-{kind}-")
     before = step.partitioned_by_key(name)
-    store, key, start = _results(step.key, value, windows, ttl, values)
+    store, key, start = _results(step.key, value, windows, emit, ttl, values)
     step.topology.add_store(store)
     return replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value), values
 
@@ -62,7 +64,7 @@ def aggregate_cogrouped(
     steps = [step.partitioned_by_key(name) for step, _ in parts]
     topology = steps[0].topology
     topology.copartitioned += [(steps[0].name, step.name) for step in steps[1:]]
-    store, key, start = _results(steps[0].key, value, windows, ttl, values)
+    store, key, start = _results(steps[0].key, value, windows, Emit(), ttl, values)
     topology.add_store(store)
     aggregated = [
         step.then("COGROUPKSTREAM-AGGREGATE-", start(Aggregation(initial, add, merge, number)), (name,))
@@ -74,7 +76,12 @@ def aggregate_cogrouped(
 
 
 def _results(
-    key: Format, value: Format, windows: Windows | None, ttl: timedelta | None, values: StoredValues
+    key: Format,
+    value: Format,
+    windows: Windows | None,
+    emit: Emit,
+    ttl: timedelta | None,
+    values: StoredValues,
 ) -> tuple[Store, Format, Callable[[Aggregation], Start]]:
     """Return the store for the results, the format of their keys, and the function that creates the step."""
     name = values.store
@@ -82,22 +89,48 @@ def _results(
         return latest_values_store(name, key, value, ttl), key, partial(aggregating.aggregate, values)
     if ttl is not None:
         raise TopologyError(f"{name} has windows, which are deleted after their grace period. Leave out ttl.")
-    key, value, grace_ms = require_serde(key, name), require_serde(value, name), milliseconds(windows.grace)
+    store, window = _window_store(name, require_serde(key, name), require_serde(value, name), windows, emit)
+
+    def create_step(aggregation: Aggregation) -> Start:
+        start_emitter: StartEmitter
+        if emit.on_close:
+            start_emitter = partial(
+                FinalEmitter, name=name, windows=windows, key=window, idle_ms=emit.idle_ms
+            )
+        else:
+            time_name = f"{name}/{aggregation.stream}" if aggregation.stream else name
+            start_emitter = partial(Emitter, name=time_name, windows=windows)
+        match windows:
+            case TimeWindows():
+                return windowing.aggregate_windows(values, windows, start_emitter, aggregation)
+            case SlidingWindows():
+                return sliding.aggregate_sliding(values, windows, start_emitter, aggregation)
+            case SessionWindows():
+                return windowing.aggregate_sessions(values, windows, start_emitter, aggregation)
+
+    return store, window, create_step
+
+
+def _window_store(
+    name: str, key: Serde[Any], value: Serde[Any], windows: Windows, emit: Emit
+) -> tuple[Store, Serde[Any]]:
+    """Return the store for the results of windows, and the format of their keys."""
+    kind, delay_ms = type(windows).__name__, windows.closing_delay_ms
     create: Callable[[Storage, Log], Any]
-    kind = type(windows).__name__
     if isinstance(windows, SessionWindows):
-        retention_ms = milliseconds(windows.gap) + grace_ms
-        create = partial(SessionStore, key, value, retention_ms=retention_ms)
-        start = partial(windowing.aggregate_sessions, values, windows)
-        return Store(name, create, None, retention_ms, windows=kind), SessionSerde(key, retention_ms), start
+        create = partial(
+            ClosingSessionStore if emit.on_close else SessionStore, key, value, retention_ms=delay_ms
+        )
+        return Store(name, create, None, delay_ms, windows=kind), SessionSerde(key, delay_ms)
     if isinstance(windows, SlidingWindows):
-        size_ms, start = milliseconds(windows.difference), partial(sliding.aggregate_sliding, values, windows)
-        retention_ms = 2 * size_ms + grace_ms  # new windows copy the aggregates of earlier ones
+        size_ms = milliseconds(windows.difference)
+        retention_ms = 2 * size_ms + delay_ms  # new windows copy the aggregates of earlier ones
     else:
-        size_ms, start = milliseconds(windows.size), partial(windowing.aggregate_windows, values, windows)
-        retention_ms = size_ms + grace_ms
-    create = partial(WindowStore, key, value, size_ms=size_ms, retention_ms=retention_ms)
-    return Store(name, create, None, retention_ms, windows=kind), WindowSerde(key, size_ms, grace_ms), start
+        size_ms = milliseconds(windows.size)
+        retention_ms = size_ms + delay_ms
+    store_class = ClosingWindowStore if emit.on_close else WindowStore
+    create = partial(store_class, key, value, size_ms=size_ms, retention_ms=retention_ms)
+    return Store(name, create, None, retention_ms, windows=kind), WindowSerde(key, size_ms, delay_ms)
 
 
 def aggregate_table(

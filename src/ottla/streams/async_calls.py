@@ -3,12 +3,11 @@
 import asyncio
 from typing import Any
 
-from ottla.streams.settings import StreamsSettings
-from ottla.streams.skipping import run_or_skip
-from ottla.streams.task import Call, Task
+from ottla.streams.results import Call
+from ottla.streams.task import Task
 
 
-async def finish_calls(task: Task, settings: StreamsSettings) -> None:
+async def finish_calls(task: Task) -> None:
     """Run all calls of a task, and continue with their results in the order of the records.
 
     Calls for the same key run one after the other. Records whose calls fail can be skipped.
@@ -23,20 +22,11 @@ async def finish_calls(task: Task, settings: StreamsSettings) -> None:
         try:
             for call, each in zip(calls, running, strict=True):
                 await asyncio.gather(each, return_exceptions=True)
-                is_skipped = skipped is not None and call.record is skipped
-                if not is_skipped and not _finish(task, settings, call, each):
+                if call.record is not skipped and not task.finish(call, each.result):
                     skipped = call.record
         finally:
             for each in running:
                 each.cancel()
-
-
-def _finish(task: Task, settings: StreamsSettings, call: Call, done: asyncio.Task[Any]) -> bool:
-    """Continue with the result of a call. Returns False if its record is skipped."""
-    if settings.can_skip_records and call.record is not None:
-        return run_or_skip(task, settings, lambda _: task.finish(call, done.result), call.record)
-    task.finish(call, done.result)
-    return True
 
 
 async def _run(call: Call, previous: asyncio.Task[Any] | None) -> Any:

@@ -15,8 +15,9 @@ from ottla.streams.context import (
     process_with,
 )
 from ottla.streams.processor_stores import ProcessorStore
-from ottla.streams.processors import joining, stateless, tables
+from ottla.streams.processors import joining, stateless, suppressing, tables
 from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduction
+from ottla.streams.processors.emitting import Emit, EmitOn, checked_emit
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.steps import Step
 from ottla.streams.table_values import StoredValues, Values
@@ -35,6 +36,7 @@ from ottla.streams.windows import (
     SessionWindows,
     SlidingWindows,
     TimeWindows,
+    Windows,
     check_are_windows,
 )
 
@@ -45,6 +47,7 @@ NewValue = TypeVar("NewValue")
 Other = TypeVar("Other")
 Total = TypeVar("Total")
 _NO_TIME = timedelta(0)
+_EACH_UPDATE = Emit()
 
 
 class Stream(Generic[K, V]):
@@ -412,8 +415,8 @@ class _Groups(Generic[K, V]):
     windows can't have one.
     """
 
-    def __init__(self, step: Step, windows: aggregations.Windows | None = None) -> None:
-        self.step, self._windows = step, windows
+    def __init__(self, step: Step, windows: Windows | None = None, emit: Emit = _EACH_UPDATE) -> None:
+        self.step, self._windows, self._emit = step, windows, emit
 
     def count(self, name: str, *, ttl: timedelta | None = None) -> "Table[K, int]":
         """Count the records of each group, in the store `name`."""
@@ -428,7 +431,9 @@ class _Groups(Generic[K, V]):
     def _aggregate(
         self, name: str, kind: str, aggregation: Aggregation, value: Format, ttl: timedelta | None = None
     ) -> "Table[K, Any]":
-        return Table(*aggregations.aggregate(self.step, self._windows, name, kind, aggregation, value, ttl))
+        return Table(
+            *aggregations.aggregate(self.step, self._windows, self._emit, name, kind, aggregation, value, ttl)
+        )
 
 
 class _FixedGroups(_Groups[K, V]):
@@ -460,16 +465,27 @@ class GroupedStream(_FixedGroups[K, V]):
         return CogroupedStream([(self.step, function)])
 
     @overload
-    def windowed_by(self, windows: TimeWindows | SlidingWindows) -> "WindowedStream[K, V]": ...
+    def windowed_by(
+        self, windows: TimeWindows | SlidingWindows, *, emit: EmitOn = "update", idle: timedelta | None = None
+    ) -> "WindowedStream[K, V]": ...
 
     @overload
-    def windowed_by(self, windows: SessionWindows) -> "SessionStream[K, V]": ...
+    def windowed_by(
+        self, windows: SessionWindows, *, emit: EmitOn = "update", idle: timedelta | None = None
+    ) -> "SessionStream[K, V]": ...
 
-    def windowed_by(self, windows: Any) -> Any:
-        """Aggregate the records of each window separately."""
+    def windowed_by(self, windows: Any, *, emit: EmitOn = "update", idle: timedelta | None = None) -> Any:
+        """Aggregate the records of each window separately.
+
+        With `emit="close"`, later steps only get the final result of each window, when its grace period is
+        over (KIP-825). Queries still see each change.
+
+        A window closes when a record in the same partition has a later timestamp. If there may be no such
+        record, set `idle`: when none arrives for this duration, time continues by the clock.
+        """
         check_are_windows(windows)
         create = SessionStream if isinstance(windows, SessionWindows) else WindowedStream
-        return create(self.step, windows)
+        return create(self.step, windows, checked_emit(emit, idle))
 
 
 class WindowedStream(_FixedGroups[Windowed[K], V], Generic[K, V]):
@@ -497,7 +513,7 @@ class _Cogroups(Generic[K, Total]):
     """Records of several streams, grouped by key, or by key and window."""
 
     def __init__(
-        self, parts: list[tuple[Step, Callable[[Any, Any], Any]]], windows: aggregations.Windows | None = None
+        self, parts: list[tuple[Step, Callable[[Any, Any], Any]]], windows: Windows | None = None
     ) -> None:
         """`parts` are the streams, each with the function that adds one of its values."""
         self._parts, self._windows = parts, windows
@@ -711,6 +727,7 @@ class Table(Generic[K, V]):
         time_limit: timedelta | None = None,
         idle: timedelta | None = None,
         max_records: int | None = None,
+        max_bytes: int | None = None,
         when_full: Literal["fail", "emit"] = "fail",
     ) -> "Table[K, V]":
         """Pass on only the final result of each window, when its grace period is over.
@@ -722,13 +739,12 @@ class Table(Generic[K, V]):
         record, set `idle`: when none arrives for this duration, time continues by the clock. Records that
         arrive after their window has ended in this way are left out.
 
-        Changes that are held back are in the store `NAME-store`. If it has more than `max_records` keys in
-        one task, the application ends with BufferFull. With a `time_limit` and `when_full="emit"`, the oldest
-        changes are passed on early instead.
+        Changes that are held back are in the store `NAME-store`. If it has more than `max_records` keys or
+        `max_bytes` bytes in one task, the application ends with BufferFull. With a `time_limit` and
+        `when_full="emit"`, the oldest changes are passed on early instead.
         """
-        return Table(
-            *table_steps.suppress(self.step, self.values, name, time_limit, idle, max_records, when_full)
-        )
+        bound = suppressing.Bound(max_records, max_bytes, when_full)
+        return Table(*table_steps.suppress(self.step, self.values, name, time_limit, idle, bound))
 
     def group_by(
         self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None

@@ -8,15 +8,19 @@ from ottla.link.consumer.record import RawRecord
 
 
 class WrongResult(TypeError):
-    """The result of a step can't be written: it is too large, or does not have the type of its topic."""
+    """A result can't be written: it does not have the type of its topic, or exceeds its limits."""
 
 
 class BufferFull(Exception):
-    """`suppress` holds back more than `max_records`. This ends the application, also with a handler."""
+    """`suppress` holds back more than `max_records` or `max_bytes`. No handler can skip this."""
 
 
 class Failure(NamedTuple):
-    """An input record, with key and value as bytes, and the error that it has caused."""
+    """An input record, with key and value as bytes, and the error that it has caused.
+
+    If a timer or a held-back result has failed, the record has the offset -1, and its topic is the name of
+    the step. Key and value are those of the held-back result.
+    """
 
     record: RawRecord
     error: Exception

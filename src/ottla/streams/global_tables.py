@@ -1,14 +1,11 @@
 """Keeps the global tables of a process up to date."""
 
-from collections.abc import Callable
 from typing import Any
 
 from ottla.client.consumer import Consumer
-from ottla.link.consumer.record import RawRecord
 from ottla.model.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
-from ottla.streams.settings import StreamsSettings
-from ottla.streams.skipping import record_processor
+from ottla.streams.skipping import Skipper
 from ottla.streams.task import Task
 from ottla.streams.task_manager import CreateState
 from ottla.streams.topology import Subtopology, Topology, TopologyError
@@ -18,15 +15,15 @@ class GlobalTables:
     """The global tables of a process. It reads all partitions of their topics."""
 
     def __init__(
-        self, topology: Topology, settings: StreamsSettings, create_state: CreateState, worker: int
+        self, topology: Topology, skipper: Skipper | None, create_state: CreateState, worker: int
     ) -> None:
         """`worker` distinguishes processes with the same state directory. Each has its own copy."""
-        self._topology, self._settings = topology, settings
+        self._topology, self._skipper = topology, skipper
         self._create_state, self._worker = create_state, worker
         self.tasks: list[Task] = []
         self.stores: dict[str, Any] = {}
         """The stores by name, after `restore`."""
-        self._by_topic: dict[str, tuple[Task, Callable[[RawRecord], None]]] = {}
+        self._by_topic: dict[str, Task] = {}
 
     async def restore(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         """Read the topics to their current end. Raises TopologyError if one does not exist."""
@@ -40,8 +37,7 @@ class GlobalTables:
         ]
         consumer.assign(partitions)
         for topic, subtopology in by_topic.items():
-            task = self._open(subtopology, view.topic_id(topic).hex())
-            self._by_topic[topic] = task, record_processor(task, self._settings)
+            task = self._by_topic[topic] = self._open(subtopology, view.topic_id(topic).hex())
             for partition in task.offsets.keys() & partitions:
                 consumer.seek(partition, task.offsets[partition])
         ends = await consumer.end_offsets(partitions)
@@ -64,15 +60,15 @@ class GlobalTables:
         state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
         if state.changelog_ids != topic_id:
             state.clear(topic_id)
-        task = Task(self._topology, subtopology, 0, 0, {}, state)
+        task = Task(self._topology, subtopology, 0, 0, {}, state, self._skipper)
         task.offsets.update(state.offsets)
         self.tasks.append(task)
         return task
 
     async def _update(self, consumer: Consumer[bytes | None, bytes | None], timeout_ms: int | None) -> None:
         for record in await consumer.poll(timeout_ms=timeout_ms):
-            task, process = self._by_topic[record.topic]
-            process(record)
+            task = self._by_topic[record.topic]
+            task.process((record,), now_ms=0)  # global tables have no timers and write no records
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
         for task in self.tasks:
             if task.offsets != task.state.offsets:

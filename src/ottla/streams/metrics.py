@@ -7,7 +7,8 @@ from typing import Any, Final, NamedTuple
 
 from ottla.link.consumer.record import RawRecord
 from ottla.link.telemetry.metrics import ClientMetrics
-from ottla.streams.task import Change, Output, Task
+from ottla.streams.results import Change, Output
+from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 
 _REBALANCING, _RUNNING, _NOT_RUNNING = 1, 2, 4

@@ -1,11 +1,22 @@
-"""The metadata that a task commits with its offsets, as JSON: the formats of its stores, and saved times."""
+"""The metadata that a task commits with its offsets: saved times, and the formats of its stores.
 
-import json
+It has the format of Kafka Streams (`TopicPartitionMetadata`), so that an application can move between Java
+and Python: in Base64, a version, the stream time, and a map from names to numbers.
+"""
+
+from base64 import b64decode, b64encode
 from collections.abc import Iterable, Mapping
+from struct import Struct, error
 from typing import Final, NamedTuple
 
+STREAM_TIME: Final = ""
+"""The name of the saved time that is the latest timestamp of all records."""
 _METADATA_MAX: Final = 4096
 """The default of `offset.metadata.max.bytes`."""
+_VERSION: Final = 2
+_HEADER: Final = Struct(">bq")
+_SIZE: Final = Struct(">i")
+_NUMBER: Final = Struct(">q")
 
 
 class OffsetMetadata(NamedTuple):
@@ -29,20 +40,46 @@ class OffsetMetadata(NamedTuple):
 
     def encode(self) -> str:
         """Return the text to commit. If it is too long for a broker, formats are left out."""
-        for formats in (self.all_formats, self.formats):
-            text = json.dumps({"formats": formats, "times": self.times})
+        for formats in (self.all_formats, self.formats, {}):
+            # The map only has numbers, so a format is part of its name.
+            text = _encode({**self.times, **{f"{store}={format_}": 0 for store, format_ in formats.items()}})
             if len(text) <= _METADATA_MAX:
-                return text
-        return json.dumps({"times": self.times})
+                break
+        return text
 
 
 def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
-    """Combine the metadata of several offsets. Metadata of other programs, such as Java's, is ignored."""
+    """Combine the metadata of several offsets. Metadata of other programs is ignored."""
     formats: dict[str, str] = {}
     times: dict[str, int] = {}
     for text in texts:
-        if text.startswith(('{"formats"', '{"times"')):
-            decoded = json.loads(text)
-            formats |= decoded.get("formats", {})
-            times |= decoded.get("times", {})
+        for name, number in _decode(text).items():
+            store, is_format, format_ = name.partition("=")
+            if is_format:
+                formats[store] = format_
+            else:
+                times[name] = max(number, times.get(name, number))
     return OffsetMetadata(formats, {}, times)
+
+
+def _encode(numbers: dict[str, int]) -> str:
+    data = _HEADER.pack(_VERSION, numbers.pop(STREAM_TIME, -1)) + _SIZE.pack(len(numbers))
+    for name, number in numbers.items():
+        data += _SIZE.pack(len(name.encode())) + name.encode() + _NUMBER.pack(number)
+    return b64encode(data).decode()
+
+
+def _decode(text: str) -> dict[str, int]:
+    """Return the numbers by name, or none if the text has another format."""
+    try:
+        data = b64decode(text, validate=True)
+        version, stream_time_ms = _HEADER.unpack_from(data)
+        numbers, at = {STREAM_TIME: stream_time_ms}, _HEADER.size + _SIZE.size
+        while at < len(data):
+            start = at + _SIZE.size
+            end = start + max(0, _SIZE.unpack_from(data, at)[0])
+            (numbers[data[start:end].decode()],) = _NUMBER.unpack_from(data, end)
+            at = end + _NUMBER.size
+    except (ValueError, error):
+        return {}
+    return numbers if version == _VERSION else {}

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterable
 from contextlib import AsyncExitStack
 from threading import get_ident
 from typing import Any, Final, TypeVar
@@ -34,12 +34,14 @@ from ottla.streams.queries.server import QueryServer
 from ottla.streams.queries.views import ReadableStore
 from ottla.streams.restoring import Restorer
 from ottla.streams.settings import StreamsSettings
+from ottla.streams.skipping import Skipper
 from ottla.streams.state_directory import StateDirectory
 from ottla.streams.stored_formats import check_formats
 from ottla.streams.subjects import register_schemas
 from ottla.streams.task import Task
 from ottla.streams.task_executor import TaskExecutor
 from ottla.streams.task_manager import CreateState, TaskManager, open_state
+from ottla.streams.topic_limits import REFUSED_RECORD, fetch_limits
 from ottla.streams.topology import Topology, TopologyError
 
 _POLL_MS: Final = 100
@@ -95,7 +97,8 @@ class Runner:
             self.endpoint = Endpoint(host, port + worker - 1)
         self.locator: KeyLocator | None = None
         """Finds the process that has a key. None before this process is a member of the group."""
-        self.global_tables = GlobalTables(topology, settings, self._create_state, worker)
+        self._skipper = Skipper(settings) if settings.can_skip_records else None
+        self.global_tables = GlobalTables(topology, self._skipper, self._create_state, worker)
         self.metrics = StreamsMetrics(topology)
         self._manager: TaskManager | None = None
         self._executor: TaskExecutor | None = None
@@ -176,7 +179,7 @@ class Runner:
             )
             self._manager = TaskManager(
                 self._topology,
-                self._settings,
+                self._skipper,
                 self._create_state,
                 consumer,
                 restorer,
@@ -237,19 +240,35 @@ class Runner:
     ) -> None:
         """Process records until `stopped` is set. After an aborted transaction, restore the state."""
         assert self._manager is not None, "set before"
+        producer = Producer(
+            **self._settings.client_settings,
+            transactional_id=transactional_id if self._settings.is_exactly_once else None,
+            transaction_timeout_ms=self._settings.transaction_timeout_ms,
+        )
         try:
-            async with Producer(
-                **self._settings.client_settings,
-                transactional_id=transactional_id if self._settings.is_exactly_once else None,
-                transaction_timeout_ms=self._settings.transaction_timeout_ms,
-            ) as producer:
+            async with producer:
                 self._executor = TaskExecutor(consumer, producer, self._settings, self.metrics)
                 await self._process(membership, self._executor)
         except (ApiError, CallTimedOut) as error:
-            if isinstance(error, ApiError) and error.code not in _ABORTED:
+            if isinstance(error, ApiError) and error.code in REFUSED_RECORD:
+                if not await self._update_limits(consumer.cluster, producer.cluster.view.topics):
+                    raise
+            elif isinstance(error, ApiError) and error.code not in _ABORTED:
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
             self._manager.restart()
+
+    async def _update_limits(self, cluster: Cluster, topics: Iterable[str]) -> bool:
+        """Fetch the limits of topics, so that tasks can skip the record whose result a broker has refused.
+
+        Returns False if this can't help, because no records are skipped or the limits were known.
+        """
+        if self._skipper is None:
+            return False
+        known, fetched = self._skipper.limits, await fetch_limits(cluster, topics)
+        has_changed = any(known[topic] != limits for topic, limits in fetched.items())
+        known.update(fetched)
+        return has_changed
 
     async def _process(self, membership: Membership, executor: TaskExecutor) -> None:
         manager = self._manager

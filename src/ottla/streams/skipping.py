@@ -1,101 +1,91 @@
-"""Skips records that fail, and logs them or writes them to a dead-letter topic (KIP-1034)."""
+"""Decides which failed records are skipped, and logs them or makes dead letters of them (KIP-1034)."""
 
 import logging
-from collections.abc import Callable
-from functools import partial
+from collections import defaultdict
+from collections.abc import Iterable
 from traceback import format_exception
 from typing import Final
 
 from ottla.client.serde import RegistryError
 from ottla.link.consumer.record import RawRecord
-from ottla.streams.failures import BufferFull, Failure, log_and_continue
-from ottla.streams.record_sizes import is_too_large
+from ottla.streams.failures import BufferFull, Failure, WrongResult, log_and_continue
+from ottla.streams.results import Change, Output
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.journal import Journal, Reloadable
-from ottla.streams.task import Output, Task
+from ottla.streams.topic_limits import Limits
 
 _DETAIL_CHARACTERS_MAX: Final = 20_000
 """Per header of a dead letter. The message of an error can contain a whole value."""
-_DEAD_LETTER: Final = "Skipped %s-%d, offset %d, because of %s. See the topic %s."
+_NOT_SKIPPED: Final = (BufferFull, RegistryError)
+"""These errors are not caused by the record."""
 _log = logging.getLogger("ottla.streams")
 
 
-def record_processor(task: Task, settings: StreamsSettings) -> Callable[[RawRecord], None]:
-    """Return the function that processes records, and skips those that fail if the settings allow it."""
-    if not settings.can_skip_records:
-        return task.process
-    return partial(_process_global if task.is_global else _process, task, settings)
+class Skipper:
+    """The error handler and the dead-letter topic of an application. All tasks of a process share it."""
 
+    def __init__(self, settings: StreamsSettings) -> None:
+        self._handler = settings.error_handler or log_and_continue
+        self._topic = settings.errors_dead_letter_queue_topic_name
+        self.limits: defaultdict[str, Limits] = defaultdict(Limits)
+        """By topic. The runner fetches them after a broker has refused a result."""
+        self._fatal: Exception | None = None
+        """The last error that was not skipped. If it passes several steps, the handler gets it only once."""
 
-def run_or_skip(
-    task: Task, settings: StreamsSettings, step: Callable[[RawRecord], None], record: RawRecord
-) -> bool:
-    """Call `step`, and return whether it has succeeded.
+    def check_results(self, outputs: Iterable[Output], changes: Iterable[Change], now_ms: int) -> None:
+        """Raise WrongResult if a topic would refuse one of these records."""
+        for topic, _, key, value, timestamp, headers, _ in outputs:
+            if violation := self.limits[topic].violation(key, value, timestamp, headers, now_ms):
+                raise WrongResult(f"A result for the topic {topic} {violation}")
+        for (topic, _), key, value, timestamp in changes:
+            if violation := self.limits[topic].violation(key, value, timestamp, (), now_ms):
+                raise WrongResult(f"A value for {topic} {violation}")
 
-    If it fails, the handler decides: undo its changes and report the record, or raise the error.
-    """
-    assert isinstance(task.state, Journal), "tasks that can skip records have one"
-    task.state.begin()
-    times = [(time, time.ms) for time in task.saved_times.values()]
-    try:
-        step(record)
-    except Exception as error:
-        failure = Failure(record, error)
-        if isinstance(error, BufferFull) or not _continues(settings, failure):
+    def should_skip(self, failure: Failure) -> bool:
+        """Ask the handler. Raises its error, or TypeError if its response is invalid."""
+        if failure.error is self._fatal or isinstance(failure.error, _NOT_SKIPPED):
+            return False
+        try:
+            response = self._handler(failure)
+            if response not in ("continue", "fail"):
+                raise TypeError(
+                    f"error_handler has returned {response!r}, but must return 'continue' or 'fail'."
+                )
+        except Exception as error:
+            self._fatal = error
             raise
-        task.dropped_records += 1
-        task.state.undo()
-        for time, before_ms in times:
-            time.ms = before_ms
-        for store in task.stores.values():
-            if isinstance(store, Reloadable):
-                store.reload()
-        topic = settings.errors_dead_letter_queue_topic_name
-        if topic is None:
-            _warn(failure)
-        else:
-            task.write(_dead_letter(failure, topic))
-            _log.warning(
-                _DEAD_LETTER, record.topic, record.partition, record.offset, type(error).__name__, topic
-            )
-        return False
-    return True
+        self._fatal = failure.error if response == "fail" else None
+        return response == "continue"
+
+    def report(self, failure: Failure, now_ms: int, *, is_global: bool) -> list[Output]:
+        """Log a skipped record, and return its dead letter, if any.
+
+        Global tables have no dead letters, because each process would write one (KIP-1270).
+        """
+        record, error = failure
+        if self._topic is None or is_global:
+            _log.warning("Skipped %s", place_of(record), exc_info=error)
+            return []
+        _log.warning(
+            "Skipped %s, because of %s. See the topic %s.",
+            place_of(record),
+            type(error).__name__,
+            self._topic,
+        )
+        added = _error_headers(failure)
+        headers = (*record.headers, *added)
+        if self.limits[self._topic].violation(record.key, record.value, record.timestamp, headers, now_ms):
+            return [Output(self._topic, None, None, None, now_ms, added)]
+        return [Output(self._topic, None, record.key, record.value, record.timestamp, headers)]
 
 
-def _process(task: Task, settings: StreamsSettings, record: RawRecord) -> None:
-    if not run_or_skip(task, settings, task.process, record):
-        task.keep_in_table(record)
+def place_of(record: RawRecord) -> str:
+    """Return where a record is, for messages."""
+    if record.offset < 0:
+        return f"a timer or held-back result of {record.topic}, partition {record.partition}"
+    return f"{record.topic}-{record.partition}, offset {record.offset}"
 
 
-def _process_global(task: Task, settings: StreamsSettings, record: RawRecord) -> None:
-    """Process a record of a global table (KIP-1270).
-
-    There is no dead letter, because each process would write one.
-    """
-    try:
-        task.process(record)
-    except Exception as error:
-        if not _continues(settings, Failure(record, error)):
-            raise
-        _warn(Failure(record, error))
-
-
-def _continues(settings: StreamsSettings, failure: Failure) -> bool:
-    if isinstance(failure.error, RegistryError):  # not a fault of the record
-        return False
-    response = (settings.error_handler or log_and_continue)(failure)
-    if response not in ("continue", "fail"):
-        raise TypeError(f"error_handler has returned {response!r}, but must return 'continue' or 'fail'.")
-    return response == "continue"
-
-
-def _warn(failure: Failure) -> None:
-    record, error = failure
-    _log.warning("Skipped %s-%d, offset %d", record.topic, record.partition, record.offset, exc_info=error)
-
-
-def _dead_letter(failure: Failure, topic: str) -> Output:
-    """Return the record with headers that describe the error, or only these headers if it is too large."""
+def _error_headers(failure: Failure) -> list[tuple[str, bytes]]:
     record, error = failure
     details = {
         "exception": type(error).__qualname__,
@@ -105,11 +95,7 @@ def _dead_letter(failure: Failure, topic: str) -> Output:
         "partition": str(record.partition),
         "offset": str(record.offset),
     }
-    added = [
+    return [
         (f"__streams.errors.{name}", text[:_DETAIL_CHARACTERS_MAX].encode(errors="replace"))
         for name, text in details.items()
     ]
-    headers = (*record.headers, *added)
-    if is_too_large(record.key, record.value, headers):
-        return Output(topic, None, None, None, record.timestamp, added)
-    return Output(topic, None, record.key, record.value, record.timestamp, headers)

@@ -109,8 +109,7 @@ def suppress(
     name: str,
     time_limit: timedelta | None,
     idle: timedelta | None,
-    max_records: int | None,
-    when_full: suppressing.WhenFull,
+    bound: suppressing.Bound,
 ) -> tuple[Step, SuppressedValues]:
     """Hold back changes for `time_limit`. Without one, hold back the changes of windows until their end."""
     key, value = require_serde(table.key, name), require_serde(table.value, name)
@@ -125,7 +124,9 @@ def suppress(
             f"suppress({name!r}) needs a time_limit, because {table.name} is not a table of windows."
         )
     store, is_final = f"{name}-store", time_limit is None
-    bound = _bound(name, max_records, when_full, is_final=is_final)
+    _check_bound(name, bound, is_final=is_final)
+    if idle is not None:
+        check_positive(idle, "idle")
     table.topology.add_store(Store(store, partial(PendingStore, key, value)))
     suppressed = SuppressedValues(values, store, is_final=is_final)
     idle_ms = None if idle is None else milliseconds(idle)
@@ -133,17 +134,15 @@ def suppress(
     return table.then_named(name, start, (store,)), suppressed
 
 
-def _bound(
-    name: str, max_records: int | None, when_full: suppressing.WhenFull, *, is_final: bool
-) -> suppressing.Bound | None:
-    check_choice("when_full", when_full, get_args(suppressing.WhenFull))
-    if when_full == "emit" and (is_final or max_records is None):
-        raise TopologyError(f"suppress({name!r}) needs a time_limit and max_records to emit results early.")
-    if max_records is None:
-        return None
-    if not isinstance(max_records, int) or max_records < 1:
-        raise ValueError(f"max_records is {max_records!r}, but must be an int of at least 1.")
-    return suppressing.Bound(max_records, when_full)
+def _check_bound(name: str, bound: suppressing.Bound, *, is_final: bool) -> None:
+    check_choice("when_full", bound.when_full, get_args(suppressing.WhenFull))
+    if bound.when_full == "emit" and (is_final or not bound.has_limit):
+        raise TopologyError(
+            f"suppress({name!r}) needs a time_limit and max_records or max_bytes to emit results early."
+        )
+    for argument, limit in (("max_records", bound.max_records), ("max_bytes", bound.max_bytes)):
+        if limit is not None and (not isinstance(limit, int) or limit < 1):
+            raise ValueError(f"{argument} is {limit!r}, but must be an int of at least 1.")
 
 
 def latest_values_store(name: str, key: Format, value: Format, ttl: timedelta | None = None) -> Store:

@@ -1,29 +1,29 @@
 """Processes the records of one partition, without I/O."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal
 
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
-from ottla.link.consumer.record import RawRecord
-from ottla.link.producer.murmur2 import key_hash
+from ottla.link.consumer.record import ConsumerRecord, RawRecord
 from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
-from ottla.streams.failures import WrongResult
-from ottla.streams.offset_metadata import OffsetMetadata
-from ottla.streams.record_sizes import RECORD_BYTES_MAX, is_too_large
+from ottla.streams.failures import Failure
+from ottla.streams.offset_metadata import STREAM_TIME, OffsetMetadata
+from ottla.streams.results import Call, Change, Output
+from ottla.streams.sinks import start_sink
+from ottla.streams.skipping import Skipper, place_of
 from ottla.streams.sources import decoded_timestamp, extract_timestamp, restore_if_decodable
 from ottla.streams.state.expiring import ExpiringStore
+from ottla.streams.state.journal import Journal, Reloadable
 from ottla.streams.state.key_value import log_nothing
-from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.task_state import TaskState
-from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.timers import TimerCallback, Timers
 from ottla.streams.topology import (
     ChoosingSink,
+    Encode,
     Node,
-    Partitioner,
     Process,
     Processor,
     SavedTime,
@@ -32,35 +32,6 @@ from ottla.streams.topology import (
     Subtopology,
     Topology,
 )
-from ottla.streams.types import check_is_topic
-
-
-class Output(NamedTuple):
-    """A record to write. If `partition` is None, the key determines it."""
-
-    topic: str
-    partition: int | None
-    key: bytes | None
-    value: bytes | None
-    timestamp: int
-    headers: Sequence[Header] = ()
-    partition_hash: int | None = None
-    """Replaces the hash of the key: the partition is this number modulo the number of partitions."""
-
-
-Change = tuple[TopicPartition, bytes, bytes | None, int]
-"""A change of a store: its changelog, and key, value and timestamp of the record to write there."""
-
-
-class Call(NamedTuple):
-    """A call of an asynchronous step."""
-
-    key: Any
-    function: Callable[[], Awaitable[Any]]
-    finish: Callable[[Any], None]
-    """Continues with the result."""
-    record: RawRecord | None
-    """The record that caused the call. None if a timer has caused it."""
 
 
 class Task:
@@ -77,30 +48,32 @@ class Task:
         now_ms: int,
         global_stores: Mapping[str, Any],
         state: TaskState,
+        skipper: Skipper | None,
         metadata: OffsetMetadata | None = None,
     ) -> None:
         """`now_ms` is the time by the wall clock. `global_stores` are those of global tables, by name.
 
-        `metadata` was committed with the offsets at which the task continues.
+        Without a `skipper`, the task raises each error. `metadata` was committed with the offsets at which
+        the task continues.
         """
         self.id, self.partition = f"{subtopology.id}_{partition}", partition
         self.timers: dict[Literal["wall", "stream"], Timers] = {"wall": Timers(), "stream": Timers()}
-        self._run_stream_timers = self.timers["stream"].run
+        self._stream_timers = self.timers["stream"]
         self.now_ms, self.headers = now_ms, tuple[Header, ...]()
         self._topology, self._metadata = topology, metadata or OffsetMetadata()
         self.saved_times = {name: SavedTime(ms) for name, ms in self._metadata.times.items()}
         """By name. Those of removed steps stay, like their state."""
-        self._stream_time = self.saved_time("")
+        self._stream_time = self.saved_time(STREAM_TIME)
         """The latest timestamp of all records."""
         self.initial_stream_time_ms = self._stream_time.ms
         self._outputs: list[Output] = []
         self._changes: list[Change] = []
         self._calls: list[Call] = []
-        self._record: RawRecord | None = None
+        self._record = self._stand_in("", None, None)
         """The record that is being processed."""
         self.dropped_records = 0
         """How many records were late, lacked a key or value, or were skipped after an error."""
-        self.state = state
+        self._skipper, self.state = skipper, state if skipper is None else Journal(state)
         self.offsets: dict[TopicPartition, int] = {}
         """The next offset to process, for the inputs that have one. The caller of `process` updates it."""
         self.stores = {name: self._create_store(name) for name in subtopology.stores}
@@ -144,12 +117,26 @@ class Task:
             times={name: time.ms for name, time in self.saved_times.items()}
         ).encode()
 
-    def process(self, record: RawRecord) -> None:
-        """Process a record. Raises UndecodableRecord or an error of a step, without results in both cases."""
-        decode_key, decode_value, extract, forward = self._sources[record.topic]
-        outputs, changes, timestamp = len(self._outputs), len(self._changes), record.timestamp
+    def process(self, records: Iterable[RawRecord], now_ms: int) -> None:
+        """Process records. Raises UndecodableRecord or the error of a step, unless the record is skipped."""
+        self.now_ms, timers, stream_time = now_ms, self._stream_timers, self._stream_time
+        process = self._process if self._skipper is None else self._process_or_skip
+        for record in records:
+            self._record, self.headers = record, record.headers
+            try:
+                process(record)
+            except Exception as error:
+                self._add_place(error)
+                raise
+            if timers.next_ms <= stream_time.ms:
+                self.headers = ()
+                timers.run(stream_time.ms)
+
+    def _process(self, record: RawRecord) -> None:
+        topic, _, _, timestamp, key_bytes, value_bytes, _, _, _, _ = record
+        decode_key, decode_value, extract, forward = self._sources[topic]
         try:
-            key, value = decode_key(record.key), decode_value(record.value)
+            key, value = decode_key(key_bytes), decode_value(value_bytes)
         except RegistryError:
             raise
         except Exception as error:
@@ -158,68 +145,93 @@ class Task:
             ) from error
         if extract is not None:
             timestamp = extract_timestamp(extract, record, key, value)
-        try:
-            if timestamp > self._stream_time.ms:
-                self._stream_time.ms = timestamp
-                for store in self._expiring:
-                    store.expire(timestamp)
-            self._record, self.headers = record, record.headers
-            forward(key, value, timestamp)
-            self._record, self.headers = None, ()
-            self._run_stream_timers(self._stream_time.ms)
-            if self._topology.can_skip_records:
-                self._check_sizes(outputs, changes)
-        except Exception as error:
-            self._discard(record, outputs, changes, error)
-            raise
+        if timestamp > self._stream_time.ms:
+            self._stream_time.ms = timestamp
+            for store in self._expiring:
+                store.expire(timestamp)
+        forward(key, value, timestamp)
 
-    def finish(self, call: Call, result: Callable[[], Any]) -> None:
-        """Continue after an asynchronous step. `result` returns its result, or raises its error."""
-        outputs, changes = len(self._outputs), len(self._changes)
-        self._record, self.headers = call.record, () if call.record is None else call.record.headers
-        try:
-            call.finish(result())
-            self._check_sizes(outputs, changes)
-        except Exception as error:
-            self._discard(call.record, outputs, changes, error)
-            raise
-        self._record, self.headers = None, ()
-
-    def keep_in_table(self, record: RawRecord) -> None:
-        """Apply a skipped record to the table that is a copy of its topic, as a restoration would."""
-        if record.topic in self._decoded_tables:
+    def _process_or_skip(self, record: RawRecord) -> None:
+        if not self._attempt(partial(self._process, record)) and record.topic in self._decoded_tables:
+            # A table that is a copy of its topic gets the record anyway, as it would from a restoration.
             store, source = self._decoded_tables[record.topic]
             restore_if_decodable(self.stores[store], source, record)
 
-    def _check_sizes(self, outputs: int, changes: int) -> None:
-        """Raise WrongResult if a new result is too large. The arguments count the earlier results."""
-        for topic, _, key, value, _, headers, _ in self._outputs[outputs:]:
-            if is_too_large(key, value, headers):
-                raise WrongResult(f"A result for the topic {topic} has more than {RECORD_BYTES_MAX} bytes")
-        for changelog, key, value, _ in self._changes[changes:]:
-            if is_too_large(key, value):
-                raise WrongResult(f"A value for {changelog.topic} has more than {RECORD_BYTES_MAX} bytes")
+    def finish(self, call: Call, result: Callable[[], Any]) -> bool:
+        """Continue after an asynchronous step. `result` returns its result, or raises its error.
 
-    def _discard(self, record: RawRecord | None, outputs: int, changes: int, error: Exception) -> None:
-        """Remove the results of a failed record, and add its place to the error.
-
-        `outputs` and `changes` are the numbers of results before this record.
+        Returns False if the record of the call is skipped.
         """
-        del self._outputs[outputs:], self._changes[changes:]
-        self._record, self.headers = None, ()
-        if record is not None:
-            self._calls = [call for call in self._calls if call.record is not record]
-            place = f"{record.topic}-{record.partition}, offset {record.offset}"
-            error.add_note(f"Task {self.id} failed at {place}.")
+        self.headers = call.record.headers
+        if self._run_for(call.record, lambda: call.finish(result())):
+            return True
+        self._calls = [each for each in self._calls if each.record is not call.record]
+        return False
 
     def advance(self, now_ms: int) -> None:
         """Call the timers that are due by the wall clock."""
-        self.now_ms = now_ms
+        self.now_ms, self.headers = now_ms, ()
         self.timers["wall"].run(now_ms)
 
-    def write(self, output: Output) -> None:
-        """Add a record to the results."""
-        self._outputs.append(output)
+    def isolate(self, step: str, process: Process, encode: Encode) -> Process:
+        """See `ProcessorContext.isolate`."""
+        if self._skipper is None:
+            return process
+
+        def isolated(key: Any, value: Any, timestamp: int) -> None:
+            self._run_for(self._stand_in(step, *encode(key, value)), partial(process, key, value, timestamp))
+
+        return isolated
+
+    def run_timer(self, step: str, function: TimerCallback, now_ms: int) -> None:
+        """Call a timer of a step. If it fails, it can be skipped like a record."""
+        self._run_for(self._stand_in(step, None, None), partial(function, now_ms))
+
+    def _stand_in(self, step: str, key: bytes | None, value: bytes | None) -> RawRecord:
+        """Return the record that stands for a timer or a held-back result in failures. See `Failure`."""
+        return ConsumerRecord(step, self.partition, -1, self.now_ms, key, value, self.headers)
+
+    def _run_for(self, record: RawRecord, work: Callable[[], object]) -> bool:
+        """Like `_attempt`, with `record` as the current record meanwhile."""
+        outer, self._record = self._record, record
+        try:
+            return self._attempt(work)
+        except Exception as error:
+            self._add_place(error)
+            raise
+        finally:
+            self._record = outer
+
+    def _attempt(self, work: Callable[[], object]) -> bool:
+        """Call `work`. If it fails and the current record is skipped, undo its effects and return False."""
+        if self._skipper is None:
+            work()
+            return True
+        assert isinstance(self.state, Journal), "tasks that can skip records have one"
+        outputs, changes, calls = len(self._outputs), len(self._changes), len(self._calls)
+        savepoint, times = self.state.savepoint(), [(time, time.ms) for time in self.saved_times.values()]
+        try:
+            work()
+            self._skipper.check_results(self._outputs[outputs:], self._changes[changes:], self.now_ms)
+        except Exception as error:
+            del self._outputs[outputs:], self._changes[changes:], self._calls[calls:]
+            self.state.undo(savepoint)
+            for time, before_ms in times:
+                time.ms = before_ms
+            for store in self.stores.values():
+                if isinstance(store, Reloadable):
+                    store.reload()
+            failure = Failure(self._record, error)
+            if not self._skipper.should_skip(failure):
+                raise
+            self._outputs += self._skipper.report(failure, self.now_ms, is_global=self.is_global)
+            self.dropped_records += 1
+            return False
+        return True
+
+    def _add_place(self, error: Exception) -> None:
+        if not isinstance(error, UndecodableRecord):  # its message has the place
+            error.add_note(f"Task {self.id} failed at {place_of(self._record)}.")
 
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         self._calls.append(Call(key, function, finish, self._record))
@@ -235,8 +247,8 @@ class Task:
 
     def take_results(self) -> tuple[list[Output], list[Change]]:
         """Return the records to write and the changes of stores since the last call of this method."""
-        results = self._outputs, self._changes
-        self._outputs, self._changes = [], []
+        results = self._outputs.copy(), self._changes.copy()
+        del self._outputs[:], self._changes[:]  # sinks and stores keep these lists
         return results
 
     def start(self, node: Node) -> Process:
@@ -244,10 +256,8 @@ class Task:
         if node.name not in self._started:
             assert not isinstance(node, Source), "sources have no parents"
             match node:
-                case Sink():
-                    process = self._write(node)
-                case ChoosingSink():
-                    process = self._write_to_chosen(node)
+                case Sink() | ChoosingSink():
+                    process = start_sink(node, self._topology, self, self._outputs.append)
                 case Processor():
                     process = node.start(_TaskContext(self, node))
             self._started[node.name] = process
@@ -258,37 +268,6 @@ class Task:
 
     def child(self, name: str) -> Process:
         return self.start(self._topology.nodes[name])
-
-    def _write(self, sink: Sink) -> Process:
-        serialize_key, serialize_value = sink.key.serialize, sink.value.serialize
-        topic = self._topology.topic(sink.topic)
-        partitioner, new = _partitioner(sink, is_output=topic == sink.topic), tuple.__new__
-
-        def write(key: Any, value: Any, timestamp: int) -> None:
-            try:
-                key_bytes, value_bytes = serialize_key(key), None if value is None else serialize_value(value)
-            except (TypeError, ValueError, AttributeError) as error:
-                raise WrongResult(f"A result for the topic {topic} can't be encoded: {error}") from error
-            partition_hash = None if partitioner is None else partitioner(key, value)
-            partition = value.partition if isinstance(value, Response) else None
-            output = topic, partition, key_bytes, value_bytes, timestamp, self.headers, partition_hash
-            self._outputs.append(new(Output, output))  # takes half the time of `Output(…)`
-
-        return write
-
-    def _write_to_chosen(self, sink: ChoosingSink) -> Process:
-        sinks: dict[str, Process] = {}
-
-        def write(key: Any, value: Any, timestamp: int) -> None:
-            topic = sink.choose(key, value)
-            if topic.name not in sinks:
-                check_is_topic(topic)
-                topic.register_blocking()
-                chosen = Sink(sink.name, (), topic.name, topic.key, topic.value, sink.partitioner)
-                sinks[topic.name] = self._write(chosen)
-            sinks[topic.name](key, value, timestamp)
-
-        return write
 
     def _create_store(self, name: str) -> Any:
         store = self._topology.stores[name]
@@ -307,6 +286,7 @@ class _TaskContext:
         self._task, self._node, self.partition = task, node, task.partition
         children = task.children(node)
         self.call, self.saved_time = task.call, task.saved_time
+        self.isolate = partial(task.isolate, node.name)
         self.forward = children[0] if len(children) == 1 else partial(_forward_to_all, children)
 
     def child(self, name: str) -> Process:
@@ -333,30 +313,14 @@ class _TaskContext:
             first_ms = self._task.now_ms + interval_ms
         else:  # the first multiple of the interval after the stream time at which the task started
             first_ms = (self._task.initial_stream_time_ms // interval_ms + 1) * interval_ms
-        self._task.timers[clock].add(first_ms, interval_ms, function)
+        self._task.timers[clock].add(
+            first_ms, interval_ms, partial(self._task.run_timer, self._node.name, function)
+        )
 
 
 def _timestamp_of(extracting: Mapping[str, Source], record: RawRecord) -> int:
     source = extracting.get(record.topic)
     return record.timestamp if source is None else decoded_timestamp(source, record) or 0
-
-
-def _partitioner(sink: Sink, *, is_output: bool) -> Partitioner | None:
-    """Return the partitioner of a sink, or None if the producer uses the hash of the key."""
-    if sink.partitioner is not None:
-        return partial(_checked_partition, sink.topic, sink.partitioner)
-    # In output topics, all windows of a key have the same partition. Repartition topics use the full key.
-    if is_output and isinstance(sink.key, WindowSerde | SessionSerde):
-        serialize = sink.key.key.serialize
-        return lambda window, _: key_hash(serialize(window.key) or b"")
-    return None
-
-
-def _checked_partition(topic: str, partitioner: Callable[[Any, Any], object], key: Any, value: Any) -> int:
-    number = partitioner(key, value)
-    if not isinstance(number, int):
-        raise WrongResult(f"The partitioner for the topic {topic} has returned {number!r} instead of an int")
-    return number
 
 
 def _forward_to_all(children: Sequence[Callable[..., None]], key: Any, value: Any, timestamp: int) -> None:

@@ -18,10 +18,10 @@ from ottla.model.ids import TopicPartition
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.group.membership import Membership
 from ottla.streams.metrics import StreamsMetrics
+from ottla.streams.results import Change, Output
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.skipping import record_processor
 from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.task import Change, Output, Task
+from ottla.streams.task import Task
 from ottla.streams.waiting_records import WaitingRecords, partition_of
 
 _WAITING_POLL_MS: Final = 10
@@ -42,7 +42,7 @@ class TaskExecutor:
     ) -> None:
         self._consumer, self._producer = consumer, producer
         self._interval_s, self._wall_s = settings.commit_interval_ms / 1000, current_ports().wall_s
-        self._settings, self._metrics, self._now_s = settings, metrics, asyncio.get_running_loop().time
+        self._metrics, self._now_s = metrics, asyncio.get_running_loop().time
         self._waiting: dict[Task, WaitingRecords] = {}
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
         self._partition_counts: dict[str, int] = {}
@@ -85,8 +85,7 @@ class TaskExecutor:
 
     def _next_timer_ms(self) -> int:
         """Return how long to wait for the next timer, or a long time."""
-        times = (task.timers["wall"].next_ms for task in self._waiting)
-        next_ms = min((time for time in times if time is not None), default=TIME_MAX)
+        next_ms = min((task.timers["wall"].next_ms for task in self._waiting), default=TIME_MAX)
         return max(0, next_ms - int(self._wall_s() * 1000))
 
     async def run_transaction(self, membership: Membership, is_paused: Callable[[], bool]) -> None:
@@ -150,15 +149,13 @@ class TaskExecutor:
     async def _process(self) -> None:
         """Process the records that can be processed now, and call the timers that are due."""
         for task, waiting in self._waiting.items():
-            process = record_processor(task, self._settings)
             records, offsets = waiting.take_ready(self._is_at_end)
             began_s = self._now_s()
-            for record in records:
-                process(record)
+            task.process(records, int(self._wall_s() * 1000))
             if records:
                 self._metrics.measure("process", self._now_s() - began_s, len(records))
             task.advance(int(self._wall_s() * 1000))
-            await finish_calls(task, self._settings)
+            await finish_calls(task)
             task.offsets |= offsets  # after the calls, because queries wait for these offsets
             outputs, changes = task.take_results()
             if records or outputs or changes:

@@ -9,8 +9,8 @@ from ottla.client.consumer import Consumer
 from ottla.streams.group.tasks import NO_TASKS, Progress, TaskId, Tasks
 from ottla.streams.restoring import Restorer, StateCopy
 from ottla.streams.settings import StreamsSettings
+from ottla.streams.skipping import Skipper
 from ottla.streams.state.disk import DiskState
-from ottla.streams.state.journal import Journal
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
 from ottla.streams.stored_formats import disk_formats, store_formats
@@ -41,14 +41,14 @@ class TaskManager:
     def __init__(
         self,
         topology: Topology,
-        settings: StreamsSettings,
+        skipper: Skipper | None,
         create_state: CreateState,
         consumer: Consumer[bytes | None, bytes | None],
         restorer: Restorer,
         global_stores: Mapping[str, Any],
         now_ms: Callable[[], int],
     ) -> None:
-        self._topology, self._settings = topology, settings
+        self._topology, self._skipper = topology, skipper
         self._create_state, self._consumer, self._restorer = create_state, consumer, restorer
         self._global_stores, self._now_ms = global_stores, now_ms
         self._subtopologies = {each.id: each for each in topology.subtopologies()}
@@ -129,8 +129,6 @@ class TaskManager:
     def _create_task(self, copy: StateCopy) -> Task:
         subtopology, state = self._subtopologies[copy.id.subtopology], copy.state
         self._states[copy.id] = state
-        if self._settings.can_skip_records:
-            state = Journal(state)
         metadata = copy.metadata.with_formats(store_formats(self._topology, subtopology))
         task = Task(
             self._topology,
@@ -139,6 +137,7 @@ class TaskManager:
             self._now_ms(),
             self._global_stores,
             state,
+            self._skipper,
             metadata,
         )
         task.offsets.update(copy.committed)

@@ -13,11 +13,11 @@ from ottla.records.records import Header
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
 from ottla.streams.queries.views import StoreView
-from ottla.streams.skipping import record_processor
-from ottla.streams.state.journal import Journal
+from ottla.streams.results import Output
+from ottla.streams.skipping import Skipper
 from ottla.streams.state.task_state import MemoryState
 from ottla.streams.subjects import register_schemas
-from ottla.streams.task import Output, Task
+from ottla.streams.task import Task
 from ottla.streams.topology import ChoosingSink, Sink
 from ottla.streams.types import check_is_topic
 from ottla.streams.windows import milliseconds
@@ -104,20 +104,15 @@ class TopologyTestDriver(Driver):
     def __init__(self, app: "App") -> None:
         super().__init__(app)
         topology, subtopologies = app.topology, app.topology.subtopologies()
-        self._settings = settings = app.settings
+        skipper = Skipper(app.settings) if app.settings.can_skip_records else None
         self._tasks: list[Task] = []
         stores: dict[str, Any] = {}
         for subtopology in sorted(subtopologies, key=lambda each: not each.is_global):
-            state = Journal(MemoryState()) if settings.can_skip_records else MemoryState()
-            task = Task(topology, subtopology, 0, 0, stores, state)
+            task = Task(topology, subtopology, 0, 0, stores, MemoryState(), skipper)
             self._tasks.append(task)
             if subtopology.is_global:
                 stores |= task.stores
-        self._readers = {
-            topic: (task, record_processor(task, settings))
-            for task in self._tasks
-            for topic, _ in task.inputs()
-        }
+        self._readers = {topic: task for task in self._tasks for topic, _ in task.inputs()}
         self.written: defaultdict[str, list[RawRecord]] = defaultdict(list)
 
     def advance(self, duration: timedelta) -> None:
@@ -138,13 +133,18 @@ class TopologyTestDriver(Driver):
         while waiting:
             record = self._append(waiting.popleft())
             if record.topic in self._readers:
-                task, process = self._readers[record.topic]
-                process(record)
+                task = self._readers[record.topic]
+                try:
+                    task.process((record,), self.now_ms)
+                except Exception:
+                    task.take_calls()  # a test can continue, without the results of the failed record
+                    task.take_results()
+                    raise
                 waiting.extend(self._results(task))
 
     def _results(self, task: Task) -> list[Output]:
         if task.has_calls:
-            asyncio.run(finish_calls(task, self._settings))
+            asyncio.run(finish_calls(task))
         outputs, changes = task.take_results()
         return outputs + [Output(name.topic, 0, key, value, time) for name, key, value, time in changes]
 

@@ -4,6 +4,8 @@ from collections.abc import Callable
 from heapq import heappop, heappush
 from itertools import count
 
+from ottla.streams.state.segments import TIME_MAX
+
 TimerCallback = Callable[[int], object]
 """Called with the current time in milliseconds."""
 
@@ -15,14 +17,12 @@ class Timers:
         self._due: list[tuple[int, int, int, TimerCallback]] = []
         """Next time, number, interval and function, the earliest first."""
         self._numbers = count()
-
-    @property
-    def next_ms(self) -> int | None:
+        self.next_ms = TIME_MAX
         """The next time to call `run`."""
-        return self._due[0][0] if self._due else None
 
     def add(self, first_ms: int, interval_ms: int, function: TimerCallback) -> None:
         heappush(self._due, (first_ms, next(self._numbers), interval_ms, function))
+        self.next_ms = self._due[0][0]
 
     def run(self, now_ms: int) -> None:
         """Call all functions that are due."""
@@ -30,4 +30,5 @@ class Timers:
             time_ms, number, interval_ms, function = heappop(self._due)
             following = time_ms + ((now_ms - time_ms) // interval_ms + 1) * interval_ms
             heappush(self._due, (following, number, interval_ms, function))
+            self.next_ms = self._due[0][0]
             function(now_ms)

@@ -16,6 +16,8 @@ Process = Callable[[Any, Any, int], None]
 """Processes a record: its key, its value, and its timestamp in milliseconds."""
 Start = Callable[["ProcessorContext"], Process]
 """Starts a processor in one task. Returns the function that processes its records."""
+Encode = Callable[[Any, Any], tuple[bytes | None, bytes | None]]
+"""Returns the bytes of a key and a value."""
 Extractor = Callable[[Any], int | datetime]
 """Returns the timestamp of a decoded `ConsumerRecord`."""
 Partitioner = Callable[[Any, Any], int]
@@ -59,6 +61,12 @@ class ProcessorContext(Protocol):
 
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         """Call an asynchronous function after the current records, and then `finish` with its result."""
+
+    def isolate(self, process: Process, encode: Encode) -> Process:
+        """Wrap `process` for results that were held back, so that a failed one can be skipped on its own.
+
+        Otherwise, each record that releases this result would be skipped. `encode` is for its dead letter.
+        """
 
     def drop(self) -> None:
         """Count a record that the processor can't use, because it is late or lacks a key or value."""

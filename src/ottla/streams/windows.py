@@ -28,6 +28,11 @@ class TimeWindows:
             if self.advance > self.size:
                 raise ValueError("advance is longer than size, so some records would be in no window.")
 
+    @property
+    def closing_delay_ms(self) -> int:
+        """How long after its end a window closes."""
+        return milliseconds(self.grace)
+
     def starts(self, timestamp: int) -> Iterator[int]:
         """Return the start of each window that contains a record with this timestamp."""
         size_ms, advance_ms = self._sizes_ms
@@ -51,6 +56,11 @@ class SlidingWindows:
         check_positive(self.difference, "difference")
         grace_milliseconds(self.grace)
 
+    @property
+    def closing_delay_ms(self) -> int:
+        """How long after its end a window closes."""
+        return milliseconds(self.grace)
+
 
 @dataclass(frozen=True)
 class SessionWindows:
@@ -62,6 +72,14 @@ class SessionWindows:
     def __post_init__(self) -> None:
         check_positive(self.gap, "gap")
         grace_milliseconds(self.grace)
+
+    @property
+    def closing_delay_ms(self) -> int:
+        """How long after its end a window closes."""
+        return milliseconds(self.gap + self.grace)
+
+
+Windows = TimeWindows | SlidingWindows | SessionWindows
 
 
 @dataclass(frozen=True)
@@ -102,7 +120,7 @@ def check_positive(duration: timedelta, name: str) -> None:
 
 def check_are_windows(windows: object) -> None:
     """Raise TypeError if `windows` is something else, such as a duration."""
-    if not isinstance(windows, TimeWindows | SlidingWindows | SessionWindows):
+    if not isinstance(windows, Windows):
         raise TypeError(
             f"{windows!r} is no kind of windows. Pass TimeWindows, SlidingWindows or SessionWindows, such as "
             "TimeWindows(timedelta(minutes=5))."

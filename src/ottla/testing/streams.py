@@ -14,7 +14,7 @@ from ottla.sim.world import SimWorld
 from ottla.streams.app import App
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
 from ottla.streams.queries.views import ReadableStore, StoreView
-from ottla.streams.task import Output
+from ottla.streams.results import Output
 from ottla.streams.test_driver import Driver
 from ottla.streams.windows import milliseconds
 

@@ -113,6 +113,11 @@ public class Topologies {
         return Materialized.<String, V, WindowStore<Bytes, byte[]>>as(name).withKeySerde(TEXT).withValueSerde(value);
     }
 
+    /** With the default retention, Kafka Streams deletes many windows before it has passed on their final results. */
+    static <V> Materialized<String, V, WindowStore<Bytes, byte[]>> keptWindows(String name, Serde<V> value) {
+        return windows(name, value).withRetention(Duration.ofHours(1));
+    }
+
     static <V> Materialized<String, V, SessionStore<Bytes, byte[]>> sessions(String name, Serde<V> value) {
         return Materialized.<String, V, SessionStore<Bytes, byte[]>>as(name).withKeySerde(TEXT).withValueSerde(value);
     }
@@ -289,6 +294,18 @@ public class Topologies {
         TOPOLOGIES.put("session", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(30), ms(50)))
             .count(sessions("counts", Serdes.Long())), Serdes.Long()));
+        TOPOLOGIES.put("tumbling_on_close", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
+            .windowedBy(TimeWindows.ofSizeWithNoGrace(ms(100))).emitStrategy(EmitStrategy.onWindowClose())
+            .count(keptWindows("counts", Serdes.Long())), Serdes.Long()));
+        TOPOLOGIES.put("hopping_on_close", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
+            .windowedBy(TimeWindows.ofSizeAndGrace(ms(100), ms(50)).advanceBy(ms(40)))
+            .emitStrategy(EmitStrategy.onWindowClose()).reduce(Topologies::both, keptWindows("all", TEXT)), TEXT));
+        TOPOLOGIES.put("sliding_on_close", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
+            .windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(60), ms(50)))
+            .emitStrategy(EmitStrategy.onWindowClose()).count(keptWindows("counts", Serdes.Long())), Serdes.Long()));
+        TOPOLOGIES.put("session_on_close", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
+            .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(30), ms(50)))
+            .emitStrategy(EmitStrategy.onWindowClose()).count(sessions("counts", Serdes.Long())), Serdes.Long()));
         TOPOLOGIES.put("session_reduce", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(150), ms(400)))
             .reduce(Topologies::both, sessions("all", TEXT)), TEXT));

@@ -449,6 +449,30 @@ def session(app: App) -> None:
 
 
 @topology
+def tumbling_on_close(app: App) -> None:
+    windowed = app.stream(LEFT).group_by_key().windowed_by(TimeWindows(ms(100)), emit="close")
+    write_windows(windowed.count("counts"), COUNTS)
+
+
+@topology
+def hopping_on_close(app: App) -> None:
+    windows = TimeWindows(ms(100), advance=ms(40), grace=ms(50))
+    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, emit="close").reduce("all", both), OUT)
+
+
+@topology
+def sliding_on_close(app: App) -> None:
+    windows = SlidingWindows(ms(60), grace=ms(50))
+    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, emit="close").count("counts"), COUNTS)
+
+
+@topology
+def session_on_close(app: App) -> None:
+    windows = SessionWindows(ms(30), grace=ms(50))
+    write_windows(app.stream(LEFT).group_by_key().windowed_by(windows, emit="close").count("counts"), COUNTS)
+
+
+@topology
 def session_reduce(app: App) -> None:
     windowed = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(150), grace=ms(400)))
     write_windows(windowed.reduce("all", both), OUT)

@@ -20,8 +20,8 @@ from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, 
 from ottla.sim.streams.rounds import split_into_rounds
 from ottla.sim.world import SimWorld
 from ottla.streams.queries.views import ReadableStore
+from ottla.streams.results import Output
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.task import Output
 from ottla.streams.topology import Topology
 
 _FOREVER_MS: Final = str(2**50)

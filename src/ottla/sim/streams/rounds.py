@@ -7,7 +7,7 @@ the order of the test, as `TopologyTestDriver` does, so that the test can expect
 from collections.abc import Sequence
 from random import Random
 
-from ottla.streams.task import Output
+from ottla.streams.results import Output
 from ottla.streams.topology import ChoosingSink, Sink, Topology
 
 

@@ -54,7 +54,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> Start:
     def start(context: ProcessorContext) -> Process:
         forward, sends_old = context.forward, values.sends_old
         store: KeyValueStore[Any, Any] = context.store(values.store)
-        forward_expired(store, forward)
+        forward_expired(store, context)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None or value is None:

@@ -60,6 +60,7 @@ def join_after_grace(table: Values, function: Join, buffer: str, grace_ms: int, 
     def start(context: ProcessorContext) -> Process:
         join = start_join(context)
         waiting: RecordBuffer[Any, Any] = context.store(buffer)
+        release = context.isolate(join, waiting.encode)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None or value is None or timestamp < waiting.latest_ms - grace_ms:
@@ -69,7 +70,7 @@ def join_after_grace(table: Values, function: Join, buffer: str, grace_ms: int, 
             waiting.add(key, value, timestamp, headers)
             for record in waiting.until(waiting.latest_ms - grace_ms):
                 context.set_headers(record.headers)
-                join(record.key, record.value, record.timestamp)
+                release(record.key, record.value, record.timestamp)
                 waiting.remove(record)
             context.set_headers(headers)
 

@@ -3,6 +3,7 @@
 from typing import Any
 
 from ottla.streams.processors.aggregating import Aggregation
+from ottla.streams.processors.emitting import StartEmitter
 from ottla.streams.state.key_value import Timestamped
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.state.windows import WindowStore
@@ -11,24 +12,25 @@ from ottla.streams.topology import Process, ProcessorContext, Start
 from ottla.streams.windows import SlidingWindows, milliseconds
 
 
-def aggregate_sliding(values: StoredValues, windows: SlidingWindows, aggregation: Aggregation) -> Start:
+def aggregate_sliding(
+    values: StoredValues, windows: SlidingWindows, start_emitter: StartEmitter, aggregation: Aggregation
+) -> Start:
     """Combine the values of each key and sliding window.
 
     A window ends at each record, and another one starts right after each record that is not the last one.
     Records without a key or value, and late ones, are skipped.
     """
-    difference_ms, grace_ms = milliseconds(windows.difference), milliseconds(windows.grace)
+    difference_ms = milliseconds(windows.difference)
 
     def start(context: ProcessorContext) -> Process:
-        sliding = _SlidingAggregate(context, values, difference_ms, aggregation)
-        latest = context.saved_time(f"{values.store}/{aggregation.stream}")
+        emitter = start_emitter(context)
+        sliding = _SlidingAggregate(context, emitter.forward_change, values, difference_ms, aggregation)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None or value is None:
                 context.drop()
                 return
-            latest.ms = max(latest.ms, timestamp)
-            sliding.closed_ms = latest.ms - grace_ms
+            sliding.closed_ms = emitter.advance(timestamp)
             if timestamp + difference_ms < sliding.closed_ms:
                 context.drop()
                 return
@@ -49,9 +51,14 @@ class _SlidingAggregate:
     """
 
     def __init__(
-        self, context: ProcessorContext, values: StoredValues, difference_ms: int, aggregation: Aggregation
+        self,
+        context: ProcessorContext,
+        forward: Process,
+        values: StoredValues,
+        difference_ms: int,
+        aggregation: Aggregation,
     ) -> None:
-        self._forward, self._sends_old = context.forward, values.sends_old
+        self._forward, self._sends_old = forward, values.sends_old
         self._difference_ms, self._aggregation = difference_ms, aggregation
         self._store: WindowStore[Any, Any] = context.store(values.store)
         self.closed_ms = 0

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from ottla.streams.state.segments import TIME_MAX
@@ -82,6 +83,15 @@ class _Side:
             """The latest timestamp of both streams."""
             self._earliest = context.saved_time(f"{join.unmatched}/earliest")
             """The timestamp of the unmatched record that expires next, or TIME_MAX if there is none."""
+            if self._earliest.ms == TIME_MAX and any(self._unmatched.items()):
+                self._earliest.ms = -1  # the application has run in Java meanwhile
+            self._release = {
+                side: context.isolate(
+                    partial(self._forward_unmatched, is_left=side),
+                    partial(self._unmatched.encode, is_left=side),
+                )
+                for side in (True, False)
+            }
 
     def process(self, key: Any, value: Any, timestamp: int) -> None:
         unmatched = self._unmatched
@@ -128,9 +138,11 @@ class _Side:
                 waiting.add(record.is_left)
                 continue
             for value in values:
-                joined = self._join.function(*((value, None) if record.is_left else (None, value)))
-                self._forward(record.key, joined, record.timestamp)
+                self._release[record.is_left](record.key, value, record.timestamp)
             unmatched.remove(record, now_ms)
+
+    def _forward_unmatched(self, key: Any, value: Any, timestamp: int, *, is_left: bool) -> None:
+        self._forward(key, self._join.function(*((value, None) if is_left else (None, value))), timestamp)
 
     def _combine(self, value: Any, other: Any) -> Any:
         return self._join.function(*((value, other) if self._is_left else (other, value)))

@@ -4,6 +4,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any, Literal, NamedTuple
 
 from ottla.streams.failures import BufferFull
+from ottla.streams.processors.idling import IdleTimer
+from ottla.streams.processors.tables import isolated_forward
 from ottla.streams.state.pending import PendingChange, PendingStore
 from ottla.streams.topology import Process, ProcessorContext, Start
 
@@ -11,15 +13,24 @@ WhenFull = Literal["fail", "emit"]
 
 
 class Bound(NamedTuple):
-    """How many changes a task holds back at most, and what it does with more."""
+    """How much a task holds back at most, and what it does with more."""
 
-    max_records: int
+    max_records: int | None
+    max_bytes: int | None
     when_full: WhenFull
 
+    @property
+    def has_limit(self) -> bool:
+        return self.max_records is not None or self.max_bytes is not None
 
-def suppress(
-    store_name: str, wait_ms: int, idle_ms: int | None, bound: Bound | None, *, is_final: bool
-) -> Start:
+    def exceeded_by(self, records: int, size_bytes: int) -> Literal["records", "bytes"] | None:
+        """Return which limit is exceeded, if any."""
+        if self.max_records is not None and records > self.max_records:
+            return "records"
+        return "bytes" if self.max_bytes is not None and size_bytes > self.max_bytes else None
+
+
+def suppress(store_name: str, wait_ms: int, idle_ms: int | None, bound: Bound, *, is_final: bool) -> Start:
     """Hold back the changes of each key for `wait_ms` after the first one, and then pass on the latest.
 
     With `is_final`, keys are windows, and the waiting time starts at their end. Time is measured by the
@@ -39,40 +50,39 @@ class _Suppression:
         store_name: str,
         wait_ms: int,
         idle_ms: int | None,
-        bound: Bound | None,
+        bound: Bound,
         *,
         is_final: bool,
     ) -> None:
         self._context, self._wait_ms, self._is_final = context, wait_ms, is_final
         self._pending: PendingStore[Any, Any] = context.store(store_name)
         self._store_name, self._bound = store_name, bound
-        if bound is not None:
+        if bound.has_limit:
             self._pending.start_counting()
         self._latest = context.saved_time(store_name)
         """The latest timestamp of all records."""
-        self._silent_ms = -1
-        """How long no record has arrived, or -1 if one arrived since the last call of `_pass_time`."""
-        if idle_ms is not None:
-            self._idle_ms = idle_ms
-            context.call_every(idle_ms, self._pass_time, "wall")
+        self._idle = IdleTimer(context, idle_ms, self._on_idle)
+        self._forward = isolated_forward(context, *self._pending.serdes)
 
     def process(self, key: Any, change: tuple[Any, Any], timestamp: int) -> None:
-        self._latest.ms, self._silent_ms = max(self._latest.ms, timestamp), -1
+        self._latest.ms = max(self._latest.ms, timestamp)
+        self._idle.reset()
         if not self._is_final:
             self._pending.put(key, change, timestamp, timestamp, self._context.headers())
         elif key.end_ms > self._pending.closed_ms:
             self._pending.put(key, (change[0], None), key.end_ms, timestamp, self._context.headers())
         self._pass_on(self._pending.until(self._latest.ms - self._wait_ms), timestamp)
-        if self._bound is not None:
-            self._pass_on(self._excess(self._bound), timestamp)
+        if self._bound.has_limit:
+            self._pass_on(self._excess(), timestamp)
 
-    def _excess(self, bound: Bound) -> Iterator[tuple[Any, PendingChange[Any]]]:
+    def _excess(self) -> Iterator[tuple[Any, PendingChange[Any]]]:
         """Yield the oldest change while there are too many. The caller removes each. Raises BufferFull."""
-        while self._pending.count > bound.max_records:
-            if bound.when_full == "fail":
+        while unit := self._bound.exceeded_by(*self._pending.size):
+            if self._bound.when_full == "fail":
+                limit = self._bound.max_records if unit == "records" else self._bound.max_bytes
                 raise BufferFull(
-                    f"{self._store_name} holds back more than {bound.max_records} records. Increase "
-                    "max_records of its suppress step."
+                    f"{self._store_name} holds back more than {limit} {unit}. Increase max_{unit} of its "
+                    "suppress step."
                 )
             yield self._pending.oldest()
 
@@ -82,17 +92,12 @@ class _Suppression:
         for key, change in changes:
             if change.new is not None or not self._is_final:  # a final result is not a deletion
                 self._context.set_headers(change.headers)
-                self._context.forward(key, (change.new, change.old), change.timestamp)
+                self._forward(key, (change.new, change.old), change.timestamp)
             self._pending.remove(key, now_ms)
         self._context.set_headers(headers)
 
-    def _pass_time(self, _: int) -> None:
-        """Called every `idle_ms`: continue with the time of the clock if no record has arrived."""
-        if self._silent_ms < 0:
-            self._silent_ms = 0
-            return
-        self._silent_ms += self._idle_ms
-        now_ms = self._latest.ms + self._silent_ms
+    def _on_idle(self, idle_ms: int) -> None:
+        now_ms = self._latest.ms + idle_ms
         until_ms = now_ms - self._wait_ms
         if any(self._pending.until(until_ms)):
             if self._is_final:

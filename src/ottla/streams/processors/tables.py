@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
+from ottla.client.serde import Serde, nullable
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.key_value import KeyValueStore
 from ottla.streams.state.versions import VersionedStore
@@ -16,9 +17,16 @@ class LateChange(Change):
     """A change of a versioned table whose key already has a later value (KIP-914)."""
 
 
-def forward_expired(store: KeyValueStore[Any, Any], forward: Process) -> None:
+def isolated_forward(context: ProcessorContext, key: Serde[Any], value: Serde[Any]) -> Process:
+    """Return the function that forwards changes that were held back. See `ProcessorContext.isolate`."""
+    serialize = nullable(value).serialize
+    return context.isolate(context.forward, lambda each, change: (key.serialize(each), serialize(change[0])))
+
+
+def forward_expired(store: KeyValueStore[Any, Any], context: ProcessorContext) -> None:
     """Forward a deletion for each key that expires."""
     if isinstance(store, ExpiringStore):
+        forward = isolated_forward(context, *store.formats)
         store.on_expired = lambda key, old, timestamp: forward(key, (None, old), timestamp)
 
 
@@ -29,7 +37,7 @@ def read_table(values: SourceValues) -> Start:
         forward = context.forward
         store: KeyValueStore[Any, Any] | None = None if values.store is None else context.store(values.store)
         if store is not None:
-            forward_expired(store, forward)
+            forward_expired(store, context)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None:

@@ -63,5 +63,8 @@ class RecordBuffer(LoggedStore, Generic[K, V]):
                 id_, self._key.deserialize(key), self._value.deserialize(value), timestamp, headers
             )
 
+    def encode(self, key: K, value: V) -> tuple[bytes | None, bytes | None]:
+        return self._key.serialize(key), self._value.serialize(value)
+
     def remove(self, record: BufferedRecord[K, V]) -> None:
         self._change(record.id, None, record.timestamp)

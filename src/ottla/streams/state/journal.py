@@ -17,7 +17,7 @@ class Reloadable(Protocol):
 
 
 class Journal:
-    """The state of a task, which also remembers the old value of each change since `begin`."""
+    """The state of a task, which also remembers the old value of each change since the last commit."""
 
     def __init__(self, state: TaskState) -> None:
         self._state = state
@@ -38,18 +38,18 @@ class Journal:
     def storage(self, store: str) -> Storage:
         return _JournaledStorage(self, self._state.storage(store))
 
-    def begin(self) -> None:
-        """Start a new record. Earlier changes can no longer be undone."""
-        self.old_values.clear()
+    def savepoint(self) -> int:
+        """Return the argument with which `undo` restores the current state, until the next commit."""
+        return len(self.old_values)
 
-    def undo(self) -> None:
-        """Restore the state at the last `begin`."""
-        for storage, key, value in reversed(self.old_values):
+    def undo(self, savepoint: int) -> None:
+        """Undo the changes since a savepoint."""
+        while len(self.old_values) > savepoint:
+            storage, key, value = self.old_values.pop()
             if value is None:
                 storage.delete(key)
             else:
                 storage.put(key, value)
-        self.old_values.clear()
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         self.old_values.clear()

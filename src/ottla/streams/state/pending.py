@@ -23,8 +23,9 @@ _CLOSED: Final = b""
 """The key of `closed_ms` in the changelog."""
 _CHANGE: Final = b"\0"
 """Before the keys of changes in the changelog."""
-_COUNTER: Final = b"\2"
-"""The key of a counter: changes added minus changes removed. It is stored so that `Journal` can undo it."""
+_SIZE_KEY: Final = b"\2"
+"""The key of `size`. It is in the storage so that `Journal` can undo its changes."""
+_SIZE: Final = Struct(">qq")
 
 
 class PendingChange(NamedTuple, Generic[V]):
@@ -49,8 +50,7 @@ class PendingStore(LoggedStore, Generic[K, V]):
         super().__init__(storage, log)
         self._key, self._value = key, value
         self._changes = TimeOrderedStorage(storage)
-        self._uncounted: int | None = None
-        """The number of changes minus the counter, or None before `start_counting`."""
+        self.serdes, self._is_counting = (key, value), False
 
     def get(self, key: K) -> PendingChange[V] | None:
         data = self._changes.get(self._key.serialize(key) or b"")
@@ -71,25 +71,25 @@ class PendingStore(LoggedStore, Generic[K, V]):
         if before is not None:
             start_ms = TIMESTAMP.unpack_from(before)[0]
             _, old, _ = _CONTENT.decode(before[_TIMES.size :])
-        elif self._uncounted is not None:
-            self._add_to_counter(1)
         data = _TIMES.pack(start_ms, timestamp) + msgpack.encode((new, old, headers))
-        self._change(_CHANGE + key_bytes, data, timestamp)
+        self._replace(key_bytes, data, timestamp)
 
     def remove(self, key: K, timestamp: int) -> None:
-        self._change(_CHANGE + (self._key.serialize(key) or b""), None, timestamp)
-        if self._uncounted is not None:
-            self._add_to_counter(-1)
+        self._replace(self._key.serialize(key) or b"", None, timestamp)
 
     def start_counting(self) -> None:
-        """Count the restored changes, and keep `count` up to date from now on."""
-        self._uncounted = sum(1 for _ in self._changes.range()) - self._counter()
+        """Count the restored changes, and keep `size` up to date from now on."""
+        records = size_bytes = 0
+        for key, data in self._changes.range():
+            records, size_bytes = records + 1, size_bytes + len(key) + len(data)
+        self._storage.put(_SIZE_KEY, _SIZE.pack(records, size_bytes))
+        self._is_counting = True
 
     @property
-    def count(self) -> int:
-        """The number of changes."""
-        assert self._uncounted is not None, "start_counting is called first"
-        return self._uncounted + self._counter()
+    def size(self) -> tuple[int, int]:
+        """The number of changes, and their bytes: keys, old and new values, headers and times."""
+        assert self._is_counting, "start_counting is called first"
+        return _SIZE.unpack(self._storage.get(_SIZE_KEY) or b"")
 
     def oldest(self) -> tuple[K, PendingChange[V]]:
         """Return the change with the earliest `start_ms`. The store must not be empty."""
@@ -119,11 +119,14 @@ class PendingStore(LoggedStore, Generic[K, V]):
         else:
             self._changes.put(key[1:], value)
 
-    def _counter(self) -> int:
-        return int(self._storage.get(_COUNTER) or 0)
-
-    def _add_to_counter(self, added: int) -> None:
-        self._storage.put(_COUNTER, b"%d" % (self._counter() + added))
+    def _replace(self, key: bytes, data: bytes | None, timestamp: int) -> None:
+        if self._is_counting:
+            records, size_bytes = self.size
+            for sign, each in ((-1, self._changes.get(key)), (1, data)):
+                if each is not None:
+                    records, size_bytes = records + sign, size_bytes + sign * (len(key) + len(each))
+            self._storage.put(_SIZE_KEY, _SIZE.pack(records, size_bytes))
+        self._change(_CHANGE + key, data, timestamp)
 
     def _read(self, data: bytes) -> PendingChange[V]:
         start_ms, timestamp = _TIMES.unpack_from(data)

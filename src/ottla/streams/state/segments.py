@@ -25,30 +25,31 @@ class Segments:
         """Read the latest time from the storage. Called again after changes were undone."""
         latest = self._storage.get(_LATEST)
         self._latest_ms = -1 if latest is None else int.from_bytes(latest)
-        self._first_live_ms = max(0, self._latest_ms - self._retention_ms + 1)
+        self.first_live_ms = max(0, self._latest_ms - self._retention_ms + 1)
+        """Entries before this time have expired."""
 
     def get(self, time_ms: int, key: bytes) -> bytes | None:
-        return self._storage.get(self._prefix(time_ms) + key) if time_ms >= self._first_live_ms else None
+        return self._storage.get(self._prefix(time_ms) + key) if time_ms >= self.first_live_ms else None
 
     def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
         """Set a value, or delete it with None."""
         if time_ms > self._latest_ms:
-            before, self._latest_ms = self._first_live_ms, time_ms
+            before, self._latest_ms = self.first_live_ms, time_ms
             self._storage.put(_LATEST, time_ms.to_bytes(8))
-            self._first_live_ms = max(0, time_ms - self._retention_ms + 1)
-            if before // self._segment_ms < self._first_live_ms // self._segment_ms:
+            self.first_live_ms = max(0, time_ms - self._retention_ms + 1)
+            if before // self._segment_ms < self.first_live_ms // self._segment_ms:
                 self._expire()
         key_bytes = self._prefix(time_ms) + key
         if value is None:
             self._storage.delete(key_bytes)
-        elif time_ms >= self._first_live_ms:
+        elif time_ms >= self.first_live_ms:
             self._storage.put(key_bytes, value)
 
     def range(
         self, from_ms: int, to_ms: int, start: bytes = b"", end: bytes | None = None
     ) -> Iterator[tuple[bytes, bytes]]:
         """Iterate from the key `start` to before `end` in each segment of this period, the oldest first."""
-        first, last = max(from_ms, self._first_live_ms), min(to_ms, self._latest_ms)
+        first, last = max(from_ms, self.first_live_ms), min(to_ms, self._latest_ms)
         for time_ms in range(first - first % self._segment_ms, last + 1, self._segment_ms):
             prefix = self._prefix(time_ms)
             after = self._prefix(time_ms + self._segment_ms) if end is None else prefix + end
@@ -56,11 +57,11 @@ class Segments:
                 yield key_bytes[_SEGMENT.size :], value
 
     def is_live(self, time_ms: int) -> bool:
-        return time_ms >= self._first_live_ms
+        return time_ms >= self.first_live_ms
 
     def _prefix(self, time_ms: int) -> bytes:
         return _SEGMENT.pack(time_ms // self._segment_ms)
 
     def _expire(self) -> None:
-        for key_bytes, _ in self._storage.range(self._prefix(0), self._prefix(self._first_live_ms)):
+        for key_bytes, _ in self._storage.range(self._prefix(0), self._prefix(self.first_live_ms)):
             self._storage.delete(key_bytes)

@@ -28,12 +28,17 @@ class SessionStore(Generic[K, V]):
         self._key, self._value, self._log = key, value, log
         self.formats = key, value
         self._segments = Segments(storage, retention_ms)
-        self.reload = self._segments.reload
+
+    def reload(self) -> None:
+        """Called after changes were undone."""
+        self._segments.reload()
 
     def get(self, session: Windowed[K]) -> Timestamped[V] | None:
-        key, start_ms, end_ms = session
-        found = (value for each, value in self.find(key, end_ms, start_ms) if each == session)
-        return next((Timestamped(value, end_ms) for value in found), None)
+        return self._get(self._key.serialize(session.key) or b"", session.start_ms, session.end_ms)
+
+    def _get(self, key: bytes, start_ms: int, end_ms: int) -> Timestamped[V] | None:
+        found = self._segments.get(end_ms, key + _SUFFIX.pack(end_ms, start_ms))
+        return None if found is None else Timestamped(self._value.deserialize(found), end_ms)
 
     def put(self, session: Windowed[K], value: V | None, timestamp: int) -> None:
         """Set the value of a session, or delete it with None."""
@@ -44,16 +49,15 @@ class SessionStore(Generic[K, V]):
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         """Apply a record of the changelog."""
-        end_ms, _ = _SUFFIX.unpack_from(key, len(key) - _SUFFIX.size)
+        _, _, end_ms = split_session_key(key)
         self._segments.put(end_ms, key, value)
 
     def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
         """Iterate over all sessions that overlap this period."""
         for key_bytes, value in self._segments.range(from_ms, TIME_MAX):
-            end_ms, start_ms = _SUFFIX.unpack_from(key_bytes, len(key_bytes) - _SUFFIX.size)
+            key, start_ms, end_ms = split_session_key(key_bytes)
             if from_ms <= end_ms and start_ms <= to_ms and self._segments.is_live(end_ms):
-                key = self._key.deserialize(key_bytes[: -_SUFFIX.size])
-                yield Windowed(key, start_ms, end_ms), self._value.deserialize(value)
+                yield Windowed(self._key.deserialize(key), start_ms, end_ms), self._value.deserialize(value)
 
     def find(self, key: K, ends_from_ms: int, starts_to_ms: int) -> Iterator[tuple[Windowed[K], V]]:
         """Iterate over sessions of `key`, the earliest end first.
@@ -63,6 +67,12 @@ class SessionStore(Generic[K, V]):
         prefix = self._key.serialize(key) or b""
         start, end = prefix + _SUFFIX.pack(max(ends_from_ms, 0), 0), prefix + _SUFFIX.pack(TIME_MAX, TIME_MAX)
         for key_bytes, value in self._segments.range(ends_from_ms, TIME_MAX, start, end):
-            end_ms, start_ms = _SUFFIX.unpack_from(key_bytes, len(key_bytes) - _SUFFIX.size)
+            _, start_ms, end_ms = split_session_key(key_bytes)
             if len(key_bytes) == len(start) and start_ms <= starts_to_ms and self._segments.is_live(end_ms):
                 yield Windowed(key, start_ms, end_ms), self._value.deserialize(value)
+
+
+def split_session_key(key_bytes: bytes) -> tuple[bytes, int, int]:
+    """Return the key of the records, and start and end of the session, from a key of the changelog."""
+    end_ms, start_ms = _SUFFIX.unpack_from(key_bytes, len(key_bytes) - _SUFFIX.size)
+    return key_bytes[: -_SUFFIX.size], start_ms, end_ms

@@ -53,6 +53,9 @@ class UnmatchedStore(LoggedStore, Generic[K]):
             key = self._key.deserialize(key_bytes[_PREFIX.size :])
             yield TimestampedKey(timestamp, is_left, key), list(self._read(value, self._values[is_left]))
 
+    def encode(self, key: K, value: Any, *, is_left: bool) -> tuple[bytes | None, bytes | None]:
+        return self._key.serialize(key), self._values[is_left].serialize(value)
+
     def _bytes(self, key: TimestampedKey[K]) -> bytes:
         return _PREFIX.pack(key.timestamp, key.is_left) + (self._key.serialize(key.key) or b"")
 

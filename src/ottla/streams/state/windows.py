@@ -36,7 +36,6 @@ class WindowStore(Generic[K, V]):
         self._key, self._value, self._log, self._size_ms = key, value, log, size_ms
         self.formats = key, value
         self._segments, self._keeps_duplicates = Segments(storage, retention_ms), keeps_duplicates
-        self.reload = self._segments.reload
         self._number = 0
         if keeps_duplicates:
             keys = (key_bytes for key_bytes, _ in self._segments.range(0, TIME_MAX))
@@ -44,10 +43,16 @@ class WindowStore(Generic[K, V]):
                 (_SUFFIX.unpack_from(key_bytes, len(key_bytes) - 12)[1] for key_bytes in keys), default=0
             )
 
+    def reload(self) -> None:
+        """Called after changes were undone."""
+        self._segments.reload()
+
     def get(self, window: Windowed[K]) -> Timestamped[V] | None:
         """Return the value of a window, in a store without duplicates."""
-        key, start_ms, _ = window
-        found = self._segments.get(start_ms, (self._key.serialize(key) or b"") + _SUFFIX.pack(start_ms, 0))
+        return self._get(self._key.serialize(window.key) or b"", window.start_ms)
+
+    def _get(self, key: bytes, start_ms: int) -> Timestamped[V] | None:
+        found = self._segments.get(start_ms, key + _SUFFIX.pack(start_ms, 0))
         return None if found is None else self._read(found)
 
     def put(self, key: K, value: V | None, start_ms: int, timestamp: int) -> None:
@@ -94,6 +99,11 @@ class WindowStore(Generic[K, V]):
 
     def _read(self, value: bytes) -> Timestamped[V]:
         return Timestamped(self._value.deserialize(value[8:]), TIMESTAMP.unpack_from(value)[0])
+
+
+def split_window_key(key_bytes: bytes) -> tuple[bytes, int]:
+    """Return the key of the records and the start of the window, from a key of the changelog."""
+    return key_bytes[: -_SUFFIX.size], _start(key_bytes)
 
 
 def _start(key_bytes: bytes) -> int:

@@ -1,0 +1,94 @@
+"""Closes windows, and passes on their results: at each change, or once when they close (KIP-825)."""
+
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any, Literal, NamedTuple, get_args
+
+from ottla.client.serde import Serde
+from ottla.link.settings import check_choice
+from ottla.streams.processors.idling import IdleTimer
+from ottla.streams.processors.tables import isolated_forward
+from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
+from ottla.streams.topology import Process, ProcessorContext
+from ottla.streams.windows import TimeWindows, Windows, check_positive, milliseconds
+
+EmitOn = Literal["update", "close"]
+
+
+class Emit(NamedTuple):
+    """When an aggregation of windows passes on its results."""
+
+    on_close: bool = False
+    idle_ms: int | None = None
+    """After this time without records, windows close by the clock."""
+
+
+def checked_emit(emit: EmitOn, idle: timedelta | None) -> Emit:
+    """Return the arguments of `windowed_by` as one value. Raises ValueError."""
+    check_choice("emit", emit, get_args(EmitOn))
+    if idle is None:
+        return Emit(emit == "close")
+    if emit != "close":
+        raise ValueError("idle needs emit='close'. Otherwise, results do not wait for their window to close.")
+    check_positive(idle, "idle")
+    return Emit(on_close=True, idle_ms=milliseconds(idle))
+
+
+StartEmitter = Callable[[ProcessorContext], "Emitter"]
+
+
+class Emitter:
+    """Passes on each change of a window."""
+
+    def __init__(self, context: ProcessorContext, name: str, windows: Windows) -> None:
+        """`name` is that of the saved time. It is the name of the store, as in Kafka Streams."""
+        self._closed, self._delay_ms = context.saved_time(name), windows.closing_delay_ms
+        self.forward_change: Process = context.forward
+
+    def advance(self, timestamp: int) -> int:
+        """Called before a record is aggregated. Returns the time up to which windows are closed."""
+        closed = self._closed
+        if timestamp - self._delay_ms > closed.ms:
+            closed.ms = timestamp - self._delay_ms
+        return closed.ms
+
+
+class FinalEmitter(Emitter):
+    """Passes on only the final result of each window."""
+
+    def __init__(
+        self, context: ProcessorContext, name: str, windows: Windows, key: Serde[Any], idle_ms: int | None
+    ) -> None:
+        """`key` is the format of the windows, for dead letters."""
+        super().__init__(context, name, windows)
+        self._store: ClosingWindowStore[Any, Any] | ClosingSessionStore[Any, Any] = context.store(name)
+        self.forward_change = lambda _window, _change, _timestamp: None
+        self._forward_final = isolated_forward(context, key, self._store.formats[1])
+        self._extra_ms = 1 if isinstance(windows, TimeWindows) else 0
+        """`TimeWindows` do not include their end, so they close one millisecond earlier than the others."""
+        self._idle = IdleTimer(context, idle_ms, self._on_idle)
+        self._latest = context.saved_time(f"{name}/latest")
+        """The latest timestamp of all records. The clock continues from it."""
+        # A restoration adds windows to the index whose results were passed on before.
+        self._store.index.remove_before(self._closed.ms + self._extra_ms)
+
+    def advance(self, timestamp: int) -> int:
+        self._idle.reset()
+        self._latest.ms = max(self._latest.ms, timestamp)
+        closed_ms = super().advance(timestamp)
+        self._forward_closed(closed_ms)
+        return closed_ms
+
+    def _on_idle(self, idle_ms: int) -> None:
+        closed_ms = self._latest.ms + idle_ms - self._delay_ms
+        if self._store.index.first_end_ms < closed_ms + self._extra_ms:
+            self._closed.ms = max(self._closed.ms, closed_ms)
+            self._forward_closed(closed_ms)
+
+    def _forward_closed(self, closed_ms: int) -> None:
+        index, open_ms = self._store.index, closed_ms + self._extra_ms
+        if index.first_end_ms < open_ms:
+            for window, found in self._store.ending_before(open_ms):
+                assert found is not None, "windows leave the index when they are deleted or expire"
+                self._forward_final(window, (found.value, None), found.timestamp)
+            index.remove_before(open_ms)

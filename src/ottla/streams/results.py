@@ -1,0 +1,36 @@
+"""What a task returns to its caller: records to write, changes of stores, and asynchronous calls."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any, NamedTuple
+
+from ottla.link.consumer.record import RawRecord
+from ottla.model.ids import TopicPartition
+from ottla.records.records import Header
+
+
+class Output(NamedTuple):
+    """A record to write. If `partition` is None, the key determines it."""
+
+    topic: str
+    partition: int | None
+    key: bytes | None
+    value: bytes | None
+    timestamp: int
+    headers: Sequence[Header] = ()
+    partition_hash: int | None = None
+    """Replaces the hash of the key: the partition is this number modulo the number of partitions."""
+
+
+Change = tuple[TopicPartition, bytes, bytes | None, int]
+"""A change of a store: its changelog, and key, value and timestamp of the record to write there."""
+
+
+class Call(NamedTuple):
+    """A call of an asynchronous step."""
+
+    key: Any
+    function: Callable[[], Awaitable[Any]]
+    finish: Callable[[Any], None]
+    """Continues with the result."""
+    record: RawRecord
+    """The record that caused the call."""

@@ -1,0 +1,76 @@
+"""Encodes the results of a task, and chooses their topics and partitions."""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, Protocol
+
+from ottla.link.producer.murmur2 import key_hash
+from ottla.records.records import Header
+from ottla.streams.failures import WrongResult
+from ottla.streams.results import Output
+from ottla.streams.state.subscriptions import Response
+from ottla.streams.state.window_keys import SessionSerde, WindowSerde
+from ottla.streams.topology import ChoosingSink, Partitioner, Process, Sink, Topology
+from ottla.streams.types import check_is_topic
+
+
+class _CurrentRecord(Protocol):
+    @property
+    def headers(self) -> Sequence[Header]: ...
+
+
+def start_sink(
+    sink: Sink | ChoosingSink, topology: Topology, current: _CurrentRecord, add: Callable[[Output], None]
+) -> Process:
+    """Return the function that encodes a record, with the `current` headers, and passes it to `add`."""
+    if isinstance(sink, ChoosingSink):
+        return _write_to_chosen(sink, partial(start_sink, topology=topology, current=current, add=add))
+    serialize_key, serialize_value = sink.key.serialize, sink.value.serialize
+    topic = topology.topic(sink.topic)
+    partitioner, new = _partitioner(sink, is_output=topic == sink.topic), tuple.__new__
+
+    def write(key: Any, value: Any, timestamp: int) -> None:
+        try:
+            key_bytes, value_bytes = serialize_key(key), None if value is None else serialize_value(value)
+        except (TypeError, ValueError, AttributeError) as error:
+            raise WrongResult(f"A result for the topic {topic} can't be encoded: {error}") from error
+        partition_hash = None if partitioner is None else partitioner(key, value)
+        partition = value.partition if isinstance(value, Response) else None
+        output = topic, partition, key_bytes, value_bytes, timestamp, current.headers, partition_hash
+        add(new(Output, output))  # takes half the time of `Output(…)`
+
+    return write
+
+
+def _write_to_chosen(sink: ChoosingSink, start: Callable[[Sink], Process]) -> Process:
+    sinks: dict[str, Process] = {}
+
+    def write(key: Any, value: Any, timestamp: int) -> None:
+        topic = sink.choose(key, value)
+        if topic.name not in sinks:
+            check_is_topic(topic)
+            topic.register_blocking()
+            sinks[topic.name] = start(
+                Sink(sink.name, (), topic.name, topic.key, topic.value, sink.partitioner)
+            )
+        sinks[topic.name](key, value, timestamp)
+
+    return write
+
+
+def _partitioner(sink: Sink, *, is_output: bool) -> Partitioner | None:
+    """Return the partitioner of a sink, or None if the producer uses the hash of the key."""
+    if sink.partitioner is not None:
+        return partial(_checked_partition, sink.topic, sink.partitioner)
+    # In output topics, all windows of a key have the same partition. Repartition topics use the full key.
+    if is_output and isinstance(sink.key, WindowSerde | SessionSerde):
+        serialize = sink.key.key.serialize
+        return lambda window, _: key_hash(serialize(window.key) or b"")
+    return None
+
+
+def _checked_partition(topic: str, partitioner: Callable[[Any, Any], object], key: Any, value: Any) -> int:
+    number = partitioner(key, value)
+    if not isinstance(number, int):
+        raise WrongResult(f"The partitioner for the topic {topic} has returned {number!r} instead of an int")
+    return number

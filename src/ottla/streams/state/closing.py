@@ -1,0 +1,106 @@
+"""Stores of windows that also know which windows close next, to pass on their final results."""
+
+from collections.abc import Iterator
+from struct import Struct
+from typing import Any, Final, TypeVar
+
+from ottla.client.serde import Serde
+from ottla.streams.state.key_value import Log, Timestamped
+from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.sessions import SessionStore, split_session_key
+from ottla.streams.state.storage import Storage, StoragePart
+from ottla.streams.state.window_keys import Windowed
+from ottla.streams.state.windows import WindowStore, split_window_key
+
+K = TypeVar("K")
+V = TypeVar("V")
+_TIMES: Final = Struct(">QQ")
+"""End and start of a window. Its key follows."""
+_PART: Final = 0x80
+"""No key of `Segments` begins with this byte."""
+
+
+class WindowIndex:
+    """Windows in the order of their ends. The index needs no changelog: it is restored with its store."""
+
+    def __init__(self, storage: Storage) -> None:
+        self._entries = StoragePart(storage, _PART)
+        self.reload()
+
+    def reload(self) -> None:
+        """Read the earliest end from the storage. Called again after changes were undone."""
+        ends = (_TIMES.unpack_from(entry)[0] for entry, _ in self._entries.range())
+        self.first_end_ms: int = next(ends, TIME_MAX)
+        """No window ends before this time."""
+
+    def update(self, key: bytes, start_ms: int, end_ms: int, *, exists: bool) -> None:
+        """Add or remove a window."""
+        entry = _TIMES.pack(end_ms, start_ms) + key
+        if exists:
+            self._entries.put(entry, b"")
+            self.first_end_ms = min(self.first_end_ms, end_ms)
+        else:
+            self._entries.delete(entry)
+
+    def ending_before(self, time_ms: int) -> Iterator[tuple[bytes, int, int]]:
+        """Iterate over key, start and end of the windows that end before this time, the earliest first."""
+        for entry, _ in self._entries.range(end=_TIMES.pack(time_ms, 0)):
+            end_ms, start_ms = _TIMES.unpack_from(entry)
+            yield entry[_TIMES.size :], start_ms, end_ms
+
+    def remove_before(self, time_ms: int) -> None:
+        """Remove the windows that end before this time."""
+        if self.first_end_ms < time_ms:
+            for entry, _ in self._entries.range(end=_TIMES.pack(time_ms, 0)):
+                self._entries.delete(entry)
+            self.reload()
+
+
+class ClosingWindowStore(WindowStore[K, V]):
+    """A `WindowStore` with an index."""
+
+    def __init__(
+        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, size_ms: int, retention_ms: int
+    ) -> None:
+        super().__init__(key, value, storage, log, size_ms, retention_ms)
+        self.index = WindowIndex(storage)
+
+    def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
+        super().restore(key, value, timestamp)
+        record_key, start_ms = split_window_key(key)
+        self.index.update(record_key, start_ms, start_ms + self._size_ms, exists=value is not None)
+        self.index.remove_before(self._segments.first_live_ms + self._size_ms)
+
+    def ending_before(self, time_ms: int) -> Iterator[tuple[Windowed[K], Timestamped[V] | None]]:
+        """Iterate over the windows of the index that end before this time, with their values."""
+        for key, start_ms, end_ms in self.index.ending_before(time_ms):
+            yield Windowed(self._key.deserialize(key), start_ms, end_ms), self._get(key, start_ms)
+
+    def reload(self) -> None:
+        super().reload()
+        self.index.reload()
+
+
+class ClosingSessionStore(SessionStore[K, V]):
+    """A `SessionStore` with an index."""
+
+    def __init__(
+        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, retention_ms: int
+    ) -> None:
+        # A session can still grow in the millisecond in which it would expire.
+        super().__init__(key, value, storage, log, retention_ms + 1)
+        self.index = WindowIndex(storage)
+
+    def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
+        super().restore(key, value, timestamp)
+        self.index.update(*split_session_key(key), exists=value is not None)
+        self.index.remove_before(self._segments.first_live_ms)
+
+    def ending_before(self, time_ms: int) -> Iterator[tuple[Windowed[K], Timestamped[V] | None]]:
+        """Iterate over the sessions of the index that end before this time, with their values."""
+        for key, start_ms, end_ms in self.index.ending_before(time_ms):
+            yield Windowed(self._key.deserialize(key), start_ms, end_ms), self._get(key, start_ms, end_ms)
+
+    def reload(self) -> None:
+        super().reload()
+        self.index.reload()

@@ -1,0 +1,69 @@
+"""Detects results that a topic would refuse, early enough to skip their input record."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.link.admin.configs import describe_configs
+from ottla.link.producer.batch import record_size
+from ottla.link.producer.settings import ProducerSettings
+from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.model.errors import ErrorCode
+from ottla.records.batch import HEADER_SIZE
+from ottla.records.records import Header
+from ottla.streams.state.segments import TIME_MAX
+
+REFUSED_RECORD: Final = frozenset(
+    {ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_TIMESTAMP, ErrorCode.INVALID_RECORD}
+)
+"""The errors of a broker for a record that exceeds the limits of its topic."""
+_OVERHEAD_BYTES_MAX: Final = HEADER_SIZE + 32
+"""For a batch with one record without headers."""
+
+
+class Limits(NamedTuple):
+    """The records that a topic accepts. By default, only the producer has a limit."""
+
+    batch_bytes_max: int = ProducerSettings.max_request_size
+    before_ms_max: int = TIME_MAX
+    after_ms_max: int = TIME_MAX
+    needs_key: bool = False
+
+    def violation(
+        self, key: bytes | None, value: bytes | None, timestamp: int, headers: Sequence[Header], now_ms: int
+    ) -> str | None:
+        """Return why the topic would refuse a record, or None."""
+        may_be_large = (
+            headers or len(key or b"") + len(value or b"") + _OVERHEAD_BYTES_MAX > self.batch_bytes_max
+        )
+        if may_be_large and HEADER_SIZE + record_size(key, value, headers) > self.batch_bytes_max:
+            return f"has more than {self.batch_bytes_max} bytes"
+        if timestamp - now_ms > self.after_ms_max:
+            return f"has the timestamp {timestamp}, later than message.timestamp.after.max.ms allows"
+        if now_ms - timestamp > self.before_ms_max:
+            return f"has the timestamp {timestamp}, earlier than message.timestamp.before.max.ms allows"
+        if key is None and self.needs_key:
+            return "has no key, but the topic is compacted"
+        return None
+
+
+async def fetch_limits(cluster: Cluster, topics: Iterable[str]) -> dict[str, Limits]:
+    """Return the limits of topics from their configuration. Raises ApiError and CallTimedOut."""
+    resources = [ConfigResource(ConfigResourceType.TOPIC, topic) for topic in topics]
+    return {
+        resource.name: _limits({entry.name: entry.value or "" for entry in entries})
+        for resource, entries in (await cluster.call(describe_configs(resources))).items()
+    }
+
+
+def _limits(config: Mapping[str, str]) -> Limits:
+    limits = Limits(
+        batch_bytes_max=min(int(config["max.message.bytes"]), ProducerSettings.max_request_size),
+        needs_key="compact" in config["cleanup.policy"],
+    )
+    if config["message.timestamp.type"] == "LogAppendTime":
+        return limits
+    return limits._replace(
+        before_ms_max=int(config["message.timestamp.before.max.ms"]),
+        after_ms_max=int(config["message.timestamp.after.max.ms"]),
+    )

@@ -1,0 +1,70 @@
+"""A record whose result a broker refuses can be skipped like any other record that fails."""
+
+import asyncio
+from typing import Any
+from uuid import uuid4
+
+import pytest
+
+from ottla.client import Admin, Consumer, Producer
+from ottla.model.errors import ApiError
+from ottla.streams import App, MetricName, Topic
+from tests.client.running import run
+
+YEAR_2200_MS = 7_258_118_400_000
+REFUSED = {b"large": "more than 2000 bytes", b"future": "message.timestamp.after.max.ms", b"no key": "no key"}
+
+
+async def prepared_app(bootstrap: str, *lines: bytes, **settings: Any) -> App:
+    """Return an application that has these lines to process. Its topic refuses the results of `REFUSED`."""
+    name = f"app-{uuid4().hex}"
+    async with Admin(bootstrap_servers=bootstrap) as admin, Producer(bootstrap_servers=bootstrap) as producer:
+        await admin.create_topic(
+            f"{name}-out", 1, configs={"max.message.bytes": "2000", "cleanup.policy": "compact"}
+        )
+        await admin.create_topic(name, 1)
+        for line in lines:
+            await producer.send(name, line, key=None if line == b"no key" else b"ana")
+    app = App(name, bootstrap_servers=bootstrap, **settings)
+    stream = app.stream(
+        Topic(name), timestamp=lambda record: YEAR_2200_MS if record.value == b"future" else 1
+    )
+    stream.map_values(lambda line: b"x" * 3000 if line == b"large" else line).to(Topic(f"{name}-out"))
+    return app
+
+
+async def read_until(bootstrap: str, topic: str, last: bytes) -> list[Any]:
+    async with Consumer(
+        topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest", isolation_level="read_committed"
+    ) as consumer:
+        records: list[Any] = []
+        while not records or records[-1].value != last:
+            records += await consumer.poll()
+        return records
+
+
+@pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
+@pytest.mark.parametrize("line", REFUSED)
+def test_only_the_record_with_the_refused_result_is_skipped(
+    bootstrap: str, line: bytes, guarantee: str
+) -> None:
+    async def work() -> None:
+        failed = f"failed-{uuid4().hex}"
+        settings = {"errors_dead_letter_queue_topic_name": failed, "processing_guarantee": guarantee}
+        async with await prepared_app(bootstrap, b"first", line, b"last", **settings) as app:
+            (letter,) = await read_until(bootstrap, failed, line)
+            results = await read_until(bootstrap, f"{app.topology.application_id}-out", b"last")
+        assert REFUSED[line] in dict(letter.headers)["__streams.errors.message"].decode()
+        assert {record.value for record in results} == {b"first", b"last"}
+
+    run(work)
+
+
+def test_without_a_handler_a_refused_result_ends_the_application(ottla_servers: str) -> None:
+    async def work() -> None:
+        async with await prepared_app(ottla_servers, b"large") as app:
+            while app.metrics()[MetricName("alive-stream-threads", "stream-metrics")]:
+                await asyncio.sleep(0.01)
+
+    with pytest.raises(ApiError, match="larger than"):
+        run(work)
