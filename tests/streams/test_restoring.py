@@ -6,6 +6,7 @@ from uuid import uuid4
 from ottla.client import Admin, Consumer, Producer
 from ottla.streams import App, Topic
 from ottla.streams.group.tasks import TaskId
+from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.restoring import Restorer, StateCopy
 from ottla.streams.state.task_state import MemoryState
 from tests.client.running import run
@@ -27,7 +28,7 @@ def test_a_task_does_not_start_between_the_fetch_of_records_and_their_use(bootst
         (subtopology,) = app.topology.subtopologies()
         copy = StateCopy(app.topology, subtopology, TaskId(0, 0), MemoryState())
         async with Consumer((), bootstrap_servers=bootstrap, isolation_level="read_committed") as consumer:
-            restorer = Restorer(consumer, consumer.cluster, id_)
+            restorer = Restorer(consumer, consumer.cluster, id_, StreamsMetrics(app.topology))
             restoring = asyncio.create_task(restorer.run())
             restorer.add(copy, becomes_active=True)
             while not restorer.take_restored():

@@ -344,6 +344,7 @@ def test_a_standby_takes_over_without_restoring_state(
                 await words.results(1)
                 while not await has_copy(admin, words.id):
                     await asyncio.sleep(0.05)
+                assert "update-total" in {metric.name for metric in first.metrics() | second.metrics()}
                 await first.__aexit__()
                 await words.send("hello")
                 assert (await words.results(2))[1] == ("hello", 2)

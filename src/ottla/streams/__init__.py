@@ -16,7 +16,6 @@ from ottla.streams.dsl import (
     WindowedStream,
 )
 from ottla.streams.failures import BufferFull, Failure, log_and_continue
-from ottla.streams.metrics import MetricName
 from ottla.streams.mock_context import MockContext, MockValuesContext
 from ottla.streams.processor_stores import (
     DuplicateWindowStateStore,
@@ -28,6 +27,7 @@ from ottla.streams.processor_stores import (
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.views import StoreView
 from ottla.streams.restore_progress import RestoreProgress
+from ottla.streams.sensors import MetricName
 from ottla.streams.state.window_keys import Windowed, windowed
 from ottla.streams.test_driver import Driver, TopologyTestDriver
 from ottla.streams.topology import TopologyError

@@ -17,7 +17,6 @@ from ottla.client.topic import Key, Topic, Value
 from ottla.link.consumer.record import ConsumerRecord
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
-from ottla.streams.metrics import MetricName
 from ottla.streams.pool import Pool
 from ottla.streams.queries.client import look_up
 from ottla.streams.queries.errors import QueryFailed
@@ -25,6 +24,7 @@ from ottla.streams.queries.key_query import KeyQuery
 from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runner import Runner
+from ottla.streams.sensors import MetricName
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.window_keys import Windowed

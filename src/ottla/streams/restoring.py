@@ -2,7 +2,11 @@
 
 import asyncio
 import logging
+from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import groupby
+from operator import attrgetter
 from sys import maxsize
 from typing import Any, Final
 
@@ -11,9 +15,11 @@ from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.offsets import find_offsets
 from ottla.link.admin.committed_offsets import fetch_offsets
+from ottla.link.consumer.record import RawRecord
 from ottla.link.consumer.settings import EARLIEST, LATEST
 from ottla.model.ids import TopicPartition
 from ottla.streams.group.tasks import Progress, TaskId
+from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.sources import restore_if_decodable
@@ -21,6 +27,7 @@ from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.stored_formats import check_formats
 from ottla.streams.topology import Subtopology, Topology
+from ottla.streams.waiting_records import partition_of
 
 _POLL_MS: Final = 20
 _LIMITS_INTERVAL_S: Final = 1.0
@@ -88,13 +95,14 @@ class Restorer:
         consumer: Consumer[bytes | None, bytes | None],
         cluster: Cluster,
         group_id: str,
+        metrics: StreamsMetrics,
         listener: Callable[[RestoreProgress], object] | None = None,
     ) -> None:
         """`consumer` reads committed records, and has no group.
 
         `cluster` finds offsets. On the consumer's connections, each such request would wait for a fetch.
         """
-        self._cluster = cluster
+        self._cluster, self._metrics = cluster, metrics
         self._consumer, self._group_id, self._listener = consumer, group_id, listener
         self.copies: dict[TaskId, StateCopy] = {}
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
@@ -198,6 +206,7 @@ class Restorer:
         if copy.has_final_limits and total:
             progress = RestoreProgress(copy.id, total - self._missing_offsets(copy), total)
             _log.info("%s", progress)
+            self._metrics.set_progress(progress)
             if self._listener is not None:
                 self._listener(progress)
 
@@ -255,22 +264,12 @@ class Restorer:
     # --- records -----------------------------------------------------------------------------------
 
     async def _read(self) -> None:
-        ahead = set[TopicPartition]()
-        for record in await self._consumer.poll(timeout_ms=_POLL_MS):
-            name = TopicPartition(record.topic, record.partition)
-            copy = self._by_changelog.get(name)
-            if copy is None or name in ahead:
-                continue
-            if record.offset >= copy.limits.get(name, record.offset + 1):
-                ahead.add(name)
-                self._consumer.pause([name])
-                self._consumer.seek(name, record.offset)
-            elif record.topic in copy.decoded_tables:
-                _, source = copy.decoded_tables[record.topic]
-                restore_if_decodable(copy.stores[name], source, record)
-            elif record.key is not None:
-                copy.stores[name].restore(record.key, record.value, record.timestamp)
-                copy.has_records = copy.has_records or name not in copy.inputs
+        by_changelog = defaultdict[TopicPartition, list[RawRecord]](list)
+        for partition, records in groupby(await self._consumer.poll(timeout_ms=_POLL_MS), partition_of):
+            by_changelog[TopicPartition(*partition)] += records
+        for name in by_changelog:
+            if name in self._by_changelog:
+                self._apply(self._by_changelog[name], name, by_changelog[name])
         for copy in dict.fromkeys(self._by_changelog.values()):
             # The consumer skips transaction markers, so its position can be beyond the limit.
             offsets = {
@@ -284,6 +283,21 @@ class Restorer:
                 }
             )
         self._update_progress()
+
+    def _apply(self, copy: StateCopy, changelog: TopicPartition, records: list[RawRecord]) -> None:
+        """Apply records up to the limit of their changelog. The others are read again later."""
+        count = bisect_left(records, copy.limits.get(changelog, maxsize), key=attrgetter("offset"))
+        if count < len(records):
+            self._consumer.pause([changelog])
+            self._consumer.seek(changelog, records[count].offset)
+        store, decoded = copy.stores[changelog], copy.decoded_tables.get(changelog.topic)
+        for record in records[:count]:
+            if decoded is not None:
+                restore_if_decodable(store, decoded[1], record)
+            elif record.key is not None:
+                store.restore(record.key, record.value, record.timestamp)
+        copy.has_records |= count > 0 and changelog not in copy.inputs
+        self._metrics.count_restored(copy.id, count, becomes_active=copy.becomes_active)
 
     def _on_error(self, error: Exception) -> None:
         self._failure = error

@@ -175,7 +175,11 @@ class Runner:
             offsets_cluster = Cluster(self._settings.addresses, self._settings)
             stack.push_async_callback(offsets_cluster.close)
             restorer = Restorer(
-                changelog_consumer, offsets_cluster, application_id, self._settings.restore_listener
+                changelog_consumer,
+                offsets_cluster,
+                application_id,
+                self.metrics,
+                self._settings.restore_listener,
             )
             self._manager = TaskManager(
                 self._topology,
@@ -286,6 +290,7 @@ class Runner:
                 executor.set_tasks(manager.tasks.values())
             is_rebalancing = membership.is_waiting or manager.is_restoring
             self.metrics.set_state(is_rebalancing=is_rebalancing)
+            self.metrics.update(assigned, is_paused=self.is_paused())
             if not is_rebalancing:
                 self.running.set()
             wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS

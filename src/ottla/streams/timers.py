@@ -1,5 +1,6 @@
 """Functions that a task calls at regular times."""
 
+import operator
 from collections.abc import Callable
 from heapq import heappop, heappush
 from itertools import count
@@ -14,6 +15,8 @@ class Timers:
     """Functions to call at regular times, by one clock. Missed times are skipped."""
 
     def __init__(self) -> None:
+        self.call: Callable[[TimerCallback, int], object] = operator.call
+        """Calls a function that is due. Metrics replace this, to measure the calls."""
         self._due: list[tuple[int, int, int, TimerCallback]] = []
         """Next time, number, interval and function, the earliest first."""
         self._numbers = count()
@@ -31,4 +34,4 @@ class Timers:
             following = time_ms + ((now_ms - time_ms) // interval_ms + 1) * interval_ms
             heappush(self._due, (following, number, interval_ms, function))
             self.next_ms = self._due[0][0]
-            function(now_ms)
+            self.call(function, now_ms)

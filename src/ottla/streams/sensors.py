@@ -1,0 +1,82 @@
+"""Totals with their rates, and latencies. As in Java, rates and latencies cover 30 to 60 seconds."""
+
+from collections import Counter
+from math import inf, nan
+from typing import Final, NamedTuple
+
+_WINDOW_S: Final = 30
+_ELAPSED_S_MIN: Final = 0.001
+
+
+class MetricName(NamedTuple):
+    """The name of a metric, its group, and the tags that this group has."""
+
+    name: str
+    group: str
+    task_id: str | None = None
+    subject: str | None = None
+    """The name of the node, topic or store."""
+
+
+class Latency(NamedTuple):
+    """A summary of measured times."""
+
+    samples: int = 0
+    sum_ms: float = 0
+    min_ms: float = inf
+    max_ms: float = -inf
+
+    def merge(self, other: "Latency") -> "Latency":
+        return Latency(
+            self.samples + other.samples,
+            self.sum_ms + other.sum_ms,
+            min(self.min_ms, other.min_ms),
+            max(self.max_ms, other.max_ms),
+        )
+
+
+class _Window(NamedTuple):
+    start_s: float
+    totals: dict[MetricName, int]
+    """The totals at `start_s`."""
+    latencies: dict[MetricName, Latency]
+
+
+class Sensors:
+    """The measurements of a process or a task. Their names lack suffixes such as `-total` and `-avg`."""
+
+    def __init__(self, now_s: float) -> None:
+        self.totals = Counter[MetricName]()
+        self.gauges: dict[MetricName, float] = {}
+        """Current values, by their full names."""
+        self._windows = _Window(now_s, {}, {}), _Window(now_s, {}, {})
+        """The previous and the current window. Replaced as a whole, so that other threads can read it."""
+
+    def measure(self, name: MetricName, latency: Latency) -> None:
+        latencies = self._windows[1].latencies
+        latencies[name] = latency.merge(latencies.get(name, Latency()))
+
+    def advance(self, now_s: float) -> None:
+        """Start a new window if the current one is over."""
+        current = self._windows[1]
+        if now_s >= current.start_s + _WINDOW_S:
+            empty = dict.fromkeys(current.latencies, Latency())
+            self._windows = current, _Window(now_s, dict(self.totals), empty)
+
+    def values(self, now_s: float) -> dict[MetricName, float]:
+        """Return all metrics. Other threads may call this, so it copies each dictionary before a loop."""
+        (previous, current), found = self._windows, self.gauges.copy()
+        elapsed_s = max(now_s - previous.start_s, _ELAPSED_S_MIN)
+        for name, total in dict(self.totals).items():
+            found |= _with_suffixes(
+                name, total=total, rate=(total - previous.totals.get(name, 0)) / elapsed_s
+            )
+        for name, latency in current.latencies.copy().items():
+            samples, sum_ms, min_ms, max_ms = latency.merge(previous.latencies.get(name, Latency()))
+            values = (min_ms, sum_ms / samples, max_ms) if samples else (nan, nan, nan)
+            found |= _with_suffixes(name, min=values[0], avg=values[1], max=values[2])
+        return found
+
+
+def _with_suffixes(name: MetricName, **values: float) -> dict[MetricName, float]:
+    return {name._replace(name=f"{name.name}-{suffix}"): value for suffix, value in values.items()}
