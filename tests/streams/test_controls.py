@@ -4,12 +4,14 @@ import asyncio
 import signal
 import subprocess
 import sys
+import time
 
 import pytest
 
 from ottla.client import Admin
 from ottla.link.admin.streams_groups import describe_streams_group
 from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.streams.pool import restart_delay_s
 from tests.client.running import run
 from tests.streams.test_queries import Monitor
 
@@ -24,6 +26,12 @@ def work(number):
     os.write(1, b"stopped %d\\n" % number)
 
 Pool(work, 1).run()
+"""
+_CRASHING_POOL = """
+import os, signal
+from ottla.streams.pool import Pool
+
+Pool(lambda number: os.kill(os.getpid(), signal.SIGKILL), 1).run()
 """
 
 
@@ -81,3 +89,21 @@ def test_a_pool_grows_on_sigttin_and_shrinks_on_sigttou() -> None:
             pool.terminate()
         assert pool.stdout.read() == "stopped 1\n"
     assert pool.returncode == 0
+
+
+def test_a_pool_waits_longer_before_each_restart_of_a_crashing_process() -> None:
+    began_s = time.monotonic()
+    with subprocess.Popen([sys.executable, "-c", _CRASHING_POOL], stderr=subprocess.PIPE, text=True) as pool:
+        assert pool.stderr is not None
+        try:
+            for delay_s in (0.1, 0.2, 0.4, 0.8, 1.6):
+                assert pool.stderr.readline() == f"Process 1 was killed. It starts again in {delay_s} s.\n"
+            assert time.monotonic() - began_s >= 1.5
+        finally:
+            pool.terminate()
+    assert pool.returncode == 0
+
+
+def test_the_delay_of_restarts_has_a_limit_and_is_reset_when_a_process_has_run_for_a_minute() -> None:
+    assert restart_delay_s(25.6, ran_s=59) == restart_delay_s(30, ran_s=0) == 30
+    assert restart_delay_s(30, ran_s=60) == 0.1

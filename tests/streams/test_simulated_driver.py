@@ -78,6 +78,20 @@ def test_a_query_shows_the_records_that_are_sent_later() -> None:
         assert state == {"ana": 3}
 
 
+def test_a_loop_over_a_table_can_send_records() -> None:
+    app = App("ward")
+    counts = app.stream(PULSES).group_by_key().count("beats")
+    with SimulatedTestDriver(app) as driver:
+        for patient in ("ana", "ben"):
+            driver.send(PULSES, 70, key=patient)
+        state = driver.query(counts)
+        for patient in state:
+            driver.send(PULSES, 70, key=patient)
+        for patient, _ in state.range():
+            driver.send(PULSES, 70, key=patient)
+        assert state == {"ana": 3, "ben": 3}
+
+
 def test_timers_follow_the_time_of_the_test() -> None:
     app = App("ward")
     app.stream(PULSES).process(Clock).to(RESULTS)

@@ -11,12 +11,13 @@ from hypothesis import strategies as st
 
 from ottla.client import Admin, Producer, nullable
 from ottla.client.serde import serde_for
-from ottla.streams import App, Table, Topic, TopologyError, TopologyTestDriver
+from ottla.streams import App, Table, Topic, TopologyError, TopologyTestDriver, Version
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.storage import MemoryStorage
 from ottla.streams.state.versions import VersionedStore
 from tests.client.running import run
 from tests.oracle.ports import free_ports
+from tests.streams.test_queries import get
 
 HOUR = timedelta(hours=1)
 HISTORY_MS = 100_000
@@ -126,7 +127,7 @@ def test_changes_of_a_table_with_a_history_are_not_held_back() -> None:
         App("ward").table(WARDS, name="wards", history=HOUR).suppress("latest", time_limit=HOUR)
 
 
-def test_every_process_answers_as_of_an_earlier_time(bootstrap: str) -> None:
+def test_every_process_returns_earlier_values(bootstrap: str) -> None:
     async def work() -> None:
         id_, (port,) = f"wards-{uuid4().hex}", free_ports(1)
         topic = Topic(f"{id_}-in", key=str, value=str)
@@ -147,5 +148,10 @@ def test_every_process_answers_as_of_an_earlier_time(bootstrap: str) -> None:
             for each, table in ((app, wards), create(None)):
                 assert await each.get(table, "ana", as_of_ms=20) == "north"
                 assert await each.get(table, "ana", as_of_ms=5) is None
+                versions = await each.get_versions(table, "ana", from_ms=29)
+                assert versions == [Version("north", 10, 30), Version("east", 30, None)]
+                assert await each.get_versions(table, "ana", to_ms=9) == []
+            text = await asyncio.to_thread(get, port, "latest/ana?to_ms=10")
+            assert text == '[{"value":"north","valid_from_ms":10,"valid_to_ms":30}]\n'
 
     run(work)

@@ -5,7 +5,8 @@ from typing import Any
 
 import pytest
 
-from ottla.streams import App, SessionWindows, TimeWindows, Topic, TopologyTestDriver, Windowed
+from ottla.client import RecordMetadata
+from ottla.streams import App, SessionWindows, TimeWindows, Topic, TopologyTestDriver, Version, Windowed
 
 PULSES = Topic("pulses", key=str, value=int)
 TEN_MS, HOUR = timedelta(milliseconds=10), timedelta(hours=1)
@@ -25,6 +26,8 @@ def test_a_range_includes_both_of_its_limits(kind: dict[str, Any]) -> None:
     view = driven(app).query(table)
     assert list(view.range("a", "b")) == [("a", 20), ("b", 30)]
     assert list(view.range("bb")) == [("bb", 10), ("c", 0)]
+    assert list(view.range("b", "bb", descending=True)) == [("bb", 10), ("b", 30)]
+    assert list(view.range(descending=True)) == list(view.range())[::-1]
     with pytest.raises(ValueError, match="'b' is after 'a'"):
         view.range("b", "a")
 
@@ -35,6 +38,26 @@ def test_a_range_can_have_earlier_values() -> None:
     view = driven(app).query(table, as_of_ms=10)
     assert list(view.range(last="bb")) == [("b", 5), ("bb", 10)]
     assert list(view.range("c")) == [("c", 0)]
+    assert list(view.range(descending=True)) == [("c", 0), ("bb", 10), ("b", 5)]
+
+
+def test_versions_are_found_if_they_are_valid_at_any_time_in_the_period() -> None:
+    app = App("ranges")
+    table = app.table(PULSES, name="latest", history=HOUR)
+    view = driven(app).query(table)
+    assert view.versions("b") == [Version(5, 5, 12), Version(12, 12, 30), Version(30, 30, None)]
+    assert view.versions("b", from_ms=12, to_ms=29) == [Version(12, 12, 30)]
+    assert view.versions("b", to_ms=4) == []
+
+
+def test_the_position_of_a_view_has_the_last_record_of_its_own_topic() -> None:
+    app, others = App("ranges"), Topic("others", key=str, value=int)
+    pulses = app.stream(PULSES)
+    table = pulses.to_table("latest")
+    pulses.merge(app.stream(others))
+    driver = driven(app)
+    driver.send(others, 1, key="a")
+    assert driver.query(table).position == [RecordMetadata("pulses", 0, 5)]
 
 
 def test_windows_are_found_if_they_start_in_the_period() -> None:

@@ -28,6 +28,7 @@ from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.views import StoreView
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.sensors import MetricName
+from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed, windowed
 from ottla.streams.test_driver import Driver, TopologyTestDriver
 from ottla.streams.topology import TopologyError
@@ -64,6 +65,7 @@ __all__ = [
     "TopologyError",
     "TopologyTestDriver",
     "ValuesContext",
+    "Version",
     "VersionedStateStore",
     "WindowStateStore",
     "Windowed",

@@ -8,25 +8,27 @@ from datetime import datetime, timedelta
 from functools import partial
 from multiprocessing import parent_process
 from threading import get_ident
-from typing import Self
+from typing import Self, Unpack
 
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import stopped_by_signals
-from ottla.client.producing.deliveries import RecordMetadata
 from ottla.client.topic import Key, Topic, Value
 from ottla.link.consumer.record import ConsumerRecord
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.pool import Pool
-from ottla.streams.queries.client import look_up
-from ottla.streams.queries.errors import QueryFailed
-from ottla.streams.queries.key_query import KeyQuery
-from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
+from ottla.streams.queries.client import ask_application
+from ottla.streams.queries.errors import QueryFailed, Unavailable
+from ottla.streams.queries.key_query import KeyQuery, Result
+from ottla.streams.queries.options import QueryOptions, key_query
+from ottla.streams.queries.positions import Bound, Position, bound_records
+from ottla.streams.queries.retries import retry
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runner import Runner
 from ottla.streams.sensors import MetricName
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.state_directory import StateDirectory, locked_state_directory
 from ottla.streams.steps import read_stream
@@ -105,7 +107,7 @@ class App:
     def run(self, *, processes: int = 1) -> None:
         """Process records until the program gets SIGINT or SIGTERM.
 
-        Several `processes` share the work. One that is killed is started again.
+        Several `processes` share the work. One that is killed is started again, with a growing delay.
         """
         if processes < 1:
             raise ValueError(f"processes is {processes}, but must be at least 1.")
@@ -194,37 +196,48 @@ class App:
         return {} if self._runner is None else self._runner.metrics.values()
 
     def query(
-        self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
+        self,
+        table: Table[Key, Value] | GlobalTable[Key, Value],
+        *,
+        as_of_ms: int | None = None,
+        allow_stale: bool = False,
     ) -> StoreView[Key, Value]:
         """Return the current state of a table, with the keys that this process has.
 
         With `as_of_ms`, return the state at this time, which needs a table with a `history` (KIP-960). The
-        state includes the changes of the current transaction, which is not committed yet.
+        state includes the changes of the current transaction, which is not committed yet. With `allow_stale`,
+        it also includes the standby replicas of this process, which lag behind their tasks (KIP-535).
 
         The view stays up to date. It raises QueryFailed outside the thread of the application, and after the
         application has stopped. If an error has ended the application, the view raises this error.
         """
         check_is_table(table)
-        return StoreView(lambda: self._readable_runner().stores(table.store), as_of_ms)
+        store = table.store
+        return StoreView(
+            lambda: self._readable_runner().replicas(store, allow_stale), self.topology, store, as_of_ms
+        )
 
     async def query_after(
-        self, table: Table[Key, Value] | GlobalTable[Key, Value], record: RecordMetadata
+        self, table: Table[Key, Value] | GlobalTable[Key, Value], record: Bound
     ) -> StoreView[Key, Value]:
         """Wait until this process has applied a record to the table, and then call `query` (KIP-796).
 
-        `record` is the result of `producer.send`. Raises QueryFailed after `default_api_timeout_ms`.
+        `record` is the result of `producer.send`, or a list of them such as a position. Raises QueryFailed
+        after `default_api_timeout_ms`.
         """
         view = self.query(table)
-        check_bound(self.topology, table.store, record)
-        now_s, timeout_s = asyncio.get_running_loop().time, self.settings.default_api_timeout_ms / 1000
-        ends_s = now_s() + timeout_s
-        while not self._readable_runner().has_processed(record):
-            if now_s() >= ends_s:
-                raise QueryFailed(
-                    f"This process has not processed {record} within {timeout_s:g} s. If another one has "
-                    "the partition, use `app.get(table, key, after=record)`."
-                )
-            await asyncio.sleep(CHECK_INTERVAL_S)
+        records = bound_records(self.topology, table.store, record)
+
+        async def check() -> None:
+            replicas = self._readable_runner().replicas(table.store)
+            for each in records:
+                if not any(replica.has_processed(each) for replica in replicas):
+                    raise Unavailable(
+                        f"This process has not processed {each}. If another one has the partition, use "
+                        "`app.get(table, key, after=record)`."
+                    )
+
+        await retry(check, self.settings.default_api_timeout_ms)
         return view
 
     async def get(
@@ -233,19 +246,31 @@ class App:
         key: Key,
         *,
         as_of_ms: int | None = None,
-        after: RecordMetadata | None = None,
+        **options: Unpack[QueryOptions],
     ) -> Value | None:
         """Return the value of a key from the process that has it. The application can run elsewhere.
 
-        With `as_of_ms`, return the value at this time, which needs a table with a `history` (KIP-960).
-        With `after`, a result of `producer.send`, wait until the table has processed this record (KIP-796).
+        With `as_of_ms`, return the value at this time, which needs a table with a `history` (KIP-960). The
+        options are `after`, `partition` and `allow_stale`, see `QueryOptions`.
 
         Raises QueryFailed after `default_api_timeout_ms`.
         """
-        check_is_table(table)
-        query = KeyQuery(table.store, key, as_of_ms, after=after)
-        found: Value | None = await look_up(table, query, self.topology, self.settings, self._own_runner())
-        return found
+        value, _ = await self.get_with_position(table, key, as_of_ms=as_of_ms, **options)
+        return value
+
+    async def get_with_position(
+        self,
+        table: Table[Key, Value],
+        key: Key,
+        *,
+        as_of_ms: int | None = None,
+        **options: Unpack[QueryOptions],
+    ) -> tuple[Value | None, Position]:
+        """Like `get`, but also return the last processed record of each partition that was read (KIP-796).
+
+        A query with `after=position` then returns no older value.
+        """
+        return await self._look_up(key_query(table, key, **options)._replace(as_of_ms=as_of_ms))
 
     async def get_windows(
         self,
@@ -254,17 +279,31 @@ class App:
         *,
         from_ms: int = 0,
         to_ms: int = TIME_MAX,
-        after: RecordMetadata | None = None,
+        **options: Unpack[QueryOptions],
     ) -> list[tuple[Windowed[Key], Value]]:
         """Like `get`, for the windows of a key that start in a period, or its sessions that overlap it."""
-        check_is_table(table)
-        query = KeyQuery(table.store, key, period_ms=(from_ms, to_ms), after=after)
-        return list(await look_up(table, query, self.topology, self.settings, self._own_runner()))
+        query = key_query(table, key, **options)._replace(kind="windows", from_ms=from_ms, to_ms=to_ms)
+        return list((await self._look_up(query)).value)
 
-    def _own_runner(self) -> Runner | None:
-        """Return the runner if it runs in this thread."""
+    async def get_versions(
+        self,
+        table: Table[Key, Value],
+        key: Key,
+        *,
+        from_ms: int = 0,
+        to_ms: int = TIME_MAX,
+        **options: Unpack[QueryOptions],
+    ) -> list[Version[Value]]:
+        """Like `get`, for the values that were valid at any time in a period, the oldest first (KIP-968)."""
+        query = key_query(table, key, **options)._replace(kind="versions", from_ms=from_ms, to_ms=to_ms)
+        return list((await self._look_up(query)).value)
+
+    async def _look_up(self, query: KeyQuery) -> Result:
+        """Answer a query with the router of this process, if the application runs in this thread."""
         runner = self._runner
-        return runner if runner and runner.thread_id == get_ident() and not runner.has_ended else None
+        if runner is None or runner.router is None or runner.thread_id != get_ident() or runner.has_ended:
+            return await ask_application(self.topology, self.settings, query)
+        return await retry(partial(runner.router.answer, query), self.settings.default_api_timeout_ms)
 
     def _readable_runner(self) -> Runner:
         """Return the runner if this thread may read its stores. Otherwise, raise the reason."""

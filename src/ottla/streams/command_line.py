@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING
 
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.flowchart import mermaid
-from ottla.streams.queries.client import fetch_json
+from ottla.streams.queries.client import fetch
 from ottla.streams.queries.errors import QueryFailed
+from ottla.streams.queries.paths import write_path
+from ottla.streams.queries.results import JSON
 from ottla.streams.queries.server import table_formats
 from ottla.streams.reset import reset
 
@@ -26,17 +28,23 @@ def run_command(app: "App", arguments: Sequence[str] | None) -> None:
             case "describe":
                 sys.stdout.write(mermaid(app.topology) if given.mermaid else app.topology.describe())
             case "query":
-                tables = table_formats(app.topology)
-                if given.table not in tables:
-                    names = ", ".join(tables) or "none"
-                    raise QueryFailed(f"There is no table {given.table}. The tables are: {names}")
-                found = fetch_json(app.settings, app.topology.application_id, given.table, given.key)
-                sys.stdout.write(asyncio.run(found))
+                sys.stdout.write(asyncio.run(_query(app, given)))
             case "reset":
                 asyncio.run(reset(app.topology, app.settings, execute=given.execute))
             case _:
                 logging.basicConfig(level="INFO", format="%(asctime)s %(levelname)s %(message)s")
                 app.run(processes=given.processes)
+
+
+async def _query(app: "App", given: argparse.Namespace) -> str:
+    """Return the value of a key as JSON, or `null`. Raises QueryFailed."""
+    tables = table_formats(app.topology)
+    if given.table not in tables:
+        raise QueryFailed(f"There is no table {given.table}. The tables are: {', '.join(tables) or 'none'}")
+    parameters = {"partition": given.partition, "allow_stale": "true" if given.allow_stale else None}
+    path, id_ = write_path(given.table, given.key.encode(), parameters), app.topology.application_id
+    found = await fetch(app.settings, id_, path, JSON, allow_stale=given.allow_stale, waits_for_start=False)
+    return found.decode()
 
 
 def _parser(application_id: str) -> argparse.ArgumentParser:
@@ -52,6 +60,8 @@ def _parser(application_id: str) -> argparse.ArgumentParser:
     query = commands.add_parser("query", help="print the value of a key while the application runs")
     query.add_argument("table", help="name of the table, as in count('word-counts')")
     query.add_argument("key")
+    query.add_argument("--partition", type=int, metavar="N", help="read only this partition")
+    query.add_argument("--allow-stale", action="store_true", help="let a standby replica answer")
     reset = commands.add_parser("reset", help="delete all state, to process all records again")
     reset.add_argument("--execute", action="store_true", help="really delete it")
     return parser

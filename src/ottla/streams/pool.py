@@ -3,18 +3,36 @@
 import logging
 import multiprocessing
 import signal
+import time
 from collections.abc import Callable
 from multiprocessing.connection import wait
 from multiprocessing.process import BaseProcess
-from typing import Any
+from typing import Any, NamedTuple
 
 _SIGNAL_CHECK_S = 0.1
 """The longest time until the pool reacts to a signal."""
+_FIRST_DELAY_S, _DELAY_MAX_S = 0.1, 30.0
+_HEALTHY_S = 60.0
+"""A process that has run this long gets the shortest delay again."""
 _log = logging.getLogger("ottla.streams")
 
 
 class WorkerFailed(Exception):
     """A process of the pool has ended with an error, which it has printed."""
+
+
+def restart_delay_s(last_delay_s: float, ran_s: float) -> float:
+    """Return how long to wait before a process starts again. `last_delay_s` is 0 after its first start."""
+    if ran_s >= _HEALTHY_S or not last_delay_s:
+        return _FIRST_DELAY_S
+    return min(2 * last_delay_s, _DELAY_MAX_S)
+
+
+class _Start(NamedTuple):
+    """The latest or next start of a process."""
+
+    at_s: float
+    delay_s: float = 0.0
 
 
 class Pool:
@@ -25,6 +43,7 @@ class Pool:
         self._work, self._is_stopping = work, False
         self._running: dict[int, BaseProcess] = {}
         self._count = processes
+        self._starts: dict[int, _Start] = {}
         self._terminated: set[int] = set()
         """Processes that got SIGTERM and are finishing their transaction. A second one ends them at once."""
 
@@ -46,8 +65,7 @@ class Pool:
                     if process.exitcode > 0:
                         failed = self._is_stopping = True
                     elif not self._is_stopping and number not in self._terminated:
-                        reason = "was killed" if process.exitcode else "has stopped"
-                        _log.warning("Process %d %s. It starts again.", number, reason)
+                        self._back_off(number, "was killed" if process.exitcode else "has stopped")
                     self._terminated.discard(number)
         finally:
             for number, handler in earlier.items():
@@ -55,14 +73,24 @@ class Pool:
         if failed:
             raise WorkerFailed("A process has failed. Its error is above.")
 
+    def _back_off(self, number: int, reason: str) -> None:
+        """Delay the next start, so that a process that crashes at once does not flood the group."""
+        last, now_s = self._starts[number], time.monotonic()
+        delay_s = restart_delay_s(last.delay_s, now_s - last.at_s)
+        self._starts[number] = _Start(now_s + delay_s, delay_s)
+        _log.warning("Process %d %s. It starts again in %g s.", number, reason, delay_s)
+
     def _resize(self, number: int, _frame: object) -> None:
         self._count = max(1, self._count + (1 if number == signal.SIGTTIN else -1))
 
     def _start_and_terminate(self) -> None:
         """Start the processes that are missing, and terminate those that are no longer wanted."""
         wanted = set() if self._is_stopping else set(range(1, self._count + 1))
+        now_s = time.monotonic()
+        self._starts = {number: self._starts.get(number, _Start(now_s)) for number in wanted}
         for number in sorted(wanted - self._running.keys()):
-            self._start(number)
+            if self._starts[number].at_s <= now_s:
+                self._start(number)
         for number in self._running.keys() - wanted - self._terminated:
             self._terminated.add(number)
             self._running[number].terminate()

@@ -21,6 +21,7 @@ from ottla.model.ids import TopicPartition
 from ottla.streams.group.tasks import Progress, TaskId
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata
+from ottla.streams.queries.replicas import Replica
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.sources import restore_if_decodable
 from ottla.streams.state.key_value import log_nothing
@@ -71,11 +72,23 @@ class StateCopy:
         """Whether the task can start when all changelogs are read up to `limits`."""
         self.offsets_to_restore = 0
         """How many offsets were missing when the final limits were set."""
+        self.first_ends: Mapping[TopicPartition, int] | None = None
+        """The ends of the changelogs when the copy began to read them."""
+
+    def replica(self, store: str) -> Replica | None:
+        """Return a store for queries, or None until it has reached `first_ends`: it lacks old keys before."""
+        if store not in self._store_names or self.first_ends is None:
+            return None
+        changelog = TopicPartition(self.topology.changelog(store), self.id.partition)
+        offset = self.state.offsets.get(changelog, 0)
+        if offset < self.first_ends[changelog]:
+            return None
+        return Replica(self.stores[changelog], self.id.partition, {changelog: offset})
 
     def clear(self, changelog_ids: str) -> None:
         """Delete the state, to restore it from the topics with these ids."""
         self.state.clear(changelog_ids)
-        self.stores, self.has_records = self._create_stores(), False
+        self.stores, self.has_records, self.first_ends = self._create_stores(), False, None
 
     def _create_stores(self) -> dict[TopicPartition, Any]:
         topology = self.topology
@@ -179,6 +192,7 @@ class Restorer:
             if copy in self._by_changelog.values():  # the consumer is still at the old offsets
                 self.add(self.remove(copy.id), becomes_active=becomes_active)
                 return
+        copy.first_ends = copy.first_ends or limits
         self._assign(copy, {name: first.offset for name, first in firsts.items()})
         if becomes_active:
             copy.limits, copy.has_final_limits = limits, True

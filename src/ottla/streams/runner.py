@@ -13,7 +13,6 @@ from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
-from ottla.client.producing.deliveries import RecordMetadata
 from ottla.client.telemetry import Telemetry
 from ottla.link.admin.committed_offsets import fetch_offsets
 from ottla.model.errors import ApiError, ErrorCode
@@ -22,16 +21,16 @@ from ottla.streams.global_tables import GlobalTables
 from ottla.streams.group.background_thread import run_in_background_thread
 from ottla.streams.group.member import MemberDescription
 from ottla.streams.group.membership import Membership
-from ottla.streams.group.tasks import Endpoint, TaskId
+from ottla.streams.group.tasks import Endpoint
 from ottla.streams.group.topology_description import describe_steps
 from ottla.streams.group.topology_message import topology_message
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import decode_metadata
 from ottla.streams.purging import purge_repartition_topics
-from ottla.streams.queries.locator import KeyLocator
-from ottla.streams.queries.positions import has_processed
+from ottla.streams.queries.locator import Locator
+from ottla.streams.queries.replicas import Replica
+from ottla.streams.queries.router import Router
 from ottla.streams.queries.server import QueryServer
-from ottla.streams.queries.views import ReadableStore
 from ottla.streams.restoring import Restorer
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.skipping import Skipper
@@ -95,12 +94,13 @@ class Runner:
         if settings.endpoint is not None:
             host, port = settings.endpoint
             self.endpoint = Endpoint(host, port + worker - 1)
-        self.locator: KeyLocator | None = None
-        """Finds the process that has a key. None before this process is a member of the group."""
+        self.router: Router | None = None
+        """Answers queries for all keys. None before this process is a member of the group."""
         self._skipper = Skipper(settings) if settings.can_skip_records else None
         self.global_tables = GlobalTables(topology, self._skipper, self._create_state, worker)
         self.metrics = StreamsMetrics(topology)
         self._manager: TaskManager | None = None
+        self._restorer: Restorer | None = None
         self._executor: TaskExecutor | None = None
         self.failure: Exception | None = None
         """The error that ends the application."""
@@ -126,18 +126,13 @@ class Runner:
         """Whether this process has started, has committed all its results, and waits for records."""
         return self.running.is_set() and self._executor is not None and not self._executor.has_work
 
-    def stores(self, name: str) -> list[ReadableStore[Any, Any]]:
-        """Return the parts of a store that this process has."""
-        if name in self.global_tables.stores:
-            return [self.global_tables.stores[name]]
-        return [task.stores[name] for task in self.tasks if name in task.stores]
-
-    def find_task(self, id_: TaskId) -> Task | None:
-        """Return a task, or None if this process does not run it."""
-        return None if self._manager is None else self._manager.tasks.get(id_)
-
-    def has_processed(self, record: RecordMetadata) -> bool:
-        return any(has_processed(task, record) for task in self.tasks + self.global_tables.tasks)
+    def replicas(self, store: str, allow_stale: bool = False) -> list[Replica]:
+        """Return the parts of a store that this process has. With `allow_stale`, standbys count too."""
+        tasks = self.global_tables.tasks if store in self.global_tables.stores else self.tasks
+        found = [Replica.of_task(task, store) for task in tasks if store in task.stores]
+        if allow_stale and self._restorer is not None and not self.has_ended:
+            found += filter(None, (copy.replica(store) for copy in self._restorer.copies.values()))
+        return found
 
     def stop(self, *, leave_group: bool | None) -> None:
         """Set `stopped`, and choose whether to leave the group, as in `App.stop`."""
@@ -174,7 +169,7 @@ class Runner:
             consumer, changelog_consumer, global_consumer = consumers
             offsets_cluster = Cluster(self._settings.addresses, self._settings)
             stack.push_async_callback(offsets_cluster.close)
-            restorer = Restorer(
+            self._restorer = restorer = Restorer(
                 changelog_consumer,
                 offsets_cluster,
                 application_id,
@@ -192,9 +187,10 @@ class Runner:
             )
             cluster = Cluster(self._settings.addresses, self._settings)
             membership = Membership(cluster, description, self._manager.progress)
-            self.locator = KeyLocator(self._topology, consumer.cluster, lambda: membership.endpoints)
+            locator = Locator(self._topology, consumer.cluster, membership)
+            self.router = Router(self._topology, self._settings, locator, self.endpoint, self.replicas)
             if self.endpoint is not None:
-                server = QueryServer(self._topology, self.endpoint, self.locator, self.find_task)
+                server = QueryServer(self._topology, self._settings, self.endpoint, self.router)
                 await stack.enter_async_context(server.running())
             heartbeats, background = Background(self._on_error), Background(self._on_error)
             stack.push_async_callback(heartbeats.stop)  # other processes may then open the state

@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 from ottla.client.topic import Key, Topic, Value
 from ottla.link.consumer.record import ConsumerRecord, RawRecord
+from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
+from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.views import StoreView
 from ottla.streams.results import Output
 from ottla.streams.skipping import Skipper
@@ -34,7 +36,7 @@ class Driver(ABC):
 
     def __init__(self, app: "App") -> None:
         register_schemas(app.topology)
-        self._topics = _possible_topics(app)
+        self._topology, self._topics = app.topology, _possible_topics(app)
         self._read: defaultdict[str, int] = defaultdict(int)
         self.now_ms = 0
         """The wall-clock time of this test. It is also the default timestamp of records."""
@@ -141,6 +143,7 @@ class TopologyTestDriver(Driver):
                     task.take_results()
                     raise
                 waiting.extend(self._results(task))
+                task.offsets[TopicPartition(record.topic, 0)] = record.offset + 1
 
     def _results(self, task: Task) -> list[Output]:
         if task.has_calls:
@@ -152,8 +155,8 @@ class TopologyTestDriver(Driver):
         self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
     ) -> StoreView[Key, Value]:
         check_is_table(table)
-        stores = [task.stores[table.store] for task in self._tasks if table.store in task.stores]
-        return StoreView(lambda: stores, as_of_ms)
+        replicas = [Replica.of_task(task, table.store) for task in self._tasks if table.store in task.stores]
+        return StoreView(lambda: replicas, self._topology, table.store, as_of_ms)
 
     def _append(self, output: Output) -> RawRecord:
         log = self.written[output.topic]

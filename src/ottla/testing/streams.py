@@ -13,7 +13,8 @@ from ottla.sim.streams.deployment import Deployment
 from ottla.sim.world import SimWorld
 from ottla.streams.app import App
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
-from ottla.streams.queries.views import ReadableStore, StoreView
+from ottla.streams.queries.replicas import Replica
+from ottla.streams.queries.views import StoreView
 from ottla.streams.results import Output
 from ottla.streams.test_driver import Driver
 from ottla.streams.windows import milliseconds
@@ -52,12 +53,12 @@ class SimulatedTestDriver(Driver):
     ) -> StoreView[Key, Value]:
         check_is_table(table)
 
-        def find_stores() -> list[ReadableStore[Key, Value]]:
+        def find_replicas() -> list[Replica]:
             self._process()
             self._run(self._deployment.wait_until_stable)
-            return [self._deployment.store(table.store)]
+            return [self._deployment.replica(table.store)]
 
-        return StoreView(find_stores, as_of_ms)
+        return _SimulatedView(find_replicas, self._topology, table.store, as_of_ms)
 
     def close(self) -> None:
         """Process the remaining records, and end the simulation."""
@@ -104,6 +105,18 @@ class SimulatedTestDriver(Driver):
 
     def _wall_s(self) -> float:
         return (self.now_ms + 0.5) / 1000  # the middle of the millisecond, which survives rounding
+
+
+class _SimulatedView(StoreView[Key, Value]):
+    """Reads all entries before a loop begins. Records that the loop sends cause faults, which move tasks."""
+
+    def __iter__(self) -> Iterator[Key]:
+        return (key for key in list(super().__iter__()) if key in self)
+
+    def range(
+        self, first: Key | None = None, last: Key | None = None, *, descending: bool = False
+    ) -> Iterator[tuple[Key, Value]]:
+        return iter(list(super().range(first, last, descending=descending)))
 
 
 def _check_no_loop_runs() -> None:

@@ -5,7 +5,7 @@ import logging
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
 from ottla.client.producer import Producer
 from ottla.link.admin.topics import create_topic
@@ -19,7 +19,7 @@ from ottla.sim.streams.observer import Observer
 from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, SimProcess, unless_failed
 from ottla.sim.streams.rounds import split_into_rounds
 from ottla.sim.world import SimWorld
-from ottla.streams.queries.views import ReadableStore
+from ottla.streams.queries.replicas import Replica
 from ottla.streams.results import Output
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.topology import Topology
@@ -129,9 +129,9 @@ class Deployment:
         await self._supervise(self._wait_until_idle())
         await self._supervise(self._run_round((), has_faults=False))
 
-    def store(self, name: str) -> ReadableStore[Any, Any]:
+    def replica(self, store: str) -> Replica:
         """Return a store from the process that has it. Call `wait_until_stable` first."""
-        return next(store for process in self._processes for store in process.runner.stores(name))
+        return next(each for process in self._processes for each in process.runner.replicas(store))
 
     async def _supervise(self, work: Awaitable[None]) -> None:
         """Await `work`, unless the application fails or makes no progress."""

@@ -107,7 +107,7 @@ class SimProcess:
                 await self.runner.run()
             except Exception as error:  # noqa: BLE001  # functions of the application can raise anything
                 has_no_broker = isinstance(error, ApiError) and error.code is ErrorCode.NETWORK_EXCEPTION
-                has_started = self.runner.locator is not None
+                has_started = self.runner.router is not None
                 if (has_started or not has_no_broker) and not self.failure.done():
                     self.failure.set_result(error)
 

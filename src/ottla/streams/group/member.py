@@ -20,7 +20,10 @@ from ottla.wire.messages.streams_group_heartbeat_request import (
     TaskOffset,
     Topology,
 )
-from ottla.wire.messages.streams_group_heartbeat_response import StreamsGroupHeartbeatResponse
+from ottla.wire.messages.streams_group_heartbeat_response import (
+    EndpointToPartitions,
+    StreamsGroupHeartbeatResponse,
+)
 from ottla.wire.messages.streams_group_topology_description_update_request import (
     StreamsGroupTopologyDescriptionUpdateRequest,
     TopologyDescription,
@@ -73,6 +76,8 @@ class StreamsMember:
         """Problems of the application that the coordinator has reported."""
         self.endpoints: Mapping[TopicPartition, Endpoint] = {}
         """The members that answer queries, by the partitions that they process."""
+        self.standby_endpoints: Mapping[TopicPartition, Sequence[Endpoint]] = {}
+        """The same for the members that have a copy of the state."""
         self._endpoints_epoch = -1
         self.progress_reports = ProgressReports()
         self.must_describe = False
@@ -173,17 +178,23 @@ class StreamsMember:
             self.assigned = Tasks(*map(read_tasks, tasks))
         self._endpoints_epoch = response.endpoint_information_epoch
         if response.partitions_by_user_endpoint is not None:
-            self.endpoints = {
-                TopicPartition(topic.topic, partition): Endpoint(
-                    member.user_endpoint.host, member.user_endpoint.port
-                )
-                for member in response.partitions_by_user_endpoint
-                for topic in member.active_partitions
-                for partition in topic.partitions
-            }
+            self._update_endpoints(response.partitions_by_user_endpoint)
         has_changed = before != (self._epoch, self.assigned, self.problems, self._confirmed)
         self._unchanged_heartbeats = 0 if has_changed else min(self._unchanged_heartbeats + 1, 20)
         return True
+
+    def _update_endpoints(self, members: Sequence[EndpointToPartitions]) -> None:
+        """Replace both mappings as a whole, because another thread reads them."""
+        owners: dict[TopicPartition, Endpoint] = {}
+        standbys: dict[TopicPartition, list[Endpoint]] = {}
+        for member in members:
+            endpoint = Endpoint(member.user_endpoint.host, member.user_endpoint.port)
+            for topic in member.active_partitions:
+                owners |= {TopicPartition(topic.topic, index): endpoint for index in topic.partitions}
+            for topic in member.standby_partitions:
+                for index in topic.partitions:
+                    standbys.setdefault(TopicPartition(topic.topic, index), []).append(endpoint)
+        self.endpoints, self.standby_endpoints = owners, standbys
 
     def lose_tasks(self) -> None:
         """Called when the member has left the group or was removed. It stops all tasks and joins again."""

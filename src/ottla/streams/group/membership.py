@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from ottla.client.cluster import Cluster
@@ -82,6 +82,11 @@ class Membership:
     def endpoints(self) -> Mapping[TopicPartition, Endpoint]:
         """The members that answer queries, by the partitions that they process."""
         return self._member.endpoints
+
+    @property
+    def standby_endpoints(self) -> Mapping[TopicPartition, Sequence[Endpoint]]:
+        """The same for the members that have a copy of the state."""
+        return self._member.standby_endpoints
 
     @property
     def is_waiting(self) -> bool:

@@ -1,161 +1,110 @@
-"""Gets the value of a key from the process that has it."""
+"""Sends queries to other processes over HTTP."""
 
-import asyncio
-from collections.abc import Awaitable, Callable
-from functools import partial
-from typing import Any, Final
-from urllib.parse import quote
-
-from msgspec import msgpack
+from collections.abc import Sequence
+from contextlib import aclosing
+from typing import TYPE_CHECKING, Final
 
 from ottla.client.cluster import Cluster
-from ottla.client.serde import Serde
 from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.streams.dsl import Table
 from ottla.streams.group.tasks import Endpoint
-from ottla.streams.queries.errors import QueryFailed
-from ottla.streams.queries.key_query import KeyQuery
-from ottla.streams.queries.locator import Instance
+from ottla.streams.queries.errors import QueryFailed, Unavailable
+from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.paths import path_of
-from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
-from ottla.streams.queries.server import BYTES
+from ottla.streams.queries.results import BYTES, JSON, decode_result
+from ottla.streams.queries.retries import retry
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.window_keys import SessionSerde, Windowed, WindowSerde, check_has_window
 from ottla.streams.subjects import register_store
 from ottla.streams.topology import Topology
-from ottla.streams.types import require_serde
 
-_PAUSE_S: Final = 0.1
+if TYPE_CHECKING:
+    from aiohttp import ClientSession
+
 _FOUND, _BAD_REQUEST, _NOT_FOUND = 200, 400, 404
-_ELSEWHERE: Final = "Neither this process nor one with an application_server has the key."
+_STALE_TIMEOUT_MS: Final = 3_000
+"""How long a query with `allow_stale` waits for a process, which may itself wait for another one."""
 
 
-async def look_up(
-    table: Table[Any, Any],
-    query: KeyQuery,
-    topology: Topology,
-    settings: StreamsSettings,
-    own: Instance | None,
-) -> Any:
-    """Return the result of a query from the process that has its key.
+class QueryClient:
+    """The connections of one query. It needs `aiohttp` only when it sends a request."""
 
-    `own` is this process if it runs the application. Raises QueryFailed after `default_api_timeout_ms`.
-    """
-    key_format, value_format = _plain_key_format(table, query), require_serde(table.step.value, table.store)
-    register_store(topology.application_id, topology.stores[query.store])  # keys can have a schema id
-    if query.after is not None:
-        check_bound(topology, query.store, query.after)
-    path, locator = path_of(query, key_format), None if own is None else own.locator
-    if own is None or locator is None:
-        cluster = Cluster(settings.addresses, settings)
+    def __init__(self, content_type: str, timeout_ms: int) -> None:
+        """`timeout_ms` applies to each request."""
+        self._content_type, self._timeout_s = content_type, timeout_ms / 1000
+        self._session: ClientSession | None = None
+        self._unreachable: set[Endpoint] = set()
+
+    async def ask_any(self, endpoints: Sequence[Endpoint], path: str) -> bytes:
+        """Return the first answer. Processes that have not responded before are asked last.
+
+        Raises Unavailable if no process can answer, and QueryFailed if one refuses the query.
+        """
+        reasons = []
+        for endpoint in sorted(endpoints, key=self._unreachable.__contains__):
+            try:
+                return await self._ask(endpoint, path)
+            except Unavailable as error:
+                reasons.append(str(error))
+        raise Unavailable(" ".join(dict.fromkeys(reasons)) or "No process runs the application.")
+
+    async def aclose(self) -> None:
+        if self._session is not None:
+            await self._session.close()
+
+    async def _ask(self, endpoint: Endpoint, path: str) -> bytes:
+        from aiohttp import ClientError, ClientSession, ClientTimeout
+        from yarl import URL
+
+        if self._session is None:
+            timeout = ClientTimeout(self._timeout_s)
+            self._session = ClientSession(headers={"Accept": self._content_type}, timeout=timeout)
         try:
-            find_any = partial(_any_endpoint, cluster, topology.application_id)
-            return _decode(query, await _fetch(find_any, path, settings), value_format)
-        finally:
-            await cluster.close()
-    locate = partial(locator.find, query.store, key_format.serialize(query.plain_key) or b"")
-
-    async def find() -> Endpoint | None:
-        return (await locate()).endpoint
-
-    now_s, timeout_s = asyncio.get_running_loop().time, settings.default_api_timeout_ms / 1000
-    ends_s = now_s() + timeout_s
-    while True:
-        id_, endpoint = await locate()
-        task = own.find_task(id_)
-        if task is None and endpoint is not None:
-            return _decode(query, await _fetch(find, path, settings), value_format)
-        reason = _ELSEWHERE if task is None else query.reason_to_wait(task)
-        if task is not None and reason is None:
-            return query.answer(task)
-        if now_s() >= ends_s:
-            raise QueryFailed(f"No value for {path} within {timeout_s:g} s: {reason}")
-        await asyncio.sleep(CHECK_INTERVAL_S)
+            async with self._session.get(URL(endpoint.url + path, encoded=True)) as response:
+                body: bytes = await response.read()
+        except (ClientError, TimeoutError) as error:
+            self._unreachable.add(endpoint)
+            raise Unavailable(f"{endpoint.url} does not respond: {str(error) or 'timed out'}.") from None
+        if response.status == _FOUND or (response.status, response.content_type) == (_NOT_FOUND, JSON):
+            return body
+        failure = QueryFailed if response.status in (_BAD_REQUEST, _NOT_FOUND) else Unavailable
+        raise failure(body.decode(errors="replace").strip())
 
 
-def _plain_key_format(table: Table[Any, Any], query: KeyQuery) -> Serde[Any]:
-    """Return the format of keys without their window. Raises TypeError if the query lacks a window."""
-    format_ = require_serde(table.step.key, table.store)
-    if not isinstance(format_, WindowSerde | SessionSerde):
-        return format_
-    if query.period_ms is None:
-        check_has_window(query.key)
-    return format_.key
+async def ask_application(topology: Topology, settings: StreamsSettings, query: KeyQuery) -> Result:
+    """Return the result of a query for an application that runs elsewhere. Raises QueryFailed."""
+    register_store(topology.application_id, topology.stores[query.store])  # keys can have a schema id
+    key_format, value_format = query.checked_formats(topology)
+    path = path_of(query, key_format)
+    data = await fetch(settings, topology.application_id, path, BYTES, allow_stale=query.allow_stale)
+    return decode_result(query, data, value_format)
 
 
-def _decode(query: KeyQuery, data: bytes | None, format_: Serde[Any]) -> Any:
-    if data is None:
-        return None
-    if query.period_ms is None:
-        return format_.deserialize(data)
-    windows = msgpack.decode(data)
-    return [(Windowed(query.key, start, end), format_.deserialize(value)) for start, end, value in windows]
-
-
-async def fetch_json(settings: StreamsSettings, application_id: str, table: str, key: str) -> str:
-    """Return the value of a key as JSON, or `null`. Raises QueryFailed."""
+async def fetch(
+    settings: StreamsSettings,
+    application_id: str,
+    path: str,
+    content_type: str,
+    *,
+    allow_stale: bool,
+    waits_for_start: bool = True,
+) -> bytes:
+    """Return the answer of any process, which asks the others if necessary. Raises QueryFailed."""
     cluster = Cluster(settings.addresses, settings)
+    client = QueryClient(content_type, _STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms)
 
-    async def find() -> Endpoint:
-        endpoint = await _any_endpoint(cluster, application_id)
-        if endpoint is None:
+    async def attempt() -> bytes:
+        members = (await cluster.call(describe_streams_group(application_id))).members
+        endpoints = [Endpoint(*each.endpoint) for each in members if each.endpoint is not None]
+        if not members and not waits_for_start:
             raise QueryFailed(f"{application_id} does not run. Start it, and try again.")
-        return endpoint
+        if members and not endpoints:
+            raise QueryFailed(
+                f"{application_id} answers no queries. Set application_server, for example to "
+                "'localhost:8080'."
+            )
+        return await client.ask_any(endpoints, path)
 
     try:
-        path = f"/{quote(table, safe='')}/{quote(key, safe='')}"
-        value = await _fetch(find, path, settings, "application/json")
+        async with aclosing(client):
+            return await retry(attempt, settings.default_api_timeout_ms)
     finally:
         await cluster.close()
-    return "null\n" if value is None else value.decode()
-
-
-async def _any_endpoint(cluster: Cluster, application_id: str) -> Endpoint | None:
-    """Return the address of any process, which redirects queries to the others. None if no process runs.
-
-    Raises QueryFailed if the processes don't answer queries.
-    """
-    members = (await cluster.call(describe_streams_group(application_id))).members
-    endpoints = [Endpoint(*each.endpoint) for each in members if each.endpoint is not None]
-    if members and not endpoints:
-        raise QueryFailed(
-            f"{application_id} answers no queries. Set application_server, for example to 'localhost:8080'."
-        )
-    return next(iter(endpoints), None)
-
-
-async def _fetch(
-    find: Callable[[], Awaitable[Endpoint | None]],
-    path: str,
-    settings: StreamsSettings,
-    content_type: str = BYTES,
-) -> bytes | None:
-    """Return the bytes of a value, or None. Retry while the key moves to another process.
-
-    `find` returns the address of the process to ask.
-    """
-    from aiohttp import ClientError, ClientSession
-    from yarl import URL
-
-    reason = "No process runs the application."
-    timeout_s = settings.default_api_timeout_ms / 1000
-    try:
-        async with asyncio.timeout(timeout_s), ClientSession(headers={"Accept": content_type}) as session:
-            while True:
-                endpoint = await find()
-                if endpoint is not None:
-                    try:
-                        async with session.get(URL(endpoint.url + path, encoded=True)) as response:
-                            if response.status == _FOUND:
-                                value: bytes = await response.read()
-                                return value
-                            if response.status == _NOT_FOUND and response.content_type == "application/json":
-                                return None
-                            reason = (await response.text()).strip()
-                            if response.status in (_BAD_REQUEST, _NOT_FOUND):
-                                raise QueryFailed(reason)
-                    except ClientError as error:
-                        reason = str(error)
-                await asyncio.sleep(_PAUSE_S)
-    except TimeoutError:
-        raise QueryFailed(f"No value for {path} within {timeout_s:g} s: {reason}") from None

@@ -1,5 +1,9 @@
-"""The error of queries."""
+"""The errors of queries."""
 
 
 class QueryFailed(Exception):
     """The state can't be read, for example because no process has returned it in time."""
+
+
+class Unavailable(QueryFailed):
+    """A process can't answer now. Another one may, or this one later."""

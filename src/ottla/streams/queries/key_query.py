@@ -1,39 +1,76 @@
-"""A query for one key, which the task with this key answers."""
+"""A query for one key, which a replica with this key answers."""
 
-from typing import Any, NamedTuple
+from collections.abc import Sequence
+from typing import Any, Literal, NamedTuple
 
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.streams.queries.positions import has_processed
+from ottla.client.serde import Serde
+from ottla.streams.queries.errors import Unavailable
+from ottla.streams.queries.positions import Position
+from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.views import StoreView
-from ottla.streams.state.window_keys import Windowed
-from ottla.streams.task import Task
+from ottla.streams.state.key_value import log_nothing
+from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.state.storage import MemoryStorage
+from ottla.streams.state.window_keys import SessionSerde, Windowed, WindowSerde
+from ottla.streams.topology import Topology
+
+
+class Result(NamedTuple):
+    """The answer to a query."""
+
+    value: Any
+    """The value or None, or a list of windows or versions."""
+    position: Position
 
 
 class KeyQuery(NamedTuple):
-    """A query for the value of a key, or for its windows."""
+    """A query for the value of a key, or for its windows or versions in a period."""
 
     store: str
     key: Any
+    kind: Literal["value", "windows", "versions"] = "value"
     as_of_ms: int | None = None
-    period_ms: tuple[int, int] | None = None
-    """If set, the result is a list of the key's windows in this period."""
-    after: RecordMetadata | None = None
-    """A record that the table must have processed."""
+    from_ms: int = 0
+    to_ms: int = TIME_MAX
+    after: Sequence[RecordMetadata] = ()
+    """Records that the table must have processed. Each partition waits only for its own."""
+    partition: int | None = None
+    """If set, only this partition is read."""
+    allow_stale: bool = False
+    """Whether a standby replica may answer (KIP-535)."""
 
-    @property
-    def plain_key(self) -> Any:
-        """The key without its window. It determines the partition."""
-        return self.key.key if isinstance(self.key, Windowed) else self.key
+    def key_in(self, format_: Serde[Any]) -> Any:
+        """Return the key for the serde of a store. That of a store for windows has no window."""
+        has_window = isinstance(format_, WindowSerde | SessionSerde)
+        return self.key.key if isinstance(self.key, Windowed) and not has_window else self.key
 
-    def reason_to_wait(self, task: Task) -> str | None:
-        """Return why the task can't answer yet, or None. It waits only for its own partition."""
-        if self.after is None or self.after.partition != task.partition or has_processed(task, self.after):
-            return None
-        return f"Task {task.id} has not processed offset {self.after.offset} of {self.after.topic} yet."
+    def checked_formats(self, topology: Topology) -> tuple[Serde[Any], Serde[Any]]:
+        """Return the serdes of the store. Raises ValueError or TypeError if the query does not fit it."""
+        empty = topology.stores[self.store].create(MemoryStorage(), log_nothing)
+        self._read(StoreView(lambda: [Replica(empty, None, {})], topology, self.store, self.as_of_ms))
+        if self.partition is not None and (not isinstance(self.partition, int) or self.partition < 0):
+            raise ValueError(f"partition={self.partition!r} is not the number of a partition.")
+        formats: tuple[Serde[Any], Serde[Any]] = empty.formats
+        return formats
 
-    def answer(self, task: Task) -> Any:
-        """Return the value, None, or the windows. Raises ValueError if the table is of another kind."""
-        view = StoreView[Any, Any](lambda: [task.stores[self.store]], self.as_of_ms)
-        if self.period_ms is None:
-            return view.get(self.key)
-        return view.windows(self.key, from_ms=self.period_ms[0], to_ms=self.period_ms[1])
+    def answer(self, topology: Topology, replica: Replica) -> Result:
+        """Read a replica. Raises Unavailable if it has not processed the records in `after`."""
+        for record in self.after:
+            if replica.has_partition(record.partition) and not replica.has_processed(record):
+                topic, partition, offset = record
+                raise Unavailable(f"{self.store} has not processed offset {offset} of {topic}-{partition}.")
+        view = StoreView[Any, Any](lambda: [replica], topology, self.store, self.as_of_ms)
+        return Result(self._read(view), view.position)
+
+    def has_key(self, result: Result) -> bool:
+        return result.value is not None if self.kind == "value" else bool(result.value)
+
+    def _read(self, view: StoreView[Any, Any]) -> Any:
+        match self.kind:
+            case "value":
+                return view.get(self.key)
+            case "windows":
+                return view.windows(self.key, from_ms=self.from_ms, to_ms=self.to_ms)
+            case "versions":
+                return view.versions(self.key, from_ms=self.from_ms, to_ms=self.to_ms)

@@ -4,29 +4,39 @@ from collections.abc import Mapping
 from typing import Any, Final
 from urllib.parse import quote, unquote_to_bytes, urlencode
 
-from ottla.client.producing.deliveries import RecordMetadata
 from ottla.client.serde import Long, Serde
 from ottla.streams.queries.key_query import KeyQuery
+from ottla.streams.queries.positions import bound_records, read_position, write_position
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.window_keys import Windowed
+from ottla.streams.topology import Topology
 
-_PARAMETERS: Final = ("after", "as_of_ms")
-_WINDOW_PARAMETERS: Final = ("after", "from_ms", "to_ms", "start", "end")
+_COMMON: Final = ("after", "partition", "allow_stale", "with_position", "local", "from_ms", "to_ms")
+_NUMBERS: Final = ("partition", "from_ms", "to_ms", "as_of_ms", "start", "end")
 
 
-def path_of(query: KeyQuery, format_: Serde[Any]) -> str:
-    """Return the path of a query. `format_` is that of the key without its window."""
-    key, parameters = query.plain_key, dict[str, object]()
-    text = str(key).encode() if isinstance(format_, Long) else format_.serialize(key)
-    if isinstance(query.key, Windowed):
+def path_of(query: KeyQuery, format_: Serde[Any], *, local: bool = False) -> str:
+    """Return the path of a query. With `local`, the process that gets it asks no other process."""
+    key = query.key_in(format_)
+    parameters: dict[str, object] = {
+        "as_of_ms": query.as_of_ms,
+        "after": write_position(query.after) or None,
+        "partition": query.partition,
+        "allow_stale": "true" if query.allow_stale else None,
+        "local": "true" if local else None,
+    }
+    if key is not query.key:
         parameters["start"], parameters["end"] = query.key.start_ms, query.key.end_ms
-    if query.period_ms is not None:
-        parameters["from_ms"], parameters["to_ms"] = query.period_ms
-    if query.as_of_ms is not None:
-        parameters["as_of_ms"] = query.as_of_ms
-    if query.after is not None:
-        parameters["after"] = ":".join(map(str, query.after))
-    return f"/{quote(query.store)}/{quote(text or b'', safe='')}?{urlencode(parameters)}".removesuffix("?")
+    if query.kind != "value":
+        parameters["from_ms"], parameters["to_ms"] = query.from_ms, query.to_ms
+    text = str(key).encode() if isinstance(format_, Long) else format_.serialize(key)
+    return write_path(query.store, text or b"", parameters)
+
+
+def write_path(store: str, key: bytes, parameters: Mapping[str, object]) -> str:
+    """Return a path with the parameters that are not None."""
+    given = {name: value for name, value in parameters.items() if value is not None}
+    return f"/{quote(store)}/{quote(key, safe='')}?{urlencode(given)}".removesuffix("?")
 
 
 def read_key(format_: Serde[Any], path: str) -> Any:
@@ -35,31 +45,41 @@ def read_key(format_: Serde[Any], path: str) -> Any:
     return int(data) if isinstance(format_, Long) else format_.deserialize(data)
 
 
-def read_query(store: str, key: Any, parameters: Mapping[str, str], *, has_windows: bool) -> KeyQuery:
+def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str, str]) -> KeyQuery:
     """Return the query with the parameters of a URL. Raises ValueError."""
-    known = _WINDOW_PARAMETERS if has_windows else _PARAMETERS
+    has_windows = topology.stores[store].retention_ms is not None
+    known = (*_COMMON, "start", "end") if has_windows else (*_COMMON, "as_of_ms")
     if unknown := sorted(set(parameters).difference(known)):
         raise ValueError(f"{store} has no parameter {unknown[0]}. It has: {', '.join(known)}")
-    times = {name: _read_time(name, text) for name, text in parameters.items() if name != "after"}
-    after = _read_position(parameters["after"]) if "after" in parameters else None
-    if not has_windows:
-        return KeyQuery(store, key, times.get("as_of_ms"), after=after)
-    if times.keys() == {"start", "end"}:
-        return KeyQuery(store, Windowed(key, times["start"], times["end"]), after=after)
-    if times.keys() & {"start", "end"}:
-        raise ValueError("Pass either start and end of one window, or a period with from_ms and to_ms.")
-    return KeyQuery(store, key, None, (times.get("from_ms", 0), times.get("to_ms", TIME_MAX)), after)
+    numbers = {name: _read_number(name, parameters[name]) for name in _NUMBERS if name in parameters}
+    query = KeyQuery(
+        store,
+        key,
+        after=bound_records(topology, store, read_position(parameters.get("after", ""))),
+        partition=numbers.pop("partition", None),
+        allow_stale=read_flag(parameters, "allow_stale"),
+    )
+    if numbers.keys() == {"start", "end"}:
+        return query._replace(key=Windowed(key, numbers["start"], numbers["end"]))
+    if not has_windows and numbers.keys() <= {"as_of_ms"}:
+        return query._replace(as_of_ms=numbers.get("as_of_ms"))
+    if not numbers.keys() <= {"from_ms", "to_ms"}:
+        single = "start and end of one window" if has_windows else "as_of_ms"
+        raise ValueError(f"Pass either {single}, or a period with from_ms and to_ms.")
+    from_ms, to_ms = numbers.get("from_ms", 0), numbers.get("to_ms", TIME_MAX)
+    return query._replace(kind="windows" if has_windows else "versions", from_ms=from_ms, to_ms=to_ms)
 
 
-def _read_time(name: str, text: str) -> int:
+def read_flag(parameters: Mapping[str, str], name: str) -> bool:
+    """Return whether a parameter is `true`. Raises ValueError."""
+    text = parameters.get(name, "false")
+    if text not in ("true", "false"):
+        raise ValueError(f"{name}={text} is neither true nor false.")
+    return text == "true"
+
+
+def _read_number(name: str, text: str) -> int:
     if not text.isdecimal() or int(text) > TIME_MAX:
-        raise ValueError(f"{name}={text} is not a time in milliseconds since 1970.")
+        expected = "the number of a partition" if name == "partition" else "a time in milliseconds since 1970"
+        raise ValueError(f"{name}={text} is not {expected}.")
     return int(text)
-
-
-def _read_position(text: str) -> RecordMetadata:
-    try:
-        topic, partition, offset = text.split(":")
-        return RecordMetadata(topic, int(partition), int(offset))
-    except ValueError:
-        raise ValueError(f"after={text} does not have the form topic:partition:offset.") from None

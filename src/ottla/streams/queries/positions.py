@@ -1,29 +1,52 @@
-"""Position bounds: a query can wait until its table has processed a record (KIP-796)."""
+"""Positions: which records a table has processed, and which ones a query waits for (KIP-796)."""
 
-from typing import Final
+from collections.abc import Iterable, Sequence
 
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.model.ids import TopicPartition
-from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 
-CHECK_INTERVAL_S: Final = 0.005
-"""How often a waiting query checks the offsets. Polling saves tasks the work of notifying queries."""
+Position = list[RecordMetadata]
+"""The last record that a table has processed, for each partition that has one."""
+Bound = RecordMetadata | Sequence[RecordMetadata] | None
+"""The records that a table must have processed before it answers a query."""
 
 
-def check_bound(topology: Topology, store: str, record: object) -> None:
-    """Raise TypeError or ValueError if the offsets of a table can't show that it has processed `record`."""
+def input_topics(topology: Topology, store: str) -> set[str]:
+    """Return the topics whose records reach a store without a repartition."""
+    steps = [node.name for node in topology.nodes.values() if store in node.stores]
+    return {topology.topic(topic) for step in steps for topic in topology.inputs(step)}
+
+
+def bound_records(topology: Topology, store: str, bound: Bound) -> Position:
+    """Return the records of a bound. Raises TypeError or ValueError if the table can't wait for one."""
+    if bound is None:
+        return []
+    is_single = isinstance(bound, RecordMetadata | str) or not isinstance(bound, Sequence)
+    records: Iterable[object] = [bound] if is_single else bound
+    return [_checked(record, store, input_topics(topology, store)) for record in records]
+
+
+def _checked(record: object, store: str, topics: set[str]) -> RecordMetadata:
     if not isinstance(record, RecordMetadata):
         raise TypeError(f"{record!r} is not a RecordMetadata. Pass the result of `await producer.send(…)`.")
     if record.partition < 0 or record.offset < 0:
         raise ValueError(f"{record} has no position to wait for.")
-    steps = [node.name for node in topology.nodes.values() if store in node.stores]
-    topics = {topology.topic(topic) for step in steps for topic in topology.inputs(step)}
     if record.topic not in topics:
         raise ValueError(
             f"{store} reads {', '.join(sorted(topics))}. A query can't wait for a record of {record.topic}."
         )
+    return record
 
 
-def has_processed(task: Task, record: RecordMetadata) -> bool:
-    return task.offsets.get(TopicPartition(record.topic, record.partition), 0) > record.offset
+def write_position(position: Iterable[RecordMetadata]) -> str:
+    """Return a position as text, such as `beats:0:17,beats:1:4`."""
+    return ",".join(f"{topic}:{partition}:{offset}" for topic, partition, offset in position)
+
+
+def read_position(text: str) -> Position:
+    """Return the position in a text of `write_position`. Raises ValueError."""
+    records = [each.split(":") for each in text.split(",") if each]
+    try:
+        return [RecordMetadata(topic, int(partition), int(offset)) for topic, partition, offset in records]
+    except ValueError:
+        raise ValueError(f"after={text} does not have the form topic:partition:offset.") from None

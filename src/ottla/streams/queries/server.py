@@ -1,33 +1,32 @@
 """Answers queries over HTTP: `GET /word-counts/hello` returns the value of a key as JSON."""
 
-import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any
-
-import msgspec
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
 
 from ottla.client.serde import Serde
-from ottla.streams.group.tasks import Endpoint, TaskId
-from ottla.streams.queries.key_query import KeyQuery
-from ottla.streams.queries.locator import KeyLocator
-from ottla.streams.queries.paths import read_key, read_query
-from ottla.streams.queries.positions import CHECK_INTERVAL_S, check_bound
-from ottla.streams.settings import UnusableSetting
+from ottla.streams.group.tasks import Endpoint
+from ottla.streams.queries.errors import QueryFailed
+from ottla.streams.queries.paths import read_flag, read_key, read_query
+from ottla.streams.queries.results import BYTES, JSON, encode_result, result_as_json
+from ottla.streams.queries.retries import retry
+from ottla.streams.queries.router import Router
+from ottla.streams.settings import StreamsSettings, UnusableSetting
 from ottla.streams.state.key_value import KeyValueStore, log_nothing
 from ottla.streams.state.sessions import SessionStore
 from ottla.streams.state.storage import MemoryStorage
 from ottla.streams.state.versions import VersionedStore
 from ottla.streams.state.windows import WindowStore
-from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 
 if TYPE_CHECKING:
     from aiohttp.web import Request, Response
 
-BYTES = "application/octet-stream"
-_WAIT_S = 1
-"""How long a request waits for the position in `after`. The client then retries, maybe at another process."""
+_RETRY_MS: Final = 1_000
+"""How long a request waits for a task or a position. The client then retries, maybe at another process."""
+_URL_BYTES_MAX: Final = 2**18
+"""Enough for a position with thousands of partitions."""
 _QUERIED = (KeyValueStore, VersionedStore, WindowStore, SessionStore)
 
 
@@ -39,17 +38,12 @@ def table_formats(topology: Topology) -> dict[str, tuple[Serde[Any], Serde[Any]]
 
 
 class QueryServer:
-    """Answers queries for keys of this process, and redirects others to the process that has the key."""
+    """Answers queries for all keys. Its router asks other processes for those that this one lacks."""
 
     def __init__(
-        self,
-        topology: Topology,
-        endpoint: Endpoint,
-        locator: KeyLocator,
-        find_task: Callable[[TaskId], Task | None],
+        self, topology: Topology, settings: StreamsSettings, endpoint: Endpoint, router: Router
     ) -> None:
-        """`find_task` returns None if this process does not run the task."""
-        self._endpoint, self._locator, self._find_task = endpoint, locator, find_task
+        self._endpoint, self._router, self._timeout_ms = endpoint, router, settings.default_api_timeout_ms
         self._topology, self._formats = topology, table_formats(topology)
 
     @asynccontextmanager
@@ -59,7 +53,14 @@ class QueryServer:
 
         application = web.Application()
         application.router.add_get("/{store}/{key}", self._answer)
-        runner = web.AppRunner(application, access_log=None)
+        # A request can wait long for another process. It must neither outlive its client nor delay a stop.
+        runner = web.AppRunner(
+            application,
+            access_log=None,
+            max_line_size=_URL_BYTES_MAX,
+            handler_cancellation=True,
+            shutdown_timeout=1,
+        )
         await runner.setup()
         try:
             try:
@@ -82,50 +83,23 @@ class QueryServer:
             key = read_key(key_format, request.rel_url.raw_path)
         except (TypeError, ValueError) as error:
             raise web.HTTPBadRequest(text=f"This is not a key of {name}: {error}\n") from None
-        location = await self._locator.find(name, key_format.serialize(key) or b"")
-        if location.endpoint is not None and location.endpoint != self._endpoint:
-            raise web.HTTPTemporaryRedirect(f"{location.endpoint.url}{request.rel_url}")
-        has_windows = self._topology.stores[name].retention_ms is not None
         try:
-            query = read_query(name, key, request.query, has_windows=has_windows)
-            if query.after is not None:
-                check_bound(self._topology, name, query.after)
-            found = query.answer(await self._wait_for_task(location.task, query))
+            query = read_query(self._topology, name, key, request.query)
+            with_position = read_flag(request.query, "with_position")
+            if not read_flag(request.query, "local"):
+                result = await retry(partial(self._router.answer, query), self._timeout_ms, _RETRY_MS)
+            elif query.partition is None:
+                raise web.HTTPBadRequest(text="A query with local=true needs a partition.\n")
+            else:
+                result = self._router.answer_here(query)
         except ValueError as error:
             raise web.HTTPBadRequest(text=f"{error}\n") from None
-        if found is None:
-            raise web.HTTPNotFound(text="null\n", content_type="application/json")
+        except QueryFailed as error:
+            raise web.HTTPServiceUnavailable(text=f"{error}\n", headers={"Retry-After": "1"}) from None
         if request.headers.get("Accept") == BYTES:
-            return web.Response(body=_as_bytes(query, found, value_format), content_type=BYTES)
-        return web.Response(body=_as_json(query, found), content_type="application/json")
-
-    async def _wait_for_task(self, id_: TaskId, query: KeyQuery) -> Task:
-        """Return the task when it can answer the query. Raises HTTPServiceUnavailable."""
-        from aiohttp import web
-
-        now_s = asyncio.get_running_loop().time
-        ends_s = now_s() + _WAIT_S
-        while True:
-            task = self._find_task(id_)
-            reason = (
-                f"Task {id_} is moving to another process." if task is None else query.reason_to_wait(task)
-            )
-            if task is None or (reason is not None and now_s() >= ends_s):
-                raise web.HTTPServiceUnavailable(text=f"{reason} Try again.\n", headers={"Retry-After": "1"})
-            if reason is None:
-                return task
-            await asyncio.sleep(CHECK_INTERVAL_S)
-
-
-def _as_bytes(query: KeyQuery, found: Any, format_: Serde[Any]) -> bytes | None:
-    if query.period_ms is None:
-        return format_.serialize(found)
-    return msgspec.msgpack.encode(
-        [(start, end, format_.serialize(value)) for (_, start, end), value in found]
-    )
-
-
-def _as_json(query: KeyQuery, found: Any) -> bytes:
-    if query.period_ms is not None:
-        found = [{"start_ms": start, "end_ms": end, "value": value} for (_, start, end), value in found]
-    return msgspec.json.encode(found) + b"\n"
+            return web.Response(body=encode_result(query, result, value_format), content_type=BYTES)
+        if result.value is None and not with_position:
+            raise web.HTTPNotFound(text="null\n", content_type=JSON)
+        return web.Response(
+            body=result_as_json(query, result, with_position=with_position), content_type=JSON
+        )

@@ -6,13 +6,16 @@ from itertools import islice
 from typing import Any, Final, Protocol, TypeVar
 
 from ottla.streams.queries.errors import QueryFailed
+from ottla.streams.queries.positions import Position, input_topics
+from ottla.streams.queries.replicas import Replica
 from ottla.streams.state.key_value import KeyValueStore, Timestamped
 from ottla.streams.state.scans import key_after
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore
-from ottla.streams.state.versions import VersionedStore
+from ottla.streams.state.versions import Version, VersionedStore
 from ottla.streams.state.window_keys import Windowed, check_has_window
 from ottla.streams.state.windows import WindowStore
+from ottla.streams.topology import Topology
 
 _SHOWN_MAX: Final = 10
 K = TypeVar("K")
@@ -32,16 +35,27 @@ class StoreView(Mapping[K, V]):
     """The state of a table as a mapping. Each access finds the current stores, because tasks move."""
 
     def __init__(
-        self, find_parts: Callable[[], Sequence[ReadableStore[K, V]]], as_of_ms: int | None = None
+        self,
+        find_replicas: Callable[[], Sequence[Replica]],
+        topology: Topology,
+        store: str,
+        as_of_ms: int | None = None,
     ) -> None:
-        """`find_parts` returns the store of each task, or raises an error if they can't be read now.
+        """`find_replicas` returns a replica of each partition, or raises an error if they can't be read now.
 
         `as_of_ms` selects the values at an earlier time. Raises ValueError if the table has no history.
         """
-        self._find_parts, self._as_of_ms = find_parts, as_of_ms
-        for part in find_parts():
+        self._find_replicas, self._as_of_ms = find_replicas, as_of_ms
+        self._topology, self._store = topology, store
+        for part in self._find_parts():
             if as_of_ms is not None:
                 _with_history(part)
+
+    @property
+    def position(self) -> Position:
+        """The last record that the table has processed now, for each of its partitions here (KIP-796)."""
+        topics = input_topics(self._topology, self._store)
+        return sorted(record for replica in self._find_replicas() for record in replica.position(topics))
 
     def __repr__(self) -> str:
         """Show the first entries, because there can be many."""
@@ -66,10 +80,12 @@ class StoreView(Mapping[K, V]):
     def __len__(self) -> int:
         return sum(1 for part in self._find_parts() for _ in self._entries(part))
 
-    def range(self, first: K | None = None, last: K | None = None) -> Iterator[tuple[K, V]]:
+    def range(
+        self, first: K | None = None, last: K | None = None, *, descending: bool = False
+    ) -> Iterator[tuple[K, V]]:
         """Iterate over keys and values from `first` to `last`, including both (KIP-805).
 
-        The order is that of the keys' bytes. None means no limit.
+        The order is that of the keys' bytes, or the reverse with `descending` (KIP-985). None means no limit.
         """
         parts = self._find_parts()
         if not parts:
@@ -81,8 +97,8 @@ class StoreView(Mapping[K, V]):
         end = None if last is None else key_after(serialize(last) or b"")
         if end is not None and end <= start:
             raise ValueError(f"{first!r} is after {last!r} in the order of their bytes.")
-        scans = [self._scan(part, start, end) for part in parts]
-        return iter(merge(*scans, key=lambda entry: serialize(entry[0]) or b""))
+        scans = [self._scan(part, start, end, descending) for part in parts]
+        return iter(merge(*scans, key=lambda entry: serialize(entry[0]) or b"", reverse=descending))
 
     def windows(
         self: "StoreView[Windowed[Inner], V]",
@@ -95,10 +111,7 @@ class StoreView(Mapping[K, V]):
 
         The period includes both times. The result is sorted by start time. Without `key`, it has all keys.
         """
-        if not 0 <= from_ms <= to_ms <= TIME_MAX:
-            raise ValueError(
-                f"from_ms={from_ms} and to_ms={to_ms} are not a period in milliseconds since 1970."
-            )
+        _check_period(from_ms, to_ms)
         found: list[tuple[Windowed[Inner], V]] = []
         for part in self._find_parts():
             if not isinstance(part, WindowStore | SessionStore):
@@ -106,29 +119,56 @@ class StoreView(Mapping[K, V]):
             found += part.items(from_ms, to_ms) if key is None else part.find(key, from_ms, to_ms)
         return sorted(found, key=lambda entry: entry[0].start_ms)
 
+    def versions(self, key: K, *, from_ms: int = 0, to_ms: int = TIME_MAX) -> list[Version[V]]:
+        """Return the values of a key that were valid at any time in a period, the oldest first (KIP-968).
+
+        The period includes both times. Raises ValueError if the table has no history.
+        """
+        _check_period(from_ms, to_ms)
+        parts = map(_with_history, self._find_parts())
+        return [version for part in parts for version in part.versions(key, from_ms, to_ms)]
+
+    def _find_parts(self) -> list[ReadableStore[K, V]]:
+        return [replica.store for replica in self._find_replicas()]
+
     def _get(self, part: ReadableStore[K, V], key: K) -> Timestamped[V] | None:
         if isinstance(part, WindowStore | SessionStore):
             check_has_window(key)
         return part.get(key) if self._as_of_ms is None else _with_history(part).get(key, self._as_of_ms)
 
     def _entries(
-        self, part: ReadableStore[K, V], start: bytes = b"", end: bytes | None = None
+        self,
+        part: ReadableStore[K, V],
+        start: bytes = b"",
+        end: bytes | None = None,
+        descending: bool = False,
     ) -> Iterator[tuple[K, V]]:
         if self._as_of_ms is not None:
-            return _with_history(part).items(start, end, self._as_of_ms)
-        return part.items(start, end) if isinstance(part, KeyValueStore | VersionedStore) else part.items()
+            return _with_history(part).items(start, end, self._as_of_ms, descending=descending)
+        if isinstance(part, KeyValueStore | VersionedStore):
+            return part.items(start, end, descending=descending)
+        return part.items()
 
     def _scan(
-        self, part: ReadableStore[K, V], start: bytes = b"", end: bytes | None = None
+        self,
+        part: ReadableStore[K, V],
+        start: bytes = b"",
+        end: bytes | None = None,
+        descending: bool = False,
     ) -> Iterator[tuple[K, V]]:
         """Like `_entries`, but check before each entry that the store can still be read."""
-        entries = self._entries(part, start, end)
+        entries = self._entries(part, start, end, descending)
         while part in self._find_parts():
             entry = next(entries, None)
             if entry is None:
                 return
             yield entry
         raise QueryFailed("A task has moved or restarted during this loop over its table. Try again.")
+
+
+def _check_period(from_ms: int, to_ms: int) -> None:
+    if not 0 <= from_ms <= to_ms <= TIME_MAX:
+        raise ValueError(f"from_ms={from_ms} and to_ms={to_ms} are not a period in milliseconds since 1970.")
 
 
 def _with_history(store: object) -> VersionedStore[Any, Any]:

@@ -1,0 +1,32 @@
+"""The options that all queries for one key have."""
+
+from typing import Any, TypedDict
+
+from ottla.streams.dsl import Table, check_is_table
+from ottla.streams.queries.key_query import KeyQuery
+from ottla.streams.queries.positions import Bound, bound_records
+
+
+class QueryOptions(TypedDict, total=False):
+    """Keyword arguments of `App.get` and the methods like it."""
+
+    after: Bound
+    """Wait until the table has processed a result of `producer.send`, or a list of them (KIP-796)."""
+    partition: int | None
+    """Read only this partition. By default, a key that is not found is searched in all partitions."""
+    allow_stale: bool
+    """Let a standby replica answer, which lags behind its task (KIP-535)."""
+
+
+def key_query(
+    table: Table[Any, Any],
+    key: Any,
+    *,
+    after: Bound = None,
+    partition: int | None = None,
+    allow_stale: bool = False,
+) -> KeyQuery:
+    """Return the query for the value of a key. Raises TypeError, ValueError."""
+    check_is_table(table)
+    records = bound_records(table.step.topology, table.store, after)
+    return KeyQuery(table.store, key, after=records, partition=partition, allow_stale=allow_stale)

@@ -1,0 +1,37 @@
+"""The parts of a table that a process can read."""
+
+from collections.abc import Container, Mapping
+from typing import Any, NamedTuple
+
+from ottla.client.producing.deliveries import RecordMetadata
+from ottla.model.ids import TopicPartition
+from ottla.streams.queries.positions import Position
+from ottla.streams.task import Task
+
+
+class Replica(NamedTuple):
+    """A store of a task, or a standby's copy of it."""
+
+    store: Any
+    partition: int | None
+    """None for a global table, which has all partitions."""
+    offsets: Mapping[TopicPartition, int]
+    """The next offset to process, for the partitions where it is known."""
+
+    @classmethod
+    def of_task(cls, task: Task, store: str) -> "Replica":
+        return cls(task.stores[store], None if task.is_global else task.partition, task.offsets)
+
+    def has_partition(self, partition: int | None) -> bool:
+        return self.partition in (None, partition)
+
+    def has_processed(self, record: RecordMetadata) -> bool:
+        return self.offsets.get(TopicPartition(record.topic, record.partition), 0) > record.offset
+
+    def position(self, topics: Container[str]) -> Position:
+        """Return the position in the `topics` that the table reads. Its task can read others too."""
+        return [
+            RecordMetadata(topic, partition, offset - 1)
+            for (topic, partition), offset in self.offsets.items()
+            if topic in topics and offset > 0
+        ]

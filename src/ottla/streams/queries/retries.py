@@ -1,0 +1,33 @@
+"""Repeats a query while tasks move, restore their state, or are behind its position bound."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Final, TypeVar
+
+from ottla.streams.queries.errors import QueryFailed, Unavailable
+
+_FIRST_PAUSE_S: Final = 0.005
+_PAUSE_MAX_S: Final = 0.05
+T = TypeVar("T")
+
+
+async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: int | None = None) -> T:
+    """Call `attempt` until it no longer raises Unavailable. Raises QueryFailed after `timeout_ms`.
+
+    No attempt starts after `retry_ms`. Polling saves tasks the work of notifying queries.
+    """
+    now_s, reason = asyncio.get_running_loop().time, "No process has responded."
+    began_s, pause_s = now_s(), _FIRST_PAUSE_S
+    try:
+        async with asyncio.timeout(timeout_ms / 1000):
+            while True:
+                try:
+                    return await attempt()
+                except Unavailable as error:
+                    reason = str(error)
+                    if retry_ms is not None and now_s() - began_s >= retry_ms / 1000:
+                        raise
+                await asyncio.sleep(pause_s)
+                pause_s = min(2 * pause_s, _PAUSE_MAX_S)
+    except TimeoutError:
+        raise QueryFailed(f"The query has no result after {timeout_ms / 1000:g} s. {reason}") from None

@@ -1,0 +1,82 @@
+"""Answers a query from the replicas of this process and of others."""
+
+from collections.abc import Callable, Sequence
+from contextlib import aclosing
+from typing import Final
+
+from ottla.link.producer.murmur2 import partition_for_key
+from ottla.streams.group.tasks import Endpoint
+from ottla.streams.queries.client import QueryClient
+from ottla.streams.queries.errors import Unavailable
+from ottla.streams.queries.key_query import KeyQuery, Result
+from ottla.streams.queries.locator import Locator
+from ottla.streams.queries.paths import path_of
+from ottla.streams.queries.replicas import Replica
+from ottla.streams.queries.results import BYTES, decode_result
+from ottla.streams.settings import StreamsSettings
+from ottla.streams.topology import Topology
+
+_STALE_TIMEOUT_MS: Final = 1_000
+"""How long a query with `allow_stale` waits for a process before it asks the next one."""
+
+
+class Router:
+    """Reads the partition of the key's hash, and then the others until one has the key.
+
+    The hash is only a guess: each producer of an input topic can have its own partitioner.
+    """
+
+    def __init__(
+        self,
+        topology: Topology,
+        settings: StreamsSettings,
+        locator: Locator,
+        endpoint: Endpoint | None,
+        find_replicas: Callable[[str, bool], Sequence[Replica]],
+    ) -> None:
+        """`endpoint` is the address of this process. `find_replicas` is `Runner.replicas`."""
+        self._topology, self._settings, self._locator = topology, settings, locator
+        self._endpoint, self._find_replicas = endpoint, find_replicas
+
+    async def answer(self, query: KeyQuery) -> Result:
+        """Return the result of a query. Raises Unavailable, and ValueError or TypeError for a wrong query."""
+        key_format, value_format = query.checked_formats(self._topology)
+        partitions = await self._partitions(query, key_format.serialize(query.key_in(key_format)) or b"")
+        timeout_ms = _STALE_TIMEOUT_MS if query.allow_stale else self._settings.request_timeout_ms
+        position = set()
+        async with aclosing(QueryClient(BYTES, timeout_ms)) as client:
+            for partition in partitions:
+                part = query._replace(partition=partition)
+                try:
+                    result = self.answer_here(part)
+                except Unavailable:
+                    found = self._locator.endpoints(query.store, partition, allow_stale=query.allow_stale)
+                    others = [endpoint for endpoint in found if endpoint != self._endpoint]
+                    if not others:
+                        raise
+                    data = await client.ask_any(others, path_of(part, key_format, local=True))
+                    result = decode_result(query, data, value_format)
+                position.update(result.position)
+                if query.has_key(result):
+                    break
+        return Result(result.value, sorted(position))
+
+    def answer_here(self, query: KeyQuery) -> Result:
+        """Answer a query for one partition from a replica of this process. Raises Unavailable."""
+        for replica in self._find_replicas(query.store, query.allow_stale):
+            if replica.has_partition(query.partition):
+                return query.answer(self._topology, replica)
+        raise Unavailable(
+            f"Partition {query.partition} of {query.store} is moving or being restored, or its process has "
+            "no application_server."
+        )
+
+    async def _partitions(self, query: KeyQuery, key: bytes) -> list[int]:
+        """Return the partitions to read, in this order."""
+        count = await self._locator.count_partitions(query.store)
+        if query.partition is None:
+            first = partition_for_key(key, count)
+            return [*range(first, count), *range(first)]
+        if query.partition >= count:
+            raise ValueError(f"{query.store} has no partition {query.partition}. It has 0 to {count - 1}.")
+        return [query.partition]
