@@ -206,6 +206,8 @@ def test_a_running_application_answers_queries_and_is_reset_when_it_has_ended(bo
         deadline = time.monotonic() + 30
         while program.run("query", "word-counts", "hello").stdout != "2\n":
             assert time.monotonic() < deadline
+        refused = program.run("query", "word-counts", "hello", "--allow-stale", "--partition", "2")
+        assert "word-counts has no partition 2. It has 0 to 1." in refused.stderr
         assert "is running. Stop all its processes first." in program.run("reset", "--execute").stderr
     finally:
         process.terminate()

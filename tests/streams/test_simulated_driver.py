@@ -1,6 +1,7 @@
 """Tests of applications run in the simulator, where brokers and processes fail."""
 
 import asyncio
+import gc
 from datetime import timedelta
 from pathlib import Path
 
@@ -113,6 +114,7 @@ def test_the_error_of_a_step_is_raised_even_if_no_result_is_read() -> None:
 
 def test_a_step_that_never_ends_is_a_timeout() -> None:
     async def wait(pulse: int) -> int:
+        gc.collect()  # must not close the coroutines of a killed process
         await asyncio.Event().wait()
         return pulse
 

@@ -66,7 +66,8 @@ class SimProcess:
         self._world, self.name, self._topology = world, name, topology
         self._settings = replace(settings, group_instance_id=settings.group_instance_id and name)
         self._ports, self._directory = Ports(world.entropy, wall_s), SimStateDirectory()
-        self._starts = 0
+        self._runs: list[asyncio.Task[None]] = []
+        """One for each start. Without a reference, the garbage collector would run a killed one again."""
         self.failure: asyncio.Future[Exception] = world.loop.create_future()
         """Gets the error that has ended the application."""
         self._start()
@@ -88,17 +89,16 @@ class SimProcess:
     async def stop(self) -> None:
         """Finish the current transaction, and leave the group."""
         self.runner.stopped.set()
-        await self._running
+        await self._runs[-1]
 
     def _start(self) -> None:
         # Each thread is a host of the simulation, so that it can be frozen alone.
-        self._starts += 1
-        self._main_thread = f"{self.name}.{self._starts}"
+        self._main_thread = f"{self.name}.{len(self._runs) + 1}"
         self._heartbeat_thread = f"{self._main_thread}.heartbeats"
         create_state = None if self._settings.state_store == "memory" else self._directory.open
         directory = StateDirectory(None, self._directory.id)
         self.runner = Runner(self._topology, self._settings, directory, 1, create_state, self._run_heartbeats)
-        self._running = self._world.loop.create_task(self._run(), context=self._context(self._main_thread))
+        self._runs.append(self._world.loop.create_task(self._run(), context=self._context(self._main_thread)))
 
     async def _run(self) -> None:
         """Run the application. Like a service manager, start it again if it finds no broker at its start."""
