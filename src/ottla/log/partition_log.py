@@ -24,7 +24,7 @@ from ottla.log.read_plan import OffsetOutOfRange, Slice
 from ottla.log.readable_log import ReadableLog
 from ottla.log.retention import Deletion, Reason, before_start, oldest_while, rules
 from ottla.log.rewriting import rewrite
-from ottla.log.segment import BatchAt, BatchSummary, Segment, summary_of
+from ottla.log.segment import RELATIVE_OFFSET_MAX, BatchAt, BatchSummary, Segment, summary_of
 from ottla.log.segment_files import CLEANED, SWAP
 from ottla.log.segments import Segments
 from ottla.model.errors import ErrorCode
@@ -85,7 +85,7 @@ class PartitionLog(ReadableLog):
         self.first_gap = first_gap
         """The first offset that is missing among those not flushed before a crash, or None.
 
-        Either compaction or a power cut removed the records. Only the leader's log shows which.
+        A power cut has probably removed the records: compaction stays below the checkpointed recovery point.
         """
 
     @classmethod
@@ -249,7 +249,10 @@ class PartitionLog(ReadableLog):
                 self.epochs.assign(header.leader_epoch, header.base_offset)
         segment = self.segments.active
         if not self._has_room(segment, size, last, newest, now):
-            segment = self._next_segment(size, first, now)
+            # Compaction may have removed the offsets before `first`. If the new segment started after them,
+            # the gap between the segments would look like lost records after a crash.
+            fits_index = last - self.log_end_offset <= RELATIVE_OFFSET_MAX
+            segment = self._next_segment(size, self.log_end_offset if fits_index else first, now)
         staged = self._stage_assigned(data, found, origin)
         segment.append_run([memoryview(data)[:size]], [summary_of(header) for _, header in found])
         self._advance(last + 1, segment, staged)

@@ -1,9 +1,13 @@
 """Bugs in `replication` that need several brokers."""
 
-from ottla.log.partition_log import PartitionLog
+from typing import Any
+
+from ottla.log.partition_log import Appended, PartitionLog
 from ottla.log.producer_state import Staged
 from ottla.model.errors import ErrorCode
-from ottla.model.ids import Offset
+from ottla.model.ids import LeaderEpoch, Offset
+from ottla.model.now import Now
+from ottla.records.batch import batches
 from ottla.replication import fetch_plan
 from ottla.replication.ack_waiters import AckWaiters
 from ottla.replication.follower import FollowerReplica
@@ -61,7 +65,27 @@ def _a_commit_is_effective_before_it_is_replicated() -> Plant:
     )
 
 
+def _a_follower_skips_batches_of_compacted_topics() -> Plant:
+    """The gaps look like those of compaction, so only a comparison of the replicas shows them."""
+    append = PartitionLog.append_as_follower
+
+    def skip(self: PartitionLog, data: Any, epoch: LeaderEpoch, now: Now) -> Appended | None:
+        found = list(batches(data))
+        if self.config.compacts and len(found) > 1 and found[0][1].producer_id < 0:
+            data = data[found[1][0] :]
+        return append(self, data, epoch, now)
+
+    return instead(PartitionLog, "append_as_follower", skip)
+
+
 BUGS = (
+    PlantedBug(
+        "a follower skips batches of compacted topics",
+        [Invariant.COMPACTION],
+        1,
+        _a_follower_skips_batches_of_compacted_topics,
+        CLUSTER,
+    ),
     PlantedBug(
         "a new leader has no producer state",
         [Invariant.IDEMPOTENCE, Invariant.EXACTLY_ONCE, Invariant.NO_ABORTED_READS],

@@ -129,6 +129,12 @@ class LogDirectories:
     def directory_of(self, name: TopicPartition) -> LogDirectory | None:
         return next((each for each in self._directories if name in each), None)
 
+    def checkpoint_recovery_point(self, name: TopicPartition) -> None:
+        """Write the recovery point of a partition before returning. Raises OSError."""
+        for directory in self._directories:
+            if name in directory:
+                directory.checkpoint_recovery_points()
+
     def cleaned_offset(self, name: TopicPartition) -> int | None:
         """Return the offset up to which the partition is compacted, according to the checkpoint."""
         return next((each.cleaned_offset(name) for each in self._directories if name in each), None)

@@ -276,13 +276,17 @@ class LogDirectory:
             self._files[RECOVERY_POINTS].write_later(self._recovery_points())
             self._files[LOG_STARTS].write_later(self._starts())
 
+    def checkpoint_recovery_points(self) -> None:
+        """Write the recovery points before returning. Raises OSError."""
+        self._files[RECOVERY_POINTS].write_now(self._recovery_points())
+
     def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
         """Close all logs and mark the clean stop, unless the disk has failed. Raises OSError."""
         if self.offline:
             return
         for log in self._logs.values():
             log.close(now)
-        self._files[RECOVERY_POINTS].write_now(self._recovery_points())
+        self.checkpoint_recovery_points()
         self._files[LOG_STARTS].write_now(self._starts())
         self._files[HIGH_WATERMARKS].write_now(self._in_this_directory(high_watermarks))
         write_clean_shutdown(self._disk, self.path, broker_epoch)

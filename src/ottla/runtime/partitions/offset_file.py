@@ -39,7 +39,7 @@ class OffsetFile:
             self._write_next()
 
     def write_now(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """Write `offsets` before returning, for a clean stop. Raises OSError."""
+        """Write `offsets` before returning. Raises OSError."""
         self._requested = offsets
         if offsets != self._written or self._under_way is not None:
             self._disk.replace(self._path, offsets_text(offsets))

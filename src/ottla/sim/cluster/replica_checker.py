@@ -5,9 +5,11 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ottla.log.partition_log import PartitionLog
+from ottla.log.segment import Segment
 from ottla.model.ids import Offset
 from ottla.records.batch import BatchHeader, batches
 from ottla.runtime.partitions.partition import Partition
+from ottla.sim.cluster.compacted_records import CompactedRecords
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine
 
@@ -33,14 +35,18 @@ class _Known:
     """Host of the leader, by leader epoch."""
     committed: dict[int, bytes] = field(default_factory=dict)
     """Batches by base offset."""
+    compacted: CompactedRecords = field(default_factory=CompactedRecords)
+    """Used instead of `committed` if the topic is compacted."""
     end: int = 0
     """The highest high watermark that was seen."""
     checked: dict[tuple[str, int], int] = field(default_factory=dict)
     """Offset up to which each replica was compared, by host and life."""
+    first_segments: dict[str, Segment] = field(default_factory=dict)
+    """The first segment of each host at the last comparison. Each round of compaction replaces it."""
 
 
 class ReplicaChecker:
-    """Compares the replicas of all partitions, except for compacted ones, which may differ."""
+    """Compares the replicas of all partitions: batch by batch, or record by record if compacted."""
 
     def __init__(self) -> None:
         self._known: dict[bytes, _Known] = {}
@@ -52,7 +58,8 @@ class ReplicaChecker:
         self._last = found = _replicas(machines)
         for key, replicas in found.items():
             known = self._known.setdefault(key, _Known())
-            for replica in replicas:
+            # The most advanced replica first: it has the records that replace those which others lack.
+            for replica in sorted(replicas, key=lambda each: -each.partition.high_watermark):
                 _check_high_watermark(replica)
                 _compare(known, replica, replica.partition.high_watermark)
             leaders = [replica for replica in replicas if replica.partition.leader is not None]
@@ -80,7 +87,7 @@ def _replicas(machines: Sequence[SimMachine]) -> dict[bytes, list[_Replica]]:
         if services is None or services.broker is None:
             continue
         for partition in services.broker.partitions:
-            if not partition.log.config.compacts and not partition.is_offline:
+            if not partition.is_offline:
                 key = partition.topic_id + partition.name.partition.to_bytes(4)
                 found.setdefault(key, []).append(
                     _Replica(machine.host, machine.disk.life, partition, machine.disk.is_corrupted)
@@ -125,8 +132,14 @@ def _compare(known: _Known, replica: _Replica, end: int) -> None:
     log, name = replica.partition.log, replica.partition.name
     key = replica.host, replica.life
     known.end = max(known.end, end)
+    if log.config.compacts and known.first_segments.get(replica.host) is not log.segments.first:
+        known.first_segments[replica.host], known.checked[key] = log.segments.first, 0
     start = max(known.checked.get(key, 0), log.log_start_offset)
     if start >= end or replica.is_corrupted:
+        return
+    if log.config.compacts:
+        known.compacted.compare(name, replica.host, range(start, end), _batches(log, start, end))
+        known.checked[key] = end
         return
     for header, data in _batches(log, start, end):
         if known.committed.setdefault(header.base_offset, data) != data:
@@ -140,7 +153,9 @@ def _batches(log: PartitionLog, start: int, end: int) -> Iterator[tuple[BatchHea
     while start < end:
         found = log.read(Offset(start), _READ_BYTES, end_offset=Offset(end), min_one_message=True)
         data = found.file.read(found.position, found.length)
-        assert data, "committed records can be read"
+        assert data or log.config.compacts, "committed records can be read"
+        if not data:
+            return
         for position, header in batches(data):
             yield header, data[position : position + header.size]
             start = header.last_offset + 1
