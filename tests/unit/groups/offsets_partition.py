@@ -139,6 +139,9 @@ class Surroundings:
     def disk_failed(self, partition: Partition, doing: str, error: OSError) -> None:
         pass
 
+    def log_truncated(self, partition: Partition) -> None:
+        raise AssertionError("a leader never truncates")
+
     def propose_isr(self, partition: Partition, proposal: ProposeIsr) -> None:
         pass
 

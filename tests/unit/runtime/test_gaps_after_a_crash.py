@@ -6,16 +6,19 @@ from tests.unit.log.a_log import START_MS, a_batch, at, contents, put
 from tests.unit.log.memory_disk import CountingEntropy, MemoryDisk
 from tests.unit.replication.a_partition import a_state
 
+from ottla.log.checkpoints import RECOVERY_POINTS, read_offsets
 from ottla.log.config import LogConfig
 from ottla.log.partition_log import PartitionLog
 from ottla.metadata.image import EMPTY
 from ottla.metadata.partitions import NO_LEADER, PartitionRegistration
 from ottla.metadata.topics import Topic
-from ottla.model.ids import BrokerId, TopicPartition
+from ottla.model.ids import BrokerId, Offset, TopicPartition
 from ottla.model.uuid import Uuid
 from ottla.replication.config import ReplicationConfig
+from ottla.replication.follower import FollowerReplica, TruncateTo
 from ottla.runtime.loop.clock import Clock
 from ottla.runtime.loop.deadlines import Deadlines
+from ottla.runtime.partitions.copying import carry_out
 from ottla.runtime.partitions.log_directories import LogDirectories
 from ottla.runtime.partitions.log_directory import LogDirectory
 from ottla.runtime.partitions.partitions import Partitions
@@ -47,9 +50,14 @@ def after_a_crash(*kept: int) -> Partitions:
         put(log, a_batch(b"%d" % number * 50))
     for segment, batches_kept in zip(log.segments, kept, strict=True):
         del disk.files[segment.file.path][segment.size // 2 * batches_kept :]
-    directory, clock = a_directory(disk), Clock(lambda: 0, lambda: START_MS / 1000)
+    directory = a_directory(disk)
     for _ in directory.load(at()):
         pass
+    return partitions_in(directory)
+
+
+def partitions_in(directory: LogDirectory) -> Partitions:
+    clock = Clock(lambda: 0, lambda: START_MS / 1000)
     directories = LogDirectories([directory], clock)
     config, deadlines = ReplicationConfig(), Deadlines(clock)
     return Partitions(
@@ -97,3 +105,20 @@ def test_a_leader_removes_an_empty_last_segment_that_followers_cannot_reach() ->
 def test_the_log_of_a_single_replica_keeps_its_end() -> None:
     log = led(after_a_crash(2, 1, 0), a_state((1,), replicas=(1,)))
     assert (offsets(log), log.log_end_offset) == ([0, 1, 2], 4)
+
+
+def test_a_truncation_lowers_the_checkpoints_so_that_new_records_are_recovered_and_compacted() -> None:
+    disk, name = MemoryDisk(), TopicPartition("orders", 0)
+    directory = a_directory(disk)
+    log = directory.create(name, ORDERS.id, at())
+    for number in range(6):
+        put(log, a_batch(b"%d" % number * 50))
+    log.close(at())
+    directory.checkpoint_recovery_points()
+    directory.set_cleaned_offset(name, 4)
+    partition = partitions_in(directory).follow(ORDERS, 0, a_state(leader=2), at())
+    assert partition is not None
+    assert isinstance(partition.replica, FollowerReplica)
+    carry_out(partition, partition.replica, [TruncateTo(Offset(3))], at())
+    assert read_offsets(disk, f"/data/{RECOVERY_POINTS}") == {name: 3}
+    assert directory.cleaned_offset(name) == 2

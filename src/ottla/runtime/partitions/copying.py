@@ -54,7 +54,7 @@ def _change(partition: Partition, replica: FollowerReplica, effect: Effect, now:
         case TruncateTo(offset):
             if offset < log.log_end_offset:
                 _log.info("Truncating partition %s to local offset %d", partition.name, offset)
-            log.truncate_to(offset, now)
+            partition.truncate_to(offset, now)
         case TruncateFullyAndStartAt(offset):
             _log.warning(
                 "Reset fetch offset for partition %s from %d to current leader's start offset %d",

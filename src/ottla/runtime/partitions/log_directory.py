@@ -280,6 +280,17 @@ class LogDirectory:
         """Write the recovery points before returning. Raises OSError."""
         self._files[RECOVERY_POINTS].write_now(self._recovery_points())
 
+    def lower_checkpoints(self, name: TopicPartition) -> None:
+        """Lower the checkpoints of a truncated log: its next records are not flushed or compacted.
+
+        Raises OSError.
+        """
+        log = self._logs[name]
+        if self._files[RECOVERY_POINTS].may_exceed(name, log.log_end_offset):
+            self.checkpoint_recovery_points()
+        if self._cleaned_offsets.get(name, 0) > log.segments.active.base_offset:
+            self.set_cleaned_offset(name, log.segments.active.base_offset)
+
     def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
         """Close all logs and mark the clean stop, unless the disk has failed. Raises OSError."""
         if self.offline:

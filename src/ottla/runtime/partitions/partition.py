@@ -36,6 +36,9 @@ class Host(Protocol):
     def propose_isr(self, partition: "Partition", proposal: ProposeIsr) -> None:
         """Propose another ISR to the controller."""
 
+    def log_truncated(self, partition: "Partition") -> None:
+        """Report that the log was truncated. Raises OSError."""
+
 
 class Partition:
     """A replica on this broker. It changes between leading and following, and keeps its log."""
@@ -290,6 +293,11 @@ class Partition:
         self.log.update_config(config)
         if self.leader is not None:
             self.leader.set_min_insync_replicas(config.min_insync_replicas)
+
+    def truncate_to(self, offset: Offset, now: Now) -> None:
+        """Remove all records from `offset` on. Raises OSError."""
+        if self.log.truncate_to(offset, now):
+            self._host.log_truncated(self)
 
     def advance_log_start(self, offset: Offset) -> None:
         """Delete records before `offset`."""

@@ -144,7 +144,7 @@ class Partitions:
 
     def _truncate(self, partition: Partition, offset: Offset, now: Now) -> None:
         try:
-            partition.log.truncate_to(offset, now)
+            partition.truncate_to(offset, now)
         except OSError as error:
             partition.disk_failed(f"truncating log to offset {offset} for", error)
 
@@ -234,3 +234,8 @@ class Partitions:
 
     def propose_isr(self, partition: Partition, proposal: ProposeIsr) -> None:
         self._on_proposal(partition, proposal)
+
+    def log_truncated(self, partition: Partition) -> None:
+        directory = self._directories.directory_of(partition.name)
+        assert directory is not None, "only an existing log is truncated"
+        directory.lower_checkpoints(partition.name)
