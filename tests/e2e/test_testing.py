@@ -1,7 +1,9 @@
 """`ottla.testing` provides brokers for the tests of applications."""
 
 import asyncio
+import socket
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -161,3 +163,11 @@ def test_a_read_waits_until_an_application_creates_the_topic(kafka: Kafka) -> No
 def test_several_brokers_can_run_with_different_configurations() -> None:
     with broker(num_partitions="3") as one, broker(auto_create_topics_enable="false") as other:
         assert one.bootstrap != other.bootstrap
+
+
+def test_a_broker_stops_listening_also_after_an_exception() -> None:
+    with suppress(LookupError), broker() as running:
+        port = int(running.bootstrap.rpartition(":")[2])
+        raise LookupError
+    with pytest.raises(ConnectionRefusedError), socket.create_connection(("127.0.0.1", port)):
+        pass

@@ -84,6 +84,13 @@ class Acceptor:
         for connection in self._connections.values():
             connection.repeated = None
 
+    def stop_accepting_clients(self) -> None:
+        """Leave new clients of unencrypted listeners in the backlog. Needs asyncio's own event loop."""
+        for server, listener in self._servers.items():
+            if listener.kind == "broker" and isinstance(server, asyncio.Server):
+                for bound in server.sockets:
+                    server.get_loop().remove_reader(bound.fileno())
+
     def close_clients(self) -> None:
         """Stop serving clients. Responses that are ready are still written."""
         for server, listener in self._servers.items():

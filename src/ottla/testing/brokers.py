@@ -1,5 +1,6 @@
 """Brokers for tests. They store their data in a temporary directory."""
 
+import asyncio
 import logging
 import os
 import subprocess
@@ -7,7 +8,7 @@ import sys
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import Future
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from tempfile import TemporaryDirectory
 from typing import IO
 
@@ -53,15 +54,15 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
         ports = choose_ports(0)
         node_settings = node_config(alone_properties(directory, ports) | overrides)
         check_node_supported(node_settings)
-        platform = Platform(LocalDisk(_cannot_remove), SystemEntropy(), Clock(), _halted)
+        disk = LocalDisk(_cannot_remove)
+        platform = Platform(disk, SystemEntropy(), Clock(), _halted)
         format_on_first_use(node_settings, platform)
-        loop = LoopThread()
-        try:
+        with closing(disk), closing(LoopThread()) as loop:
             node = loop.run(_start(node_settings, platform))
-            yield node, ports, loop
-            loop.run(node.stop())
-        finally:
-            loop.close()
+            try:
+                yield node, ports, loop
+            finally:
+                loop.run(_stop(node))
 
 
 @contextmanager
@@ -97,6 +98,13 @@ async def _start(config: NodeConfig, platform: Platform) -> Node:
         node.kill()
         raise
     return node
+
+
+async def _stop(node: Node) -> None:
+    # asyncio leaks the socket of a client if the server closes right after it has accepted that client.
+    node.acceptor.stop_accepting_clients()
+    await asyncio.sleep(0)
+    await node.stop()
 
 
 def _read(output: IO[str], ready: "Future[str]") -> None:
