@@ -1,7 +1,7 @@
 """The producer: writes records to topics."""
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 from typing import Any, Self, overload
@@ -27,6 +27,8 @@ from ottla.model.errors import ApiError, ErrorCode
 from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
 
+EncodedRecord = tuple[str, int | None, bytes | None, bytes | None, int, Sequence[Header]]
+"""See `Producer.enqueue_all`. A plain tuple, because a named one takes several times as long to create."""
 _RAW = RawBytes()
 _ABORTED = "Failing batch since transaction was aborted"
 
@@ -199,6 +201,22 @@ class Producer:
             await self._buffer.prepare(name, record_size(key, value, headers))
         if on_delivery is not None:
             batch.tickets.append((batch.count - 1, on_delivery))
+
+    async def enqueue_all(self, records: Iterable[EncodedRecord]) -> None:
+        """Call `enqueue` for many records that are encoded already. This takes less time per record.
+
+        Each is a tuple of topic, partition hash, key, value, timestamp in milliseconds and headers. The
+        partition is this hash modulo the number of partitions. If it is None, the key decides.
+        """
+        append, partitioners = self._buffer.append, self._partitioners
+        for topic, partition_hash, key, value, timestamp_ms, headers in records:
+            partition = None
+            if partition_hash is not None:
+                if topic not in partitioners:
+                    await partitioners.find(topic)
+                partition = partition_hash % len(partitioners[topic].partitions)
+            while append(topic, value, key, headers, partition, timestamp_ms) is None:
+                await self._buffer.prepare(topic, record_size(key, value, headers))
 
     async def flush(self) -> None:
         """Wait until all records are written. Raises EarlierRecordFailed if one was not."""

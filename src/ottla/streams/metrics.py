@@ -8,11 +8,12 @@ from operator import itemgetter
 from typing import Any, Final
 
 from ottla.client.ports import current_ports
+from ottla.client.producer import EncodedRecord
 from ottla.link.consumer.record import RawRecord
 from ottla.link.telemetry.metrics import ClientMetrics
 from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks
 from ottla.streams.restore_progress import RestoreProgress
-from ottla.streams.results import Change, Output
+from ottla.streams.results import Change
 from ottla.streams.sensors import Latency, MetricName, Sensors
 from ottla.streams.task import Task
 from ottla.streams.timers import TimerCallback
@@ -96,7 +97,11 @@ class StreamsMetrics:
         self.pushed.measure(f"thread.{operation}.latency", latency_ms)
 
     def count_batch(
-        self, task: Task, records: Sequence[RawRecord], outputs: Sequence[Output], changes: Sequence[Change]
+        self,
+        task: Task,
+        records: Sequence[RawRecord],
+        outputs: Sequence[EncodedRecord],
+        changes: Sequence[Change],
     ) -> None:
         """Add the records that a task has processed, and their results."""
         totals, inputs = self._by_task[task.id].totals, task.inputs()

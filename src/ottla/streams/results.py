@@ -9,16 +9,15 @@ from ottla.records.records import Header
 
 
 class Output(NamedTuple):
-    """A record to write. If `partition` is None, the key determines it."""
+    """A record to write, as an `EncodedRecord` whose fields have names."""
 
     topic: str
-    partition: int | None
+    partition_hash: int | None
+    """Replaces the hash of the key: the partition is this number modulo the number of partitions."""
     key: bytes | None
     value: bytes | None
     timestamp: int
     headers: Sequence[Header] = ()
-    partition_hash: int | None = None
-    """Replaces the hash of the key: the partition is this number modulo the number of partitions."""
 
 
 Change = tuple[TopicPartition, bytes, bytes | None, int]

@@ -1,17 +1,20 @@
 """Encodes the results of a task, and chooses their topics and partitions."""
 
 from collections.abc import Callable, Sequence
-from functools import partial
-from typing import Any, Protocol
+from functools import lru_cache, partial
+from typing import Any, Final, Protocol
 
+from ottla.client.producer import EncodedRecord
 from ottla.link.producer.murmur2 import key_hash
 from ottla.records.records import Header
 from ottla.streams.failures import WrongResult
-from ottla.streams.results import Output
 from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology import ChoosingSink, Partitioner, Process, Sink, Topology
 from ottla.streams.types import check_is_topic
+
+_HASHED_KEYS_MAX: Final = 10_000
+"""Number of keys whose hashes a sink remembers, because hashing a key takes microseconds."""
 
 
 class _CurrentRecord(Protocol):
@@ -20,24 +23,28 @@ class _CurrentRecord(Protocol):
 
 
 def start_sink(
-    sink: Sink | ChoosingSink, topology: Topology, current: _CurrentRecord, add: Callable[[Output], None]
+    sink: Sink | ChoosingSink,
+    topology: Topology,
+    current: _CurrentRecord,
+    add: Callable[[EncodedRecord], None],
 ) -> Process:
     """Return the function that encodes a record, with the `current` headers, and passes it to `add`."""
     if isinstance(sink, ChoosingSink):
         return _write_to_chosen(sink, partial(start_sink, topology=topology, current=current, add=add))
     serialize_key, serialize_value = sink.key.serialize, sink.value.serialize
     topic = topology.topic(sink.topic)
-    partitioner, new = _partitioner(sink, is_output=topic == sink.topic), tuple.__new__
+    partitioner = _partitioner(sink, is_output=topic == sink.topic)
 
     def write(key: Any, value: Any, timestamp: int) -> None:
         try:
             key_bytes, value_bytes = serialize_key(key), None if value is None else serialize_value(value)
         except (TypeError, ValueError, AttributeError) as error:
             raise WrongResult(f"A result for the topic {topic} can't be encoded: {error}") from error
-        partition_hash = None if partitioner is None else partitioner(key, value)
-        partition = value.partition if isinstance(value, Response) else None
-        output = topic, partition, key_bytes, value_bytes, timestamp, current.headers, partition_hash
-        add(new(Output, output))  # takes half the time of `Output(…)`
+        if partitioner is not None:
+            partition_hash: int | None = partitioner(key, value)
+        else:
+            partition_hash = value.partition if value.__class__ is Response else None
+        add((topic, partition_hash, key_bytes, value_bytes, timestamp, current.headers))
 
     return write
 
@@ -64,8 +71,8 @@ def _partitioner(sink: Sink, *, is_output: bool) -> Partitioner | None:
         return partial(_checked_partition, sink.topic, sink.partitioner)
     # In output topics, all windows of a key have the same partition. Repartition topics use the full key.
     if is_output and isinstance(sink.key, WindowSerde | SessionSerde):
-        serialize = sink.key.key.serialize
-        return lambda window, _: key_hash(serialize(window.key) or b"")
+        serialize, cached_hash = sink.key.key.serialize, lru_cache(_HASHED_KEYS_MAX)(key_hash)
+        return lambda window, _: cached_hash(serialize(window.key) or b"")
     return None
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from traceback import format_exception
 from typing import Final
 
+from ottla.client.producer import EncodedRecord
 from ottla.client.serde import RegistryError
 from ottla.link.consumer.record import RawRecord
 from ottla.streams.failures import BufferFull, Failure, WrongResult, log_and_continue
@@ -31,9 +32,9 @@ class Skipper:
         self._fatal: Exception | None = None
         """The last error that was not skipped. If it passes several steps, the handler gets it only once."""
 
-    def check_results(self, outputs: Iterable[Output], changes: Iterable[Change], now_ms: int) -> None:
+    def check_results(self, outputs: Iterable[EncodedRecord], changes: Iterable[Change], now_ms: int) -> None:
         """Raise WrongResult if a topic would refuse one of these records."""
-        for topic, _, key, value, timestamp, headers, _ in outputs:
+        for topic, _, key, value, timestamp, headers in outputs:
             if violation := self.limits[topic].violation(key, value, timestamp, headers, now_ms):
                 raise WrongResult(f"A result for the topic {topic} {violation}")
         for (topic, _), key, value, timestamp in changes:

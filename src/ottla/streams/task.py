@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Literal
 
+from ottla.client.producer import EncodedRecord
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.link.consumer.record import ConsumerRecord, RawRecord
@@ -11,7 +12,7 @@ from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
 from ottla.streams.failures import Failure
 from ottla.streams.offset_metadata import STREAM_TIME, OffsetMetadata
-from ottla.streams.results import Call, Change, Output
+from ottla.streams.results import Call, Change
 from ottla.streams.sinks import start_sink
 from ottla.streams.skipping import Skipper, place_of
 from ottla.streams.sources import decoded_timestamp, extract_timestamp, restore_if_decodable
@@ -66,7 +67,7 @@ class Task:
         self._stream_time = self.saved_time(STREAM_TIME)
         """The latest timestamp of all records."""
         self.initial_stream_time_ms = self._stream_time.ms
-        self._outputs: list[Output] = []
+        self._outputs: list[EncodedRecord] = []
         self._changes: list[Change] = []
         self._calls: list[Call] = []
         self._record = self._stand_in("", None, None)
@@ -245,7 +246,7 @@ class Task:
         calls, self._calls = self._calls, []
         return calls
 
-    def take_results(self) -> tuple[list[Output], list[Change]]:
+    def take_results(self) -> tuple[list[EncodedRecord], list[Change]]:
         """Return the records to write and the changes of stores since the last call of this method."""
         results = self._outputs.copy(), self._changes.copy()
         del self._outputs[:], self._changes[:]  # sinks and stores keep these lists
@@ -272,11 +273,12 @@ class Task:
     def _create_store(self, name: str) -> Any:
         store = self._topology.stores[name]
         changelog = TopicPartition(self._topology.changelog(name), self.partition)
-        log = partial(self._log, changelog) if store.source_topic is None else log_nothing
-        return store.create(self.state.storage(name), log)
+        add = self._changes.append
 
-    def _log(self, changelog: TopicPartition, key: bytes, value: bytes | None, timestamp: int) -> None:
-        self._changes.append((changelog, key, value, timestamp))
+        def log(key: bytes, value: bytes | None, timestamp: int) -> None:
+            add((changelog, key, value, timestamp))
+
+        return store.create(self.state.storage(name), log if store.source_topic is None else log_nothing)
 
 
 class _TaskContext:

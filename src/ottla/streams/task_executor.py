@@ -5,6 +5,7 @@ from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
 from itertools import groupby
+from operator import itemgetter
 from typing import Final
 
 from ottla.client.consumer import Consumer
@@ -18,7 +19,7 @@ from ottla.model.ids import TopicPartition
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.group.membership import Membership
 from ottla.streams.metrics import StreamsMetrics
-from ottla.streams.results import Change, Output
+from ottla.streams.results import Change
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.task import Task
@@ -45,7 +46,6 @@ class TaskExecutor:
         self._metrics, self._now_s = metrics, asyncio.get_running_loop().time
         self._waiting: dict[Task, WaitingRecords] = {}
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
-        self._partition_counts: dict[str, int] = {}
         self._changed_tasks: dict[Task, None] = {}
         """The tasks that had records or results in this transaction."""
         self._changes: defaultdict[TopicPartition, dict[bytes | int, Change]] = defaultdict(dict)
@@ -162,7 +162,7 @@ class TaskExecutor:
                 self._changed_tasks[task] = None
                 self._metrics.count_batch(task, records, outputs, changes)
                 self._collect_changes(changes)
-                await self._write_outputs(outputs)
+                await self._producer.enqueue_all(outputs)
         self._limit_waiting_records()
 
     def _limit_waiting_records(self) -> None:
@@ -179,31 +179,24 @@ class TaskExecutor:
         return self._consumer.current_lag(partition) == 0
 
     def _collect_changes(self, changes: list[Change]) -> None:
-        versioned = self._versioned_changelogs
-        for change in changes:
-            collected = self._changes[change[0]]
-            collected[len(collected) if change[0] in versioned else change[1]] = change
-
-    async def _write_outputs(self, outputs: list[Output]) -> None:
-        enqueue = self._producer.enqueue
-        for topic, chosen, key, value, timestamp, headers, partition_hash in outputs:
-            partition = chosen if partition_hash is None else await self._partition(topic, partition_hash)
-            await enqueue(topic, value, key=key, partition=partition, timestamp_ms=timestamp, headers=headers)
+        for changelog, consecutive in groupby(changes, itemgetter(0)):
+            collected, is_versioned = self._changes[changelog], changelog in self._versioned_changelogs
+            for change in consecutive:
+                collected[len(collected) if is_versioned else change[1]] = change
 
     async def _write_changes(self) -> None:
         """Write the changes of stores that this transaction has collected."""
-        for changes in self._changes.values():
-            last = next(reversed(changes.values()))
-            for change in changes.values():
-                (topic, partition), key, value, timestamp = change
-                await self._producer.enqueue(
-                    topic,
-                    value,
-                    key=key,
-                    partition=partition,
-                    timestamp_ms=timestamp,
-                    on_delivery=self._on_delivery if change is last else None,
-                )
+        for (topic, partition), changes in self._changes.items():
+            *others, (_, last_key, last_value, last_ms) = changes.values()
+            await self._producer.enqueue_all((topic, partition, *change[1:], ()) for change in others)
+            await self._producer.enqueue(
+                topic,
+                last_value,
+                key=last_key,
+                partition=partition,
+                timestamp_ms=last_ms,
+                on_delivery=self._on_delivery,
+            )
         self._changes.clear()
 
     def _on_delivery(self, result: RecordMetadata | ApiError) -> None:
@@ -212,8 +205,3 @@ class TaskExecutor:
             self._changelog_failure = result
         elif result.offset >= 0:
             self._changelog_ends[TopicPartition(result.topic, result.partition)] = result.offset + 1
-
-    async def _partition(self, topic: str, hash_: int) -> int:
-        if topic not in self._partition_counts:
-            self._partition_counts[topic] = len(await self._producer.partitions_for(topic))
-        return hash_ % self._partition_counts[topic]

@@ -149,7 +149,9 @@ class TopologyTestDriver(Driver):
         if task.has_calls:
             asyncio.run(finish_calls(task))
         outputs, changes = task.take_results()
-        return outputs + [Output(name.topic, 0, key, value, time) for name, key, value, time in changes]
+        return [*map(Output._make, outputs)] + [
+            Output(name.topic, 0, key, value, time) for name, key, value, time in changes
+        ]
 
     def query(
         self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None

@@ -36,10 +36,14 @@ class WaitingRecords:
         A partition can have older records that were not fetched yet. Until then, the records of the other
         partitions wait (KIP-695). `is_at_end` returns whether all records of a partition were fetched.
         """
-        unfinished = [records for name, records in self._waiting.items() if not is_at_end(name)]
-        if not all(unfinished) and len(self._waiting) > 1:
+        if any(not records and not is_at_end(name) for name, records in self._waiting.items()):
             return [], {}
-        taken = self._until({id(records[-1]) for records in unfinished if records})
+        filled = [name for name, records in self._waiting.items() if records]
+        if len(filled) == 1:  # the usual case needs no work for each record
+            taken, self._waiting[filled[0]] = self._waiting[filled[0]], []
+            return taken, {filled[0]: taken[-1].offset + 1}
+        unfinished = [self._waiting[name] for name in filled if not is_at_end(name)]
+        taken = self._until({id(records[-1]) for records in unfinished})
         offsets = {}
         for name, count in Counter(map(partition_of, taken)).items():
             partition = TopicPartition(*name)
@@ -47,10 +51,8 @@ class WaitingRecords:
             del self._waiting[partition][:count]
         return taken, offsets
 
-    def _until(self, last_known: Container[int]) -> Sequence[RawRecord]:
+    def _until(self, last_known: Container[int]) -> list[RawRecord]:
         """Return the oldest records, up to the first one whose `id` is in `last_known`."""
-        if len(self._waiting) == 1:
-            return [*next(iter(self._waiting.values()))]
         taken: list[RawRecord] = []
         for record in merge(*self._waiting.values(), key=self._timestamp_of):
             taken.append(record)

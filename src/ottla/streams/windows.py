@@ -1,6 +1,6 @@
 """Windows of time, for aggregations and joins."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property
@@ -33,11 +33,13 @@ class TimeWindows:
         """How long after its end a window closes."""
         return milliseconds(self.grace)
 
-    def starts(self, timestamp: int) -> Iterator[int]:
+    def starts(self, timestamp: int) -> Iterable[int]:
         """Return the start of each window that contains a record with this timestamp."""
         size_ms, advance_ms = self._sizes_ms
+        if size_ms == advance_ms:
+            return (timestamp - timestamp % size_ms,)
         first = max(0, timestamp - size_ms + advance_ms) // advance_ms * advance_ms
-        return iter(range(first, timestamp + 1, advance_ms))
+        return range(first, timestamp + 1, advance_ms)
 
     @cached_property
     def _sizes_ms(self) -> tuple[int, int]:

@@ -67,7 +67,10 @@ class RecordBuffer:
             size = record_size(key, value, headers)
         if size > self._bytes_left or (partitioner := self._partitioners.get(topic)) is None:
             return None
-        timestamp_ms = self._wall_ms if timestamp_ms is None else _checked_timestamp(timestamp_ms)
+        if timestamp_ms is None:
+            timestamp_ms = self._wall_ms
+        elif timestamp_ms.__class__ is not int or not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
+            _check_timestamp(timestamp_ms)
         self._bytes_left -= size
         if partition is None:
             queue = partitioner.partition(key, size)
@@ -142,12 +145,11 @@ def _check_headers(headers: Sequence[Header]) -> None:
         raise TypeError(f"headers is a list of names and bytes, as in [('source', b'ward')], not {header!r}.")
 
 
-def _checked_timestamp(timestamp_ms: int) -> int:
+def _check_timestamp(timestamp_ms: int) -> None:
     if not isinstance(timestamp_ms, int):
         raise TypeError(f"timestamp_ms is a number of milliseconds without fraction, not {timestamp_ms!r}.")
     if not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
         raise ValueError(f"timestamp_ms is a number of milliseconds since 1970, not {timestamp_ms}.")
-    return timestamp_ms
 
 
 def _chosen_partition(topic: str, queues: Sequence[PartitionQueue], partition: int) -> PartitionQueue:

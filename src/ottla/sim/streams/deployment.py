@@ -160,7 +160,7 @@ class Deployment:
         await self._wait_until_idle()
 
     async def _write(self, records: Sequence[Output]) -> None:
-        for topic, _, key, value, timestamp, headers, _ in records:
+        for topic, _, key, value, timestamp, headers in records:
             await self._producer.enqueue(topic, value, key=key, timestamp_ms=timestamp, headers=headers)
         await self._producer.flush()
 

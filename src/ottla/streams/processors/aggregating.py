@@ -24,11 +24,12 @@ class Aggregation(NamedTuple):
     stream: int = 0
     """Index of the stream in a `cogroup`. As in Java, each stream closes windows by its own timestamps."""
 
-    def add(self, found: Timestamped[Any] | None, value: Any, timestamp: int) -> Timestamped[Any]:
-        """Return the new aggregate, with the timestamp of the latest record."""
+    def add(self, found: Timestamped[Any] | None, value: Any, timestamp: int) -> tuple[Any, int]:
+        """Return the new aggregate, and the timestamp of the latest record."""
         if found is None:
-            return Timestamped(self.combine(self.initial(), value), timestamp)
-        return Timestamped(self.combine(found.value, value), max(timestamp, found.timestamp))
+            return self.combine(self.initial(), value), timestamp
+        total, latest = found
+        return self.combine(total, value), timestamp if timestamp > latest else latest  # noqa: FURB136  # faster
 
     def old_value(self, found: Timestamped[Any] | None) -> Any:
         """Return the old value for a change. For a new key this is the initial value, as in Kafka Streams."""
@@ -52,7 +53,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> Start:
     """Combine the values of each key. Records without a key or value are skipped."""
 
     def start(context: ProcessorContext) -> Process:
-        forward, sends_old = context.forward, values.sends_old
+        forward, sends_old, add = context.forward, values.sends_old, aggregation.add
         store: KeyValueStore[Any, Any] = context.store(values.store)
         forward_expired(store, context)
 
@@ -62,7 +63,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> Start:
                 return
             # Read the aggregate twice, because `combine` may change the object that it gets.
             old = aggregation.old_value(store.get(key)) if sends_old else None
-            new, latest = aggregation.add(store.get(key), value, timestamp)
+            new, latest = add(store.get(key), value, timestamp)
             store.put(key, new, timestamp if new is None else latest)
             forward(key, (new, old), latest)
 
@@ -88,7 +89,7 @@ def aggregate_table(values: StoredValues, aggregation: Aggregation, remove: Comb
                     left = remove(found.value, old_value)
                     found = None if left is None else Timestamped(left, latest)
             if new_value is not None:
-                found = aggregation.add(found, new_value, latest)
+                found = Timestamped(*aggregation.add(found, new_value, latest))
             new = None if found is None else found.value
             store.put(key, new, timestamp if new is None else latest)
             forward(key, (new, old), latest)

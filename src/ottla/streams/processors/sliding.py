@@ -123,7 +123,7 @@ class _SlidingAggregate:
         if window.end_ms >= self.closed_ms:
             old = self._aggregation.old_value(self._store.get(window)) if self._sends_old else None
             found = first or self._store.get(window)  # read again: the aggregation may change it
-            self._put(window, self._aggregation.add(found, value, timestamp), old)
+            self._put(window, Timestamped(*self._aggregation.add(found, value, timestamp)), old)
 
     def _put(self, window: Windowed[Any], new: Timestamped[Any], old: Any) -> None:
         self._store.put(window.key, new.value, window.start_ms, new.timestamp)

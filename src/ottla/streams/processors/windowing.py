@@ -23,7 +23,7 @@ def aggregate_windows(
 
     def start(context: ProcessorContext) -> Process:
         emitter = start_emitter(context)
-        forward, sends_old = emitter.forward_change, values.sends_old
+        forward, sends_old, add = emitter.forward_change, values.sends_old, aggregation.add
         store: WindowStore[Any, Any] = context.store(values.store)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -33,10 +33,10 @@ def aggregate_windows(
             closed_ms = emitter.advance(timestamp)
             for start_ms in windows.starts(timestamp):
                 if start_ms + size_ms > closed_ms:
-                    window = Windowed(key, start_ms, start_ms + size_ms)
+                    # Takes half the time of `Windowed(…)`.
+                    window = tuple.__new__(Windowed, (key, start_ms, start_ms + size_ms))
                     old = aggregation.old_value(store.get(window)) if sends_old else None
-                    new, at = aggregation.add(store.get(window), value, timestamp)
-                    store.put(key, new, start_ms, at)
+                    new, at = store.update(key, start_ms, add, value, timestamp)
                     forward(window, (new, old), at)
                 else:
                     context.drop()

@@ -1,6 +1,6 @@
 """Values by key and time: aggregates of windows, and the records of stream joins."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from struct import Struct
 from typing import Any, Final, Generic, TypeVar
 
@@ -12,6 +12,8 @@ from ottla.streams.state.window_keys import Windowed
 
 K = TypeVar("K")
 V = TypeVar("V")
+Add = Callable[[Timestamped[V] | None, Any, int], tuple[V | None, int]]
+"""Returns the new value and timestamp, from the old ones and those of a record."""
 _SUFFIX: Final = Struct(">qi")
 """Start of the window, and a number that distinguishes records with the same key and time."""
 
@@ -64,6 +66,19 @@ class WindowStore(Generic[K, V]):
         self.restore(key_bytes, value_bytes, timestamp)
         self._log(key_bytes, value_bytes, timestamp)
 
+    def update(self, key: K, start_ms: int, add: Add[V], value: Any, timestamp: int) -> tuple[V | None, int]:
+        """Replace the value of a window and its timestamp by the result of `add`, and return this.
+
+        This is faster than `get` and `put`. The store must not keep duplicates.
+        """
+        key_bytes = (self._key.serialize(key) or b"") + _SUFFIX.pack(start_ms, 0)
+        found = self._segments.get(start_ms, key_bytes)
+        new, latest = result = add(None if found is None else self._read(found), value, timestamp)
+        value_bytes = None if new is None else self._value.serialize(new)
+        self.restore(key_bytes, value_bytes, latest)
+        self._log(key_bytes, value_bytes, latest)
+        return result
+
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         """Apply a record of the changelog."""
         start_ms, self._number = _SUFFIX.unpack_from(key, len(key) - _SUFFIX.size)
@@ -98,7 +113,8 @@ class WindowStore(Generic[K, V]):
             yield window, self._read(value).value
 
     def _read(self, value: bytes) -> Timestamped[V]:
-        return Timestamped(self._value.deserialize(value[8:]), TIMESTAMP.unpack_from(value)[0])
+        found = self._value.deserialize(value[8:]), TIMESTAMP.unpack_from(value)[0]
+        return tuple.__new__(Timestamped, found)  # takes half the time of `Timestamped(…)`
 
 
 def split_window_key(key_bytes: bytes) -> tuple[bytes, int]:
