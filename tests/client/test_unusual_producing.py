@@ -135,3 +135,15 @@ def test_a_record_that_is_too_large_for_its_topic_fails_alone(ottla_servers: str
             assert (await producer.send(topic, "next")).offset == 50
 
     run(work)
+
+
+def test_a_partition_hash_replaces_the_hash_of_the_key(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.create_topic(topic, 3)
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.enqueue_all((topic, hash_, b"ana", None, 1, ()) for hash_ in (2, 5, 8, 0))
+            await producer.flush()
+            assert [(await producer.send(topic, partition=each)).offset for each in range(3)] == [1, 0, 3]
+
+    run(work)
