@@ -76,7 +76,7 @@ def test_confluents_client_reads_and_writes_the_same_avro(ottla_servers: str, to
 
 @pytest.mark.parametrize(
     ("data", "reason"),
-    [(b"no schema", "it was written without a schema"), (b"\0\0\0\1\0", "no schema with its id 256")],
+    [(b"no schema", "it was written without a schema"), (b"\0\0\0\1\0", "no schema with the id 256")],
 )
 def test_data_without_a_schema_can_be_skipped(
     ottla_servers: str, topic: str, url: str, data: bytes, reason: str

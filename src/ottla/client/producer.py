@@ -28,7 +28,7 @@ from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
 
 EncodedRecord = tuple[str, int | None, bytes | None, bytes | None, int, Sequence[Header]]
-"""See `Producer.enqueue_all`. A plain tuple, because a named one takes several times as long to create."""
+"""See `Producer.enqueue_all`. A plain tuple, because a NamedTuple takes several times as long to create."""
 _RAW = RawBytes()
 _ABORTED = "Failing batch since transaction was aborted"
 
@@ -203,10 +203,10 @@ class Producer:
             batch.tickets.append((batch.count - 1, on_delivery))
 
     async def enqueue_all(self, records: Iterable[EncodedRecord]) -> None:
-        """Call `enqueue` for many records that are encoded already. This takes less time per record.
+        """Enqueue many records that are already encoded. This is faster than calling `enqueue` for each.
 
         Each is a tuple of topic, partition hash, key, value, timestamp in milliseconds and headers. The
-        partition is this hash modulo the number of partitions. If it is None, the key decides.
+        partition is this hash modulo the number of partitions. If the hash is None, the key decides.
         """
         append, partitioners = self._buffer.append, self._partitioners
         for topic, partition_hash, key, value, timestamp_ms, headers in records:

@@ -32,13 +32,13 @@ class UsesSchemas(Protocol):
         """Make sure that the registry has the schema for writing."""
 
     def register_blocking(self, subject: str) -> None:
-        """Like `register`, but the thread waits for the registry."""
+        """Like `register`, but block the thread until the registry responds."""
 
     def needs_look_up(self, data: bytes) -> bool:
-        """Return whether `deserialize` would wait for the registry."""
+        """Return whether `deserialize` would block to load a schema from the registry."""
 
     async def look_up(self, data: bytes) -> None:
-        """Load the schema that `data` was written with. Raises ValueError if it does not exist."""
+        """Load the schema that `data` was written with. Raises ValueError if the registry lacks it."""
 
 
 class RawBytes:
@@ -178,9 +178,9 @@ def schema_serde(serde: "Serde[Any]") -> UsesSchemas | None:
 
 
 def all_schema_serdes(serde: "Serde[Any]") -> list[UsesSchemas]:
-    """Like `schema_serde`, but also look inside of any serde that has other serdes as its attributes."""
+    """Return the serdes that use schemas, among `serde` and those in its attributes at any depth."""
     serdes: list[object] = [serde]
-    for outer in serdes:  # the loop continues with the appended ones
+    for outer in serdes:  # also visits the serdes that the loop appends
         for inner in getattr(outer, "__dict__", {}).values():
             if hasattr(inner, "serialize") and not isinstance(inner, type) and inner not in serdes:
                 serdes.append(inner)

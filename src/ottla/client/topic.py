@@ -49,12 +49,12 @@ class Topic(Generic[Key, Value]):
             await serde.register(subject)
 
     def register_blocking(self) -> None:
-        """Like `register`, but the thread waits for the registry."""
+        """Like `register`, but block the thread until the registry responds."""
         for subject, serde in self._subjects:
             serde.register_blocking(subject)
 
     def check_has_schemas(self, record: RawRecord) -> None:
-        """Raise SchemaMissing if `deserialize` would wait for the registry."""
+        """Raise SchemaMissing if a schema of the record is not loaded yet, so `deserialize` would block."""
         for data, serde in zip((record.key, record.value), self._schema_serdes, strict=True):
             if serde is not None and data is not None and serde.needs_look_up(data):
                 raise SchemaMissing(self, record)

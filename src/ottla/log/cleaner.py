@@ -127,7 +127,7 @@ class _Round:
         for span in spans(content, header.record_count):
             before, offset = offset, header.base_offset + span.offset_delta
             if not before < offset <= last_offset:
-                # Appends do not read the records while a topic is not compacted.
+                # The batch may be from before the topic was compacted, when appends did not read its records.
                 raise InvalidRecord(f"The batch at {header.base_offset} has a record with offset {offset}")
             if span.key_size >= 0 and offset >= start:
                 self._offsets.put(content[span.key : span.key + span.key_size], offset)
@@ -184,7 +184,7 @@ class _Round:
             self._bytes_written += len(chunk)
 
     def _end_of(self, segment: Segment) -> int:
-        """Return the offset below which the records of `segment` lie."""
+        """Return an offset that is greater than those of all records in `segment`."""
         following = self._log.segments.higher(segment.base_offset)
         return segment.next_offset() if following is None else following.base_offset
 

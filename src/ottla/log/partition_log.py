@@ -85,7 +85,7 @@ class PartitionLog(ReadableLog):
         self.first_gap = first_gap
         """The first offset that is missing among those not flushed before a crash, or None.
 
-        A power cut has probably removed the records: compaction stays below the checkpointed recovery point.
+        A power cut is the likely cause, because compaction leaves gaps only below the recovery point.
         """
 
     @classmethod

@@ -85,7 +85,7 @@ class Acceptor:
             connection.repeated = None
 
     def stop_accepting_clients(self) -> None:
-        """Leave new clients of unencrypted listeners in the backlog. Needs asyncio's own event loop."""
+        """Stop accepting clients on unencrypted listeners, whose sockets stay open. Needs asyncio's loop."""
         for server, listener in self._servers.items():
             if listener.kind == "broker" and isinstance(server, asyncio.Server):
                 for bound in server.sockets:

@@ -222,7 +222,7 @@ class App:
     ) -> StoreView[Key, Value]:
         """Wait until this process has applied a record to the table, and then call `query` (KIP-796).
 
-        `record` is the result of `producer.send`, or a list of them such as a position. Raises QueryFailed
+        `record` is a result of `producer.send`, a list of such results, or a position. Raises QueryFailed
         after `default_api_timeout_ms`.
         """
         view = self.query(table)
@@ -299,7 +299,7 @@ class App:
         return list((await self._look_up(query)).value)
 
     async def _look_up(self, query: KeyQuery) -> Result:
-        """Answer a query with the router of this process, if the application runs in this thread."""
+        """Answer a query: with the router if the application runs in this thread, otherwise over HTTP."""
         runner = self._runner
         if runner is None or runner.router is None or runner.thread_id != get_ident() or runner.has_ended:
             return await ask_application(self.topology, self.settings, query)

@@ -52,7 +52,7 @@ class BaseContext:
         return self._task.headers()
 
     def store(self, store: ProcessorStore[Opened]) -> Opened:
-        """Return a store, usually as a dictionary. Each task has the keys of its partition."""
+        """Return a store. Most kinds work like a dictionary. Each task has the keys of its partition."""
         return store.open(self._task.store(store.name), self)
 
     def every(

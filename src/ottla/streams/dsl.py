@@ -480,8 +480,9 @@ class GroupedStream(_FixedGroups[K, V]):
         With `emit="close"`, later steps only get the final result of each window, when its grace period is
         over (KIP-825). Queries still see each change.
 
-        A window closes when a record in the same partition has a later timestamp. If there may be no such
-        record, set `idle`: when none arrives for this duration, time continues by the clock.
+        A window closes when a record in the same partition has a timestamp after its grace period. If such a
+        record may never come, set `idle`: after this duration without records, time advances with the wall
+        clock. `idle` needs `emit="close"`.
         """
         check_are_windows(windows)
         create = SessionStream if isinstance(windows, SessionWindows) else WindowedStream

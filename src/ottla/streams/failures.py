@@ -8,7 +8,7 @@ from ottla.link.consumer.record import RawRecord
 
 
 class WrongResult(TypeError):
-    """A result can't be written: it does not have the type of its topic, or exceeds its limits."""
+    """A result can't be written: it does not have the type of its topic, or violates the topic's limits."""
 
 
 class BufferFull(Exception):
@@ -19,7 +19,7 @@ class Failure(NamedTuple):
     """An input record, with key and value as bytes, and the error that it has caused.
 
     If a timer or a held-back result has failed, the record has the offset -1, and its topic is the name of
-    the step. Key and value are those of the held-back result.
+    the step. Key and value are those of the held-back result, or None for a timer.
     """
 
     record: RawRecord

@@ -27,7 +27,7 @@ _TASK: Final = "stream-task-metrics"
 _NODE: Final = "stream-processor-node-metrics"
 _TOPIC: Final = "stream-topic-metrics"
 _SAMPLES_MAX: Final = 16
-"""How many records of a batch are used for the end-to-end latency. All of them would cost 0.2 µs each."""
+"""Records per batch, besides the last one, whose end-to-end latency is measured. Each costs 0.2 µs."""
 
 
 class StreamsMetrics:
@@ -37,12 +37,12 @@ class StreamsMetrics:
         self.pushed = ClientMetrics()
         """The metrics of client and thread since the last push to the brokers (KIP-1076)."""
         self._now_s, self._wall_s = asyncio.get_running_loop().time, current_ports().wall_s
-        self._process = Sensors(self._now_s())
+        self._process_sensors = Sensors(self._now_s())
         for operation in ("process", "poll", "commit", "punctuate"):
-            self._process.totals[MetricName(operation, _THREAD)] = 0
+            self._process_sensors.totals[MetricName(operation, _THREAD)] = 0
         self._by_task = defaultdict[str, Sensors](lambda: Sensors(self._now_s()))
         self._counted_drops: dict[Task, int] = {}
-        """For each running task, how many of its `dropped_records` are part of the metrics."""
+        """For each running task, how many of its `dropped_records` were already added to the metrics."""
         self._stores = {topology.changelog(name): name for name in topology.stores}
         self._sources = {
             topology.topic(topic): source.name
@@ -56,7 +56,7 @@ class StreamsMetrics:
         """Return all metrics. Other threads may call this, so it copies each dictionary before a loop."""
         gauges = self.pushed.gauges.copy().items()
         found = {MetricName(name.replace(".", "-"), "stream-metrics"): value for name, value in gauges}
-        for sensors in (self._process, *self._by_task.values()):
+        for sensors in (self._process_sensors, *self._by_task.values()):
             found |= sensors.values(self._now_s())
         return found
 
@@ -78,14 +78,14 @@ class StreamsMetrics:
     def update(self, assigned: Tasks, *, is_paused: bool) -> None:
         """Count tasks by their state, and remove old measurements. Called between transactions."""
         running = len(self._counted_drops)
-        self._process.gauges = {
+        self._process_sensors.gauges = {
             MetricName("active-restoring-tasks", _UPDATER): len(assigned.active) - running,
             MetricName("standby-updating-tasks", _UPDATER): len(assigned.copied),
             MetricName("active-paused-tasks", _UPDATER): running if is_paused else 0,
         }
         for id_ in self._by_task.keys() - map(str, assigned.active | assigned.copied):
             del self._by_task[id_]
-        for sensors in (self._process, *self._by_task.values()):
+        for sensors in (self._process_sensors, *self._by_task.values()):
             sensors.advance(self._now_s())
 
     def measure(self, operation: str, duration_s: float, count: int = 1) -> None:
@@ -93,7 +93,7 @@ class StreamsMetrics:
         self._count(operation, count)
         latency_ms = duration_s * 1000 / count
         latency = Latency(count, duration_s * 1000, latency_ms, latency_ms)
-        self._process.measure(MetricName(f"{operation}-latency", _THREAD), latency)
+        self._process_sensors.measure(MetricName(f"{operation}-latency", _THREAD), latency)
         self.pushed.measure(f"thread.{operation}.latency", latency_ms)
 
     def count_batch(
@@ -115,19 +115,19 @@ class StreamsMetrics:
         for (topic, _), count in _count_by_first(changes).items():
             totals[MetricName("put", "stream-state-metrics", task.id, self._stores[topic])] += count
         self._count_drops(task)
-        self._measure_ages(task, records)
+        self._measure_e2e_latency(task, records)
 
     def count_restored(self, id_: TaskId, records: int, *, becomes_active: bool) -> None:
         """Add changelog records that were applied to the state of a task that does not run (KIP-869)."""
         name = MetricName("restore" if becomes_active else "update", _TASK, str(id_))
         self._by_task[str(id_)].totals[name] += records
-        self._process.totals[MetricName("restore-records", _UPDATER)] += records
+        self._process_sensors.totals[MetricName("restore-records", _UPDATER)] += records
 
     def set_progress(self, progress: RestoreProgress) -> None:
         name = MetricName("restore-remaining-records-total", _TASK, str(progress.task))
         self._by_task[str(progress.task)].gauges[name] = progress.total - progress.restored
 
-    def _measure_ages(self, task: Task, records: Sequence[RawRecord]) -> None:
+    def _measure_e2e_latency(self, task: Task, records: Sequence[RawRecord]) -> None:
         """Estimate the end-to-end latency of each source, from evenly spaced records and the last one."""
         now_ms, step = self._wall_s() * 1000, len(records) // _SAMPLES_MAX + 1
         by_topic = defaultdict[str, list[float]](list)
@@ -150,7 +150,7 @@ class StreamsMetrics:
         self._by_task[task.id].totals[MetricName("dropped-records", _TASK, task.id)] += new
 
     def _count(self, operation: str, count: int) -> None:
-        self._process.totals[MetricName(operation, _THREAD)] += count
+        self._process_sensors.totals[MetricName(operation, _THREAD)] += count
         self.pushed.count(f"thread.{operation.replace('-', '.')}", count)
 
 

@@ -1,7 +1,7 @@
 """The metadata that a task commits with its offsets: saved times, and the formats of its stores.
 
 It has the format of Kafka Streams (`TopicPartitionMetadata`), so that an application can move between Java
-and Python: in Base64, a version, the stream time, and a map from names to numbers.
+and Python. This is the Base64 text of a version, the stream time, and a map from names to numbers.
 """
 
 from base64 import b64decode, b64encode
@@ -10,7 +10,7 @@ from struct import Struct, error
 from typing import Final, NamedTuple
 
 STREAM_TIME: Final = ""
-"""The name of the saved time that is the latest timestamp of all records."""
+"""The name under which a task saves its stream time, the latest timestamp of all its records."""
 _METADATA_MAX: Final = 4096
 """The default of `offset.metadata.max.bytes`."""
 _VERSION: Final = 2
@@ -41,7 +41,7 @@ class OffsetMetadata(NamedTuple):
     def encode(self) -> str:
         """Return the text to commit. If it is too long for a broker, formats are left out."""
         for formats in (self.all_formats, self.formats, {}):
-            # The map only has numbers, so a format is part of its name.
+            # The values of the map are numbers, so each format is stored as a name, `store=format`.
             text = _encode({**self.times, **{f"{store}={format_}": 0 for store, format_ in formats.items()}})
             if len(text) <= _METADATA_MAX:
                 break
@@ -70,7 +70,7 @@ def _encode(numbers: dict[str, int]) -> str:
 
 
 def _decode(text: str) -> dict[str, int]:
-    """Return the numbers by name, or none if the text has another format."""
+    """Return the numbers by name. The result is empty if the text has another format."""
     try:
         data = b64decode(text, validate=True)
         version, stream_time_ms = _HEADER.unpack_from(data)

@@ -13,7 +13,7 @@ _SIGNAL_CHECK_S = 0.1
 """The longest time until the pool reacts to a signal."""
 _FIRST_DELAY_S, _DELAY_MAX_S = 0.1, 30.0
 _HEALTHY_S = 60.0
-"""A process that has run this long gets the shortest delay again."""
+"""After a process has run this long, its next restart has the shortest delay again."""
 _log = logging.getLogger("ottla.streams")
 
 
@@ -22,14 +22,14 @@ class WorkerFailed(Exception):
 
 
 def restart_delay_s(last_delay_s: float, ran_s: float) -> float:
-    """Return how long to wait before a process starts again. `last_delay_s` is 0 after its first start."""
+    """Return how long to wait before a process starts again. `last_delay_s` is 0 for its first restart."""
     if ran_s >= _HEALTHY_S or not last_delay_s:
         return _FIRST_DELAY_S
     return min(2 * last_delay_s, _DELAY_MAX_S)
 
 
 class _Start(NamedTuple):
-    """The latest or next start of a process."""
+    """When a process has started or will start next, and the delay before that start."""
 
     at_s: float
     delay_s: float = 0.0

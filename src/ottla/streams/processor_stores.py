@@ -63,7 +63,8 @@ class _StoreMapping(MutableMapping[K, V]):
         return sum(1 for _ in self._store.items())
 
     def clear(self) -> None:
-        # The inherited method would never end if a key has a version after the current record.
+        # The inherited method deletes until the store is empty. A versioned store may never be: it keeps
+        # a value whose timestamp is later than that of the current record.
         for key in self:
             self[key] = None
 
@@ -81,7 +82,7 @@ class VersionedMapping(_StoreMapping[K, V]):
         return self._store.put(key, value, timestamp) is not None
 
     def version(self, key: K, as_of_ms: int = TIME_MAX) -> Version[V] | None:
-        """Return the latest value with its period, or the one at a time. None if the store has none."""
+        """Return the version that was valid at `as_of_ms`, by default the latest. None if there is none."""
         return next(self._store.versions(key, as_of_ms, as_of_ms), None)
 
 
@@ -157,9 +158,9 @@ class StateStore(ProcessorStore[MutableMapping[K, V]]):
 
 
 class VersionedStateStore(ProcessorStore[VersionedMapping[K, V]]):
-    """Like `StateStore`, but it also keeps each earlier value, for `history` after its end (KIP-889).
+    """Like `StateStore`, but it keeps each value for `history` after it was replaced (KIP-889).
 
-    A value or deletion only becomes the latest one if its key has none with a later timestamp.
+    A value or deletion becomes the latest version unless its key has a version with a later timestamp.
     """
 
     def __init__(self, name: str, *, key: Type[K], value: Type[V], history: timedelta) -> None:

@@ -76,7 +76,7 @@ class StateCopy:
         """The ends of the changelogs when the copy began to read them."""
 
     def replica(self, store: str) -> Replica | None:
-        """Return a store for queries, or None until it has reached `first_ends`: it lacks old keys before."""
+        """Return a store for queries. None until it has reached `first_ends`, because keys may be missing."""
         if store not in self._store_names or self.first_ends is None:
             return None
         changelog = TopicPartition(self.topology.changelog(store), self.id.partition)

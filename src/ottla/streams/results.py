@@ -9,7 +9,7 @@ from ottla.records.records import Header
 
 
 class Output(NamedTuple):
-    """A record to write, as an `EncodedRecord` whose fields have names."""
+    """A record to write. It is an `EncodedRecord` with named fields."""
 
     topic: str
     partition_hash: int | None

@@ -261,7 +261,7 @@ class Runner:
     async def _update_limits(self, cluster: Cluster, topics: Iterable[str]) -> bool:
         """Fetch the limits of topics, so that tasks can skip the record whose result a broker has refused.
 
-        Returns False if this can't help, because no records are skipped or the limits were known.
+        Returns False if a retry would fail again: the application skips no records, or no limit has changed.
         """
         if self._skipper is None:
             return False

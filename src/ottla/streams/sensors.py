@@ -1,4 +1,4 @@
-"""Totals with their rates, and latencies. As in Java, rates and latencies cover 30 to 60 seconds."""
+"""Totals, rates and latencies. As in Java, rates and latencies cover the last 30 to 60 seconds."""
 
 from collections import Counter
 from math import inf, nan
@@ -43,7 +43,7 @@ class _Window(NamedTuple):
 
 
 class Sensors:
-    """The measurements of a process or a task. Their names lack suffixes such as `-total` and `-avg`."""
+    """The measurements of a process or a task. `values` adds suffixes such as `-total` to their names."""
 
     def __init__(self, now_s: float) -> None:
         self.totals = Counter[MetricName]()

@@ -17,7 +17,7 @@ from ottla.streams.topic_limits import Limits
 _DETAIL_CHARACTERS_MAX: Final = 20_000
 """Per header of a dead letter. The message of an error can contain a whole value."""
 _NOT_SKIPPED: Final = (BufferFull, RegistryError)
-"""These errors are not caused by the record."""
+"""Errors that are never skipped, because the record has not caused them."""
 _log = logging.getLogger("ottla.streams")
 
 
@@ -29,8 +29,8 @@ class Skipper:
         self._topic = settings.errors_dead_letter_queue_topic_name
         self.limits: defaultdict[str, Limits] = defaultdict(Limits)
         """By topic. The runner fetches them after a broker has refused a result."""
-        self._fatal: Exception | None = None
-        """The last error that was not skipped. If it passes several steps, the handler gets it only once."""
+        self._fatal_error: Exception | None = None
+        """The last error that was not skipped. Outer steps catch it too, but do not ask the handler again."""
 
     def check_results(self, outputs: Iterable[EncodedRecord], changes: Iterable[Change], now_ms: int) -> None:
         """Raise WrongResult if a topic would refuse one of these records."""
@@ -42,8 +42,8 @@ class Skipper:
                 raise WrongResult(f"A value for {topic} {violation}")
 
     def should_skip(self, failure: Failure) -> bool:
-        """Ask the handler. Raises its error, or TypeError if its response is invalid."""
-        if failure.error is self._fatal or isinstance(failure.error, _NOT_SKIPPED):
+        """Return whether to skip a record. Raises the handler's error, or TypeError for a wrong response."""
+        if failure.error is self._fatal_error or isinstance(failure.error, _NOT_SKIPPED):
             return False
         try:
             response = self._handler(failure)
@@ -52,9 +52,9 @@ class Skipper:
                     f"error_handler has returned {response!r}, but must return 'continue' or 'fail'."
                 )
         except Exception as error:
-            self._fatal = error
+            self._fatal_error = error
             raise
-        self._fatal = failure.error if response == "fail" else None
+        self._fatal_error = failure.error if response == "fail" else None
         return response == "continue"
 
     def report(self, failure: Failure, now_ms: int, *, is_global: bool) -> list[Output]:

@@ -47,6 +47,6 @@ def restore_if_decodable(store: Any, source: Source, record: RawRecord) -> None:
     """Apply a record to the store of a table that is a copy of its topic."""
     timestamp = decoded_timestamp(source, record)
     if record.key is not None and timestamp is not None:
-        # Encode the key like the task does. The producer may have used another version of its schema.
+        # Encode the key again, as the task does. The producer may have used another version of the schema.
         key = source.key.serialize(source.key.deserialize(record.key))
         store.restore(key, record.value, timestamp)

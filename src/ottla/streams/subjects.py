@@ -20,9 +20,9 @@ def register_schemas(topology: Topology) -> None:
 def register_store(application_id: str, store: Store) -> None:
     """Register the schemas of a store, for its changelog.
 
-    A table that is restored from its input topic uses the same name, because the subjects of an input belong
-    to its producers.
+    A table that is restored from its input topic has no changelog, but also gets subjects with `-changelog`.
+    The subjects of the input topic belong to its producers.
     """
     assert isinstance(store.create, partial), "all steps create their stores in this way"
-    key, value, *_ = store.create.args  # the third serde of an outer join also belongs to another store
+    key, value, *_ = store.create.args  # an outer join has a third serde, which another store registers
     Topic(f"{application_id}-{store.name}-changelog", key=key, value=value).register_blocking()

@@ -70,7 +70,7 @@ class Task:
         self._outputs: list[EncodedRecord] = []
         self._changes: list[Change] = []
         self._calls: list[Call] = []
-        self._record = self._stand_in("", None, None)
+        self._record = self._placeholder("", None, None)
         """The record that is being processed."""
         self.dropped_records = 0
         """How many records were late, lacked a key or value, or were skipped after an error."""
@@ -127,7 +127,7 @@ class Task:
             try:
                 process(record)
             except Exception as error:
-                self._add_place(error)
+                self._add_failure_note(error)
                 raise
             if timers.next_ms <= stream_time.ms:
                 self.headers = ()
@@ -153,8 +153,8 @@ class Task:
         forward(key, value, timestamp)
 
     def _process_or_skip(self, record: RawRecord) -> None:
-        if not self._attempt(partial(self._process, record)) and record.topic in self._decoded_tables:
-            # A table that is a copy of its topic gets the record anyway, as it would from a restoration.
+        if not self._run_or_skip(partial(self._process, record)) and record.topic in self._decoded_tables:
+            # A table that is restored from its topic gets the skipped record, as it would in a restoration.
             store, source = self._decoded_tables[record.topic]
             restore_if_decodable(self.stores[store], source, record)
 
@@ -180,35 +180,37 @@ class Task:
             return process
 
         def isolated(key: Any, value: Any, timestamp: int) -> None:
-            self._run_for(self._stand_in(step, *encode(key, value)), partial(process, key, value, timestamp))
+            self._run_for(
+                self._placeholder(step, *encode(key, value)), partial(process, key, value, timestamp)
+            )
 
         return isolated
 
     def run_timer(self, step: str, function: TimerCallback, now_ms: int) -> None:
         """Call a timer of a step. If it fails, it can be skipped like a record."""
-        self._run_for(self._stand_in(step, None, None), partial(function, now_ms))
+        self._run_for(self._placeholder(step, None, None), partial(function, now_ms))
 
-    def _stand_in(self, step: str, key: bytes | None, value: bytes | None) -> RawRecord:
-        """Return the record that stands for a timer or a held-back result in failures. See `Failure`."""
+    def _placeholder(self, step: str, key: bytes | None, value: bytes | None) -> RawRecord:
+        """Return the record that a `Failure` has for a timer or a held-back result."""
         return ConsumerRecord(step, self.partition, -1, self.now_ms, key, value, self.headers)
 
     def _run_for(self, record: RawRecord, work: Callable[[], object]) -> bool:
-        """Like `_attempt`, with `record` as the current record meanwhile."""
+        """Call `_run_or_skip` with `record` as the current record."""
         outer, self._record = self._record, record
         try:
-            return self._attempt(work)
+            return self._run_or_skip(work)
         except Exception as error:
-            self._add_place(error)
+            self._add_failure_note(error)
             raise
         finally:
             self._record = outer
 
-    def _attempt(self, work: Callable[[], object]) -> bool:
+    def _run_or_skip(self, work: Callable[[], object]) -> bool:
         """Call `work`. If it fails and the current record is skipped, undo its effects and return False."""
         if self._skipper is None:
             work()
             return True
-        assert isinstance(self.state, Journal), "tasks that can skip records have one"
+        assert isinstance(self.state, Journal), "a task that can skip records has a journal"
         outputs, changes, calls = len(self._outputs), len(self._changes), len(self._calls)
         savepoint, times = self.state.savepoint(), [(time, time.ms) for time in self.saved_times.values()]
         try:
@@ -230,8 +232,8 @@ class Task:
             return False
         return True
 
-    def _add_place(self, error: Exception) -> None:
-        if not isinstance(error, UndecodableRecord):  # its message has the place
+    def _add_failure_note(self, error: Exception) -> None:
+        if not isinstance(error, UndecodableRecord):  # its message already names partition and offset
             error.add_note(f"Task {self.id} failed at {place_of(self._record)}.")
 
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
@@ -249,7 +251,7 @@ class Task:
     def take_results(self) -> tuple[list[EncodedRecord], list[Change]]:
         """Return the records to write and the changes of stores since the last call of this method."""
         results = self._outputs.copy(), self._changes.copy()
-        del self._outputs[:], self._changes[:]  # sinks and stores keep these lists
+        del self._outputs[:], self._changes[:]  # in place: sinks and stores append to these lists
         return results
 
     def start(self, node: Node) -> Process:

@@ -16,13 +16,13 @@ from ottla.streams.state.segments import TIME_MAX
 REFUSED_RECORD: Final = frozenset(
     {ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_TIMESTAMP, ErrorCode.INVALID_RECORD}
 )
-"""The errors of a broker for a record that exceeds the limits of its topic."""
+"""The errors with which a broker refuses a record that violates the limits of its topic."""
 _OVERHEAD_BYTES_MAX: Final = HEADER_SIZE + 32
-"""For a batch with one record without headers."""
+"""The most bytes that a batch adds to key and value of a single record without headers."""
 
 
 class Limits(NamedTuple):
-    """The records that a topic accepts. By default, only the producer has a limit."""
+    """The limits of a topic for its records. The defaults have only the producer's limit on the size."""
 
     batch_bytes_max: int = ProducerSettings.max_request_size
     before_ms_max: int = TIME_MAX

@@ -65,7 +65,8 @@ class ProcessorContext(Protocol):
     def isolate(self, process: Process, encode: Encode) -> Process:
         """Wrap `process` for results that were held back, so that a failed one can be skipped on its own.
 
-        Otherwise, each record that releases this result would be skipped. `encode` is for its dead letter.
+        Otherwise, the result would stay in its store, and each record that releases it would be skipped.
+        `encode` returns key and value for the dead letter of the result.
         """
 
     def drop(self) -> None:
@@ -194,7 +195,7 @@ class Topology:
     shared_repartitions: dict[str, str] = field(default_factory=dict)
     """For each step, the source that reads its shared repartition topic. Empty unless `is_optimized`."""
     hashed_values: dict[str, Serde[Any]] = field(default_factory=dict)
-    """Serdes of values that are only encoded for their hash, by the topic name for their subject."""
+    """Serdes of values that are encoded only to hash them, by the TOPIC in their subject `TOPIC-value`."""
     has_async_steps: bool = False
     _index: int = 0
 

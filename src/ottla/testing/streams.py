@@ -108,7 +108,10 @@ class SimulatedTestDriver(Driver):
 
 
 class _SimulatedView(StoreView[Key, Value]):
-    """Reads all entries before a loop begins. Records that the loop sends cause faults, which move tasks."""
+    """A view that reads all entries before a loop over them begins.
+
+    The body of the loop may send records. This causes faults, which move tasks and would end the loop.
+    """
 
     def __iter__(self) -> Iterator[Key]:
         return (key for key in list(super().__iter__()) if key in self)

@@ -25,7 +25,7 @@ class RegisteredSerde(ABC, Generic[T]):
         self._use_id(await self._registry.register(subject, self._schema))
 
     def register_blocking(self, subject: str) -> None:
-        """Like `register`, but the thread waits for the registry."""
+        """Like `register`, but block the thread until the registry responds."""
         self._use_id(self._registry.register_blocking(subject, self._schema))
 
     def needs_look_up(self, data: bytes) -> bool:
@@ -47,7 +47,7 @@ class RegisteredSerde(ABC, Generic[T]):
         return self._header + self._encode(data)
 
     def deserialize(self, data: bytes | None) -> T:
-        """Decode data. If its schema is not loaded, the thread waits for the registry."""
+        """Decode data. If its schema is not loaded yet, block the thread until the registry responds."""
         id_ = None if data is None else _schema_id(data)
         if data is None or id_ is None:
             raise ValueError("it was written without a schema")

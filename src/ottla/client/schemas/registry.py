@@ -1,4 +1,4 @@
-"""Registers and looks up schemas, each of them once."""
+"""The client of a schema registry, with its cache."""
 
 import asyncio
 
@@ -6,9 +6,9 @@ from ottla.client.schemas.servers import MockServer, RestServer, Schema
 
 
 class SchemaRegistry:
-    """Registers and looks up schemas, each of them once.
+    """A client of a schema registry. It caches schemas and ids, so that it requests each only once.
 
-    For tests, pass a URL such as `mock://lab`: this registry is in the memory of the process.
+    For tests, pass a URL such as `mock://lab`. The schemas are then kept in the memory of the process.
     """
 
     def __init__(
@@ -30,11 +30,11 @@ class SchemaRegistry:
         return await asyncio.to_thread(self.find_blocking, schema_id)
 
     def find_blocking(self, schema_id: int) -> Schema:
-        """Like `find`, but the thread waits for the registry."""
+        """Like `find`, but block the thread until the registry responds."""
         if schema_id not in self._schemas:
             found = self._server.find(schema_id)
             if found is None:
-                raise ValueError(f"the registry has no schema with its id {schema_id}")
+                raise ValueError(f"the registry has no schema with the id {schema_id}")
             self._schemas[schema_id] = found
         return self._schemas[schema_id]
 
@@ -44,7 +44,7 @@ class SchemaRegistry:
         return await asyncio.to_thread(self.register_blocking, subject, schema) if id_ is None else id_
 
     def register_blocking(self, subject: str, schema: Schema) -> int:
-        """Like `register`, but the thread waits for the registry."""
+        """Like `register`, but block the thread until the registry responds."""
         key = subject, schema
         if key not in self._ids:
             self._ids[key] = id_ = self._server.register(subject, schema)

@@ -1,4 +1,4 @@
-"""The places that keep schemas: a server with Confluent's REST interface, or memory in tests."""
+"""Backends of `SchemaRegistry`: a server with Confluent's REST interface, or memory for tests."""
 
 import json
 from base64 import b64encode
@@ -28,16 +28,16 @@ class Schema(NamedTuple):
     text: str
 
 
-class _Found(Struct):
+class _SchemaResponse(Struct):
     schema: str
     kind: str = field(name="schemaType", default="AVRO")
 
 
-class _Registered(Struct):
+class _IdResponse(Struct):
     id: int
 
 
-class _Refusal(Struct):
+class _ErrorResponse(Struct):
     error_code: int
 
 
@@ -53,19 +53,22 @@ class RestServer:
 
     def find(self, schema_id: int) -> Schema | None:
         """Return a schema, or None if no schema has this id. Raises RegistryError."""
-        found = self._request("GET", f"/schemas/ids/{schema_id}", _Found)
+        found = self._request("GET", f"/schemas/ids/{schema_id}", _SchemaResponse)
         return None if found is None else Schema(found.kind, found.schema)
 
     def register(self, subject: str, schema: Schema) -> int:
-        """Return the id of a schema, after adding it to a subject. Raises RegistryError."""
+        """Add a schema to a subject, and return its id. Raises RegistryError."""
         path = f"/subjects/{quote(subject, safe='')}/versions"
         id_: int = self._request(
-            "POST", path, _Registered, {"schema": schema.text, "schemaType": schema.kind}
+            "POST", path, _IdResponse, {"schema": schema.text, "schemaType": schema.kind}
         ).id
         return id_
 
     def _request(self, method: str, path: str, type_: type, body: Mapping[str, str] | None = None) -> Any:
-        """Return the response as a `type_`. Raises RegistryError for any failure, never a ValueError."""
+        """Return the response as a `type_`, or None if a GET finds no schema.
+
+        Any other failure raises RegistryError, because callers treat a ValueError as an undecodable record.
+        """
         data = None if body is None else json.dumps(body).encode()
         try:
             status, response = self._send(Request(self._url + path, data, self._headers, method=method))  # noqa: S310
@@ -74,7 +77,7 @@ class RestServer:
         with suppress(MsgspecError):  # a proxy can respond with a web page
             if status == HTTPStatus.OK:
                 return decode(response, type=type_)
-            if method == "GET" and decode(response, type=_Refusal).error_code == _SCHEMA_NOT_FOUND:
+            if method == "GET" and decode(response, type=_ErrorResponse).error_code == _SCHEMA_NOT_FOUND:
                 return None
         raise RegistryError(
             f"The schema registry refused {method} {path}: {response.decode(errors='replace')}"

@@ -125,7 +125,8 @@ def _read_doubled(data: bytes, at: int) -> tuple[int, int]:
     """Return twice the number at position `at`, and the position after it."""
     first = data[at]
     if first & 0x81 == 0x80 and (second := data[at + 1]) >= 0x80 and (third := data[at + 2]) < 0x80:
-        return first - 0x80 + (second - 0x80 << 7) + (third << 14), at + 3  # common in large batches
+        # Fast path for a positive number of three bytes, which is common in large batches.
+        return first - 0x80 + (second - 0x80 << 7) + (third << 14), at + 3
     number, at = read_varlong(data, at)
     return 2 * number, at
 

@@ -57,7 +57,8 @@ class Cleaner:
         """Clean one log. Return whether it succeeded."""
         log = found.log
         try:
-            # After a crash, a gap above the checkpoint counts as lost records, and followers truncate there.
+            # Compaction leaves gaps. After a crash, a follower would mistake a gap above the checkpointed
+            # recovery point for lost records, and truncate its log there.
             self._directories.checkpoint_recovery_point(log.partition)
             cleaned = await self._drive(found)
         except CleaningAborted:

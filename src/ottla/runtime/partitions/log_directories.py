@@ -130,7 +130,7 @@ class LogDirectories:
         return next((each for each in self._directories if name in each), None)
 
     def checkpoint_recovery_point(self, name: TopicPartition) -> None:
-        """Write the recovery point of a partition before returning. Raises OSError."""
+        """Write the recovery points of the partition's directory before returning. Raises OSError."""
         for directory in self._directories:
             if name in directory:
                 directory.checkpoint_recovery_points()

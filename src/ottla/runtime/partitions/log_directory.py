@@ -281,9 +281,9 @@ class LogDirectory:
         self._files[RECOVERY_POINTS].write_now(self._recovery_points())
 
     def lower_checkpoints(self, name: TopicPartition) -> None:
-        """Lower the checkpoints of a truncated log: its next records are not flushed or compacted.
+        """Lower the recovery point and the cleaned offset in the checkpoints after a log was truncated.
 
-        Raises OSError.
+        Otherwise, the records that are appended next would count as flushed and compacted. Raises OSError.
         """
         log = self._logs[name]
         if self._files[RECOVERY_POINTS].may_exceed(name, log.log_end_offset):

@@ -1,4 +1,4 @@
-"""Compares the replicas of a compacted partition, each of which removes old records at its own time."""
+"""Compares the replicas of a compacted partition. They remove old records at different times."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field

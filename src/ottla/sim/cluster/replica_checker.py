@@ -58,7 +58,7 @@ class ReplicaChecker:
         self._last = found = _replicas(machines)
         for key, replicas in found.items():
             known = self._known.setdefault(key, _Known())
-            # The most advanced replica first: it has the records that replace those which others lack.
+            # Highest watermark first: its newer records explain why compaction has removed older ones.
             for replica in sorted(replicas, key=lambda each: -each.partition.high_watermark):
                 _check_high_watermark(replica)
                 _compare(known, replica, replica.partition.high_watermark)

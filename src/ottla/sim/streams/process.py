@@ -67,7 +67,7 @@ class SimProcess:
         self._settings = replace(settings, group_instance_id=settings.group_instance_id and name)
         self._ports, self._directory = Ports(world.entropy, wall_s), SimStateDirectory()
         self._runs: list[asyncio.Task[None]] = []
-        """One for each start. Without a reference, the garbage collector would run a killed one again."""
+        """One task for each start. Killed ones stay, because garbage collection would run their cleanup."""
         self.failure: asyncio.Future[Exception] = world.loop.create_future()
         """Gets the error that has ended the application."""
         self._start()

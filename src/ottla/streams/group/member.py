@@ -77,7 +77,7 @@ class StreamsMember:
         self.endpoints: Mapping[TopicPartition, Endpoint] = {}
         """The members that answer queries, by the partitions that they process."""
         self.standby_endpoints: Mapping[TopicPartition, Sequence[Endpoint]] = {}
-        """The same for the members that have a copy of the state."""
+        """The members that answer queries, by the partitions for which they have a standby replica."""
         self._endpoints_epoch = -1
         self.progress_reports = ProgressReports()
         self.must_describe = False

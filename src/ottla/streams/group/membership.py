@@ -85,7 +85,7 @@ class Membership:
 
     @property
     def standby_endpoints(self) -> Mapping[TopicPartition, Sequence[Endpoint]]:
-        """The same for the members that have a copy of the state."""
+        """The members that answer queries, by the partitions for which they have a standby replica."""
         return self._member.standby_endpoints
 
     @property

@@ -20,7 +20,7 @@ class Emit(NamedTuple):
 
     on_close: bool = False
     idle_ms: int | None = None
-    """After this time without records, windows close by the clock."""
+    """After this time without records, time advances with the wall clock, and windows close."""
 
 
 def checked_emit(emit: EmitOn, idle: timedelta | None) -> Emit:
@@ -41,7 +41,7 @@ class Emitter:
     """Passes on each change of a window."""
 
     def __init__(self, context: ProcessorContext, name: str, windows: Windows) -> None:
-        """`name` is that of the saved time. It is the name of the store, as in Kafka Streams."""
+        """`name` identifies the saved time up to which windows are closed. Java uses the store's name."""
         self._closed, self._delay_ms = context.saved_time(name), windows.closing_delay_ms
         self.forward_change: Process = context.forward
 
@@ -59,7 +59,7 @@ class FinalEmitter(Emitter):
     def __init__(
         self, context: ProcessorContext, name: str, windows: Windows, key: Serde[Any], idle_ms: int | None
     ) -> None:
-        """`key` is the format of the windows, for dead letters."""
+        """`name` is the name of the store. `key` encodes a window for its dead letter."""
         super().__init__(context, name, windows)
         self._store: ClosingWindowStore[Any, Any] | ClosingSessionStore[Any, Any] = context.store(name)
         self.forward_change = lambda _window, _change, _timestamp: None
@@ -68,8 +68,8 @@ class FinalEmitter(Emitter):
         """`TimeWindows` do not include their end, so they close one millisecond earlier than the others."""
         self._idle = IdleTimer(context, idle_ms, self._on_idle)
         self._latest = context.saved_time(f"{name}/latest")
-        """The latest timestamp of all records. The clock continues from it."""
-        # A restoration adds windows to the index whose results were passed on before.
+        """The latest timestamp of all records. The time without records is added to it."""
+        # After a restoration, the index also has windows whose results were already passed on.
         self._store.index.remove_before(self._closed.ms + self._extra_ms)
 
     def advance(self, timestamp: int) -> int:
@@ -79,16 +79,16 @@ class FinalEmitter(Emitter):
         self._forward_closed(closed_ms)
         return closed_ms
 
-    def _on_idle(self, idle_ms: int) -> None:
-        closed_ms = self._latest.ms + idle_ms - self._delay_ms
+    def _on_idle(self, elapsed_ms: int) -> None:
+        closed_ms = self._latest.ms + elapsed_ms - self._delay_ms
         if self._store.index.first_end_ms < closed_ms + self._extra_ms:
             self._closed.ms = max(self._closed.ms, closed_ms)
             self._forward_closed(closed_ms)
 
     def _forward_closed(self, closed_ms: int) -> None:
-        index, open_ms = self._store.index, closed_ms + self._extra_ms
-        if index.first_end_ms < open_ms:
-            for window, found in self._store.ending_before(open_ms):
+        index, first_open_end_ms = self._store.index, closed_ms + self._extra_ms
+        if index.first_end_ms < first_open_end_ms:
+            for window, found in self._store.ending_before(first_open_end_ms):
                 assert found is not None, "windows leave the index when they are deleted or expire"
                 self._forward_final(window, (found.value, None), found.timestamp)
-            index.remove_before(open_ms)
+            index.remove_before(first_open_end_ms)

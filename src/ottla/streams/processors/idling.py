@@ -1,4 +1,4 @@
-"""Lets time pass by the clock for a step that gets no records."""
+"""Advances time with the wall clock for a step that gets no records."""
 
 from collections.abc import Callable
 
@@ -6,9 +6,9 @@ from ottla.streams.topology import ProcessorContext
 
 
 class IdleTimer:
-    """Calls `on_idle` every `idle_ms` while no record arrives, with the milliseconds without records.
+    """A timer that calls `on_idle` every `idle_ms` while no record arrives. None disables it.
 
-    If `idle_ms` is None, it never does.
+    `on_idle` gets the milliseconds since the last record, rounded down to whole intervals.
     """
 
     def __init__(
@@ -26,5 +26,5 @@ class IdleTimer:
             context.call_every(idle_ms, on_interval, "wall")
 
     def reset(self) -> None:
-        """Called for each record."""
+        """Start counting the intervals again. Called for each record."""
         self._intervals = -1

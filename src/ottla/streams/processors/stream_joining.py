@@ -84,7 +84,7 @@ class _Side:
             self._earliest = context.saved_time(f"{join.unmatched}/earliest")
             """The timestamp of the unmatched record that expires next, or TIME_MAX if there is none."""
             if self._earliest.ms == TIME_MAX and any(self._unmatched.items()):
-                self._earliest.ms = -1  # the application has run in Java meanwhile
+                self._earliest.ms = -1  # Java has added these records, and does not update this time
             self._release = {
                 side: context.isolate(
                     partial(self._forward_unmatched, is_left=side),

@@ -96,8 +96,8 @@ class _Suppression:
             self._pending.remove(key, now_ms)
         self._context.set_headers(headers)
 
-    def _on_idle(self, idle_ms: int) -> None:
-        now_ms = self._latest.ms + idle_ms
+    def _on_idle(self, elapsed_ms: int) -> None:
+        now_ms = self._latest.ms + elapsed_ms
         until_ms = now_ms - self._wait_ms
         if any(self._pending.until(until_ms)):
             if self._is_final:

@@ -25,7 +25,7 @@ _STALE_TIMEOUT_MS: Final = 3_000
 
 
 class QueryClient:
-    """The connections of one query. It needs `aiohttp` only when it sends a request."""
+    """The HTTP connections of one query. `aiohttp` is imported only for the first request."""
 
     def __init__(self, content_type: str, timeout_ms: int) -> None:
         """`timeout_ms` applies to each request."""
@@ -34,7 +34,7 @@ class QueryClient:
         self._unreachable: set[Endpoint] = set()
 
     async def ask_any(self, endpoints: Sequence[Endpoint], path: str) -> bytes:
-        """Return the first answer. Processes that have not responded before are asked last.
+        """Ask the processes in order until one answers. Those that were unreachable earlier come last.
 
         Raises Unavailable if no process can answer, and QueryFailed if one refuses the query.
         """
@@ -87,7 +87,10 @@ async def fetch(
     allow_stale: bool,
     waits_for_start: bool = True,
 ) -> bytes:
-    """Return the answer of any process, which asks the others if necessary. Raises QueryFailed."""
+    """Return the answer of any process, which asks the others if necessary. Raises QueryFailed.
+
+    If no process runs, retry until the timeout. Without `waits_for_start`, fail at once instead.
+    """
     cluster = Cluster(settings.addresses, settings)
     client = QueryClient(content_type, _STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms)
 

@@ -6,4 +6,4 @@ class QueryFailed(Exception):
 
 
 class Unavailable(QueryFailed):
-    """A process can't answer now. Another one may, or this one later."""
+    """A process can't answer now. Retry later, or ask another process."""

@@ -34,14 +34,14 @@ class KeyQuery(NamedTuple):
     from_ms: int = 0
     to_ms: int = TIME_MAX
     after: Sequence[RecordMetadata] = ()
-    """Records that the table must have processed. Each partition waits only for its own."""
+    """Records that the table must have processed. A replica waits only for those of its partition."""
     partition: int | None = None
     """If set, only this partition is read."""
     allow_stale: bool = False
     """Whether a standby replica may answer (KIP-535)."""
 
     def key_in(self, format_: Serde[Any]) -> Any:
-        """Return the key for the serde of a store. That of a store for windows has no window."""
+        """Return the key as `format_` expects it: without its window, unless the serde encodes windows."""
         has_window = isinstance(format_, WindowSerde | SessionSerde)
         return self.key.key if isinstance(self.key, Windowed) and not has_window else self.key
 
@@ -50,7 +50,7 @@ class KeyQuery(NamedTuple):
         empty = topology.stores[self.store].create(MemoryStorage(), log_nothing)
         self._read(StoreView(lambda: [Replica(empty, None, {})], topology, self.store, self.as_of_ms))
         if self.partition is not None and (not isinstance(self.partition, int) or self.partition < 0):
-            raise ValueError(f"partition={self.partition!r} is not the number of a partition.")
+            raise ValueError(f"partition={self.partition!r} is not a partition number.")
         formats: tuple[Serde[Any], Serde[Any]] = empty.formats
         return formats
 

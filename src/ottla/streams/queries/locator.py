@@ -30,7 +30,7 @@ class Locator:
         return max(counts)
 
     def endpoints(self, store: str, partition: int, *, allow_stale: bool) -> list[Endpoint]:
-        """Return the address of a partition's owner, and with `allow_stale` then those of its standbys."""
+        """Return the address of a partition's owner. With `allow_stale`, those of its standbys follow."""
         inputs = [TopicPartition(topic, partition) for topic in self._topics[store]]
         owners, standbys = self._membership.endpoints, self._membership.standby_endpoints
         found = [owners[name] for name in inputs if name in owners]

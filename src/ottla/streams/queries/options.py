@@ -11,9 +11,9 @@ class QueryOptions(TypedDict, total=False):
     """Keyword arguments of `App.get` and the methods like it."""
 
     after: Bound
-    """Wait until the table has processed a result of `producer.send`, or a list of them (KIP-796)."""
+    """Records that the table must process first: results of `producer.send`, or a position (KIP-796)."""
     partition: int | None
-    """Read only this partition. By default, a key that is not found is searched in all partitions."""
+    """Read only this partition. By default, the query reads all partitions until it finds the key."""
     allow_stale: bool
     """Let a standby replica answer, which lags behind its task (KIP-535)."""
 

@@ -80,6 +80,6 @@ def read_flag(parameters: Mapping[str, str], name: str) -> bool:
 
 def _read_number(name: str, text: str) -> int:
     if not text.isdecimal() or int(text) > TIME_MAX:
-        expected = "the number of a partition" if name == "partition" else "a time in milliseconds since 1970"
+        expected = "a partition number" if name == "partition" else "a time in milliseconds since 1970"
         raise ValueError(f"{name}={text} is not {expected}.")
     return int(text)

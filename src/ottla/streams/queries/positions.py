@@ -44,7 +44,7 @@ def write_position(position: Iterable[RecordMetadata]) -> str:
 
 
 def read_position(text: str) -> Position:
-    """Return the position in a text of `write_position`. Raises ValueError."""
+    """Parse a text that `write_position` has returned. Raises ValueError."""
     records = [each.split(":") for each in text.split(",") if each]
     try:
         return [RecordMetadata(topic, int(partition), int(offset)) for topic, partition, offset in records]

@@ -10,7 +10,7 @@ from ottla.streams.task import Task
 
 
 class Replica(NamedTuple):
-    """A store of a task, or a standby's copy of it."""
+    """A store that queries can read: that of an active task, or its standby replica."""
 
     store: Any
     partition: int | None
@@ -29,7 +29,7 @@ class Replica(NamedTuple):
         return self.offsets.get(TopicPartition(record.topic, record.partition), 0) > record.offset
 
     def position(self, topics: Container[str]) -> Position:
-        """Return the position in the `topics` that the table reads. Its task can read others too."""
+        """Return the position in the `topics` that the table reads. Its task may read other topics too."""
         return [
             RecordMetadata(topic, partition, offset - 1)
             for (topic, partition), offset in self.offsets.items()

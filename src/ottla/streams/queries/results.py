@@ -1,4 +1,4 @@
-"""Results in HTTP responses: MessagePack for other processes, and JSON for other programs."""
+"""Results in HTTP responses: MessagePack for Ottla's own queries, and JSON for all other clients."""
 
 from typing import Any, Final
 

@@ -14,7 +14,8 @@ T = TypeVar("T")
 async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: int | None = None) -> T:
     """Call `attempt` until it no longer raises Unavailable. Raises QueryFailed after `timeout_ms`.
 
-    No attempt starts after `retry_ms`. Polling saves tasks the work of notifying queries.
+    An attempt that fails after `retry_ms` is the last one, and its error is raised. Queries poll so that
+    tasks need not notify them.
     """
     now_s, reason = asyncio.get_running_loop().time, "No process has responded."
     began_s, pause_s = now_s(), _FIRST_PAUSE_S

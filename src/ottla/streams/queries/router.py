@@ -72,7 +72,7 @@ class Router:
         )
 
     async def _partitions(self, query: KeyQuery, key: bytes) -> list[int]:
-        """Return the partitions to read, in this order."""
+        """Return the partitions in the order in which to read them."""
         count = await self._locator.count_partitions(query.store)
         if query.partition is None:
             first = partition_for_key(key, count)

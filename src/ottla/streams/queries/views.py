@@ -53,7 +53,7 @@ class StoreView(Mapping[K, V]):
 
     @property
     def position(self) -> Position:
-        """The last record that the table has processed now, for each of its partitions here (KIP-796)."""
+        """The last record that the table has processed, for each partition in this process (KIP-796)."""
         topics = input_topics(self._topology, self._store)
         return sorted(record for replica in self._find_replicas() for record in replica.position(topics))
 

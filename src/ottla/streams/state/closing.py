@@ -1,4 +1,4 @@
-"""Stores of windows that also know which windows close next, to pass on their final results."""
+"""Window stores with an index of the windows that close next, for passing on final results."""
 
 from collections.abc import Iterator
 from struct import Struct
@@ -17,7 +17,7 @@ V = TypeVar("V")
 _TIMES: Final = Struct(">QQ")
 """End and start of a window. Its key follows."""
 _PART: Final = 0x80
-"""No key of `Segments` begins with this byte."""
+"""The first byte of the index's keys. `Segments` shares the storage, but has no key that begins with it."""
 
 
 class WindowIndex:
@@ -57,7 +57,7 @@ class WindowIndex:
 
 
 class ClosingWindowStore(WindowStore[K, V]):
-    """A `WindowStore` with an index."""
+    """A `WindowStore` with an index of its windows by their end."""
 
     def __init__(
         self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, size_ms: int, retention_ms: int
@@ -82,12 +82,12 @@ class ClosingWindowStore(WindowStore[K, V]):
 
 
 class ClosingSessionStore(SessionStore[K, V]):
-    """A `SessionStore` with an index."""
+    """A `SessionStore` with an index of its sessions by their end."""
 
     def __init__(
         self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, retention_ms: int
     ) -> None:
-        # A session can still grow in the millisecond in which it would expire.
+        # One more millisecond: a session is still open in the millisecond in which it would expire.
         super().__init__(key, value, storage, log, retention_ms + 1)
         self.index = WindowIndex(storage)
 

@@ -39,7 +39,7 @@ class Journal:
         return _JournaledStorage(self, self._state.storage(store))
 
     def savepoint(self) -> int:
-        """Return the argument with which `undo` restores the current state, until the next commit."""
+        """Return a savepoint for `undo`. It is valid until the next commit."""
         return len(self.old_values)
 
     def undo(self, savepoint: int) -> None:

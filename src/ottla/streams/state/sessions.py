@@ -30,7 +30,7 @@ class SessionStore(Generic[K, V]):
         self._segments = Segments(storage, retention_ms)
 
     def reload(self) -> None:
-        """Called after changes were undone."""
+        """Read the latest time from the storage again. Called after changes were undone."""
         self._segments.reload()
 
     def get(self, session: Windowed[K]) -> Timestamped[V] | None:
@@ -73,6 +73,6 @@ class SessionStore(Generic[K, V]):
 
 
 def split_session_key(key_bytes: bytes) -> tuple[bytes, int, int]:
-    """Return the key of the records, and start and end of the session, from a key of the changelog."""
+    """Split a key of the changelog into the record's key, and start and end of the session."""
     end_ms, start_ms = _SUFFIX.unpack_from(key_bytes, len(key_bytes) - _SUFFIX.size)
     return key_bytes[: -_SUFFIX.size], start_ms, end_ms

@@ -23,10 +23,10 @@ class Version(NamedTuple, Generic[V]):
     valid_from_ms: int
     """The timestamp of its record."""
     valid_to_ms: int | None
-    """The timestamp of the next value or deletion, which is not part of the period. None if there is none."""
+    """The timestamp of the next value or deletion (exclusive), or None for the current value."""
 
 
-class _Version(NamedTuple):
+class _EarlierVersion(NamedTuple):
     """An earlier value, or None if the key was deleted."""
 
     from_ms: int
@@ -113,7 +113,7 @@ class VersionedStore(Generic[K, V]):
             until_ms = following.until_ms if following.from_ms <= timestamp else following.from_ms
             if following.from_ms < timestamp:
                 self._keep(key, following._replace(until_ms=timestamp))
-        self._keep(key, _Version(timestamp, until_ms, value))
+        self._keep(key, _EarlierVersion(timestamp, until_ms, value))
         return False
 
     def items(
@@ -138,27 +138,29 @@ class VersionedStore(Generic[K, V]):
 
     def _replace_latest(self, key: bytes, old: bytes | None, new: bytes | None, timestamp: int) -> None:
         if old is not None and (old_ms := TIMESTAMP.unpack_from(old)[0]) < timestamp:
-            self._keep(key, _Version(old_ms, timestamp, old[8:]))
+            self._keep(key, _EarlierVersion(old_ms, timestamp, old[8:]))
         if new is not None:
             self._latest.put(key, TIMESTAMP.pack(timestamp) + new)
         elif old is not None:
             # Like Kafka Streams, this forgets the deletion of a value with the same timestamp.
             self._latest.delete(key)
         elif self._ending_after(key, timestamp - 1) is None:  # otherwise the key is already deleted
-            self._keep(key, _Version(timestamp, timestamp, None))
+            self._keep(key, _EarlierVersion(timestamp, timestamp, None))
 
-    def _keep(self, key: bytes, version: _Version) -> None:
+    def _keep(self, key: bytes, version: _EarlierVersion) -> None:
         from_ms, until_ms, value = version
         data = TIMESTAMP.pack(from_ms) + (b"" if value is None else b"=" + value)
         self._earlier.put(until_ms, key + TIMESTAMP.pack(until_ms), data)
 
-    def _ending_after(self, key: bytes, time_ms: int) -> _Version | None:
+    def _ending_after(self, key: bytes, time_ms: int) -> _EarlierVersion | None:
         """Return the first of the earlier versions that ends after this time."""
         return next(self._all_ending_after(key, time_ms), None)
 
-    def _all_ending_after(self, key: bytes, time_ms: int) -> Iterator[_Version]:
+    def _all_ending_after(self, key: bytes, time_ms: int) -> Iterator[_EarlierVersion]:
         start, end = key + TIMESTAMP.pack(min(time_ms + 1, TIME_MAX)), key + TIMESTAMP.pack(TIME_MAX)
         for found, data in self._earlier.range(time_ms + 1, TIME_MAX, start, end):
             if len(found) == len(start):  # not a longer key
                 until_ms = TIMESTAMP.unpack_from(found, len(key))[0]
-                yield _Version(TIMESTAMP.unpack_from(data)[0], until_ms, data[9:] if len(data) > 8 else None)
+                yield _EarlierVersion(
+                    TIMESTAMP.unpack_from(data)[0], until_ms, data[9:] if len(data) > 8 else None
+                )

@@ -13,7 +13,7 @@ from ottla.streams.state.window_keys import Windowed
 K = TypeVar("K")
 V = TypeVar("V")
 Add = Callable[[Timestamped[V] | None, Any, int], tuple[V | None, int]]
-"""Returns the new value and timestamp, from the old ones and those of a record."""
+"""Gets the stored value, and a record's value and timestamp. Returns the new value and timestamp."""
 _SUFFIX: Final = Struct(">qi")
 """Start of the window, and a number that distinguishes records with the same key and time."""
 
@@ -46,7 +46,7 @@ class WindowStore(Generic[K, V]):
             )
 
     def reload(self) -> None:
-        """Called after changes were undone."""
+        """Read the latest time from the storage again. Called after changes were undone."""
         self._segments.reload()
 
     def get(self, window: Windowed[K]) -> Timestamped[V] | None:
@@ -67,7 +67,7 @@ class WindowStore(Generic[K, V]):
         self._log(key_bytes, value_bytes, timestamp)
 
     def update(self, key: K, start_ms: int, add: Add[V], value: Any, timestamp: int) -> tuple[V | None, int]:
-        """Replace the value of a window and its timestamp by the result of `add`, and return this.
+        """Store the result of `add` as the value and timestamp of a window, and return it.
 
         This is faster than `get` and `put`. The store must not keep duplicates.
         """
@@ -118,7 +118,7 @@ class WindowStore(Generic[K, V]):
 
 
 def split_window_key(key_bytes: bytes) -> tuple[bytes, int]:
-    """Return the key of the records and the start of the window, from a key of the changelog."""
+    """Split a key of the changelog into the record's key and the start of the window."""
     return key_bytes[: -_SUFFIX.size], _start(key_bytes)
 
 
