@@ -7,6 +7,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, Producer
+from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.errors import ApiError
 from ottla.streams import App, MetricName, Topic
 from tests.client.running import run
@@ -56,6 +57,27 @@ def test_only_the_record_with_the_refused_result_is_skipped(
             results = await read_until(bootstrap, f"{app.topology.application_id}-out", b"last")
         assert REFUSED[line] in dict(letter.headers)["__streams.errors.message"].decode()
         assert {record.value for record in results} == {b"first", b"last"}
+
+    run(work)
+
+
+def test_results_are_written_again_after_the_limit_of_their_topic_was_raised(ottla_servers: str) -> None:
+    async def work() -> None:
+        failed = f"failed-{uuid4().hex}"
+        settings = {"errors_dead_letter_queue_topic_name": failed, "metadata_max_age_ms": 50}
+        async with (
+            await prepared_app(ottla_servers, b"large", **settings) as app,
+            Admin(bootstrap_servers=ottla_servers) as admin,
+            Producer(bootstrap_servers=ottla_servers) as producer,
+        ):
+            name = app.topology.application_id
+            await read_until(ottla_servers, failed, b"large")
+            results = ConfigResource(ConfigResourceType.TOPIC, f"{name}-out")
+            await admin.alter_configs(results, {"max.message.bytes": "10000"}, [])
+            reading = asyncio.create_task(read_until(ottla_servers, results.name, b"x" * 3000))
+            while not reading.done():
+                await producer.send(name, b"large", key=b"ana")
+            assert reading.result()
 
     run(work)
 

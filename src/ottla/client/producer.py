@@ -19,7 +19,7 @@ from ottla.client.serde import RawBytes
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Key, Topic, Value
 from ottla.link.admin.committed_offsets import CommittedOffset
-from ottla.link.producer.batch import record_size
+from ottla.link.producer.batch import EncodedRecord, record_size
 from ottla.link.producer.producer import ProducerCore
 from ottla.link.producer.settings import ProducerSettings
 from ottla.link.producer.transactions import ConsumerGroupMetadata, Transactions
@@ -27,8 +27,6 @@ from ottla.model.errors import ApiError, ErrorCode
 from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
 
-EncodedRecord = tuple[str, int | None, bytes | None, bytes | None, int, Sequence[Header]]
-"""See `Producer.enqueue_all`. A plain tuple, because a NamedTuple takes several times as long to create."""
 _RAW = RawBytes()
 _ABORTED = "Failing batch since transaction was aborted"
 

@@ -744,8 +744,8 @@ class Table(Generic[K, V]):
         `max_bytes` bytes in one task, the application ends with BufferFull. With a `time_limit` and
         `when_full="emit"`, the oldest changes are passed on early instead.
         """
-        bound = suppressing.Bound(max_records, max_bytes, when_full)
-        return Table(*table_steps.suppress(self.step, self.values, name, time_limit, idle, bound))
+        buffer = suppressing.BufferConfig(max_records, max_bytes, when_full)
+        return Table(*table_steps.suppress(self.step, self.values, name, time_limit, idle, buffer))
 
     def group_by(
         self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None

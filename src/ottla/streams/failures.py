@@ -1,10 +1,12 @@
 """Records that fail, and the handlers that decide whether the application continues (KIP-1033)."""
 
-from collections.abc import Callable
-from typing import Literal, NamedTuple
+from collections.abc import Callable, Iterable
+from typing import Literal, NamedTuple, Protocol
 
 from ottla.client.topic import UndecodableRecord
 from ottla.link.consumer.record import RawRecord
+from ottla.link.producer.batch import EncodedRecord
+from ottla.streams.results import Change, Output
 
 
 class WrongResult(TypeError):
@@ -40,3 +42,22 @@ ErrorHandler = Callable[[Failure], Literal["continue", "fail"]]
 def log_and_continue(failure: Failure) -> Literal["continue"]:
     """Skip each record that fails. The application logs it, or writes it to the dead-letter topic."""
     return "continue"
+
+
+class SkipPolicy(Protocol):
+    """The part of `skipping.Skipper` that tasks use. They can't import that class, because it logs."""
+
+    def check_results(
+        self, outputs: Iterable[EncodedRecord], changes: Iterable[Change], now_ms: int
+    ) -> None: ...
+
+    def should_skip(self, failure: Failure) -> bool: ...
+
+    def report(self, failure: Failure, now_ms: int, *, is_global: bool) -> list[Output]: ...
+
+
+def place_of(record: RawRecord) -> str:
+    """Return where a record is, for messages."""
+    if record.offset < 0:
+        return f"a timer or held-back result of {record.topic}, partition {record.partition}"
+    return f"{record.topic}-{record.partition}, offset {record.offset}"

@@ -8,8 +8,8 @@ from operator import itemgetter
 from typing import Any, Final
 
 from ottla.client.ports import current_ports
-from ottla.client.producer import EncodedRecord
 from ottla.link.consumer.record import RawRecord
+from ottla.link.producer.batch import EncodedRecord
 from ottla.link.telemetry.metrics import ClientMetrics
 from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks
 from ottla.streams.restore_progress import RestoreProgress

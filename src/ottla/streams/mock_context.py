@@ -10,7 +10,7 @@ from ottla.streams.processor_stores import ProcessorStore
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.storage import MemoryStorage
-from ottla.streams.subjects import register_store
+from ottla.streams.subjects import changelog_of
 from ottla.streams.timers import TimerCallback, Timers
 from ottla.streams.windows import milliseconds
 
@@ -20,7 +20,7 @@ class _MockTask:
 
     def __init__(self, stores: Sequence[ProcessorStore[Any]], headers: Sequence[Header]) -> None:
         for each in stores:
-            register_store("mock", each.definition)
+            changelog_of("mock", each.definition).register_blocking()
         self.stores = {each.name: each.definition.create(MemoryStorage(), log_nothing) for each in stores}
         self.timers, self._headers = Timers(), headers
         self.forwarded: list[tuple[Any, Any, int]] = []

@@ -15,6 +15,8 @@ from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
 from ottla.link.admin.committed_offsets import fetch_offsets
+from ottla.link.admin.configs import describe_configs
+from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.errors import ApiError, ErrorCode
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.global_tables import GlobalTables
@@ -24,6 +26,7 @@ from ottla.streams.group.membership import Membership
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.group.topology_description import describe_steps
 from ottla.streams.group.topology_message import topology_message
+from ottla.streams.limit_fetching import fetch_limits, refresh_limits
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import decode_metadata
 from ottla.streams.purging import purge_repartition_topics
@@ -40,7 +43,7 @@ from ottla.streams.subjects import register_schemas
 from ottla.streams.task import Task
 from ottla.streams.task_executor import TaskExecutor
 from ottla.streams.task_manager import CreateState, TaskManager, open_state
-from ottla.streams.topic_limits import REFUSED_RECORD, fetch_limits
+from ottla.streams.topic_limits import REFUSED_RECORD, Limits, configured_limits
 from ottla.streams.topology import Topology, TopologyError
 
 _POLL_MS: Final = 100
@@ -199,6 +202,8 @@ class Runner:
             heartbeats.start(self._run_heartbeats(membership.run(lambda: self._leaves_group)))
             background.start(restorer.run())
             background.start(self.global_tables.run(global_consumer))
+            if self._skipper is not None:
+                background.start(refresh_limits(consumer.cluster, self._skipper.limits, self._settings.metadata_max_age_ms))
             background.start(self._purge(consumer.cluster, self._manager))
             if self._path is not None:
                 background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
@@ -251,24 +256,13 @@ class Runner:
                 await self._process(membership, self._executor)
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and error.code in REFUSED_RECORD:
-                if not await self._update_limits(consumer.cluster, producer.cluster.view.topics):
+                skipper, topics = self._skipper, producer.cluster.view.topics
+                if skipper is None or not await fetch_limits(consumer.cluster, skipper.limits, topics):
                     raise
             elif isinstance(error, ApiError) and error.code not in _ABORTED:
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
             self._manager.restart()
-
-    async def _update_limits(self, cluster: Cluster, topics: Iterable[str]) -> bool:
-        """Fetch the limits of topics, so that tasks can skip the record whose result a broker has refused.
-
-        Returns False if a retry would fail again: the application skips no records, or no limit has changed.
-        """
-        if self._skipper is None:
-            return False
-        known, fetched = self._skipper.limits, await fetch_limits(cluster, topics)
-        has_changed = any(known[topic] != limits for topic, limits in fetched.items())
-        known.update(fetched)
-        return has_changed
 
     async def _process(self, membership: Membership, executor: TaskExecutor) -> None:
         manager = self._manager

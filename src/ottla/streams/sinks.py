@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
 from typing import Any, Final, Protocol
 
-from ottla.client.producer import EncodedRecord
+from ottla.link.producer.batch import EncodedRecord
 from ottla.link.producer.murmur2 import key_hash
 from ottla.records.records import Header
 from ottla.streams.failures import WrongResult

@@ -6,10 +6,9 @@ from collections.abc import Iterable
 from traceback import format_exception
 from typing import Final
 
-from ottla.client.producer import EncodedRecord
 from ottla.client.serde import RegistryError
-from ottla.link.consumer.record import RawRecord
-from ottla.streams.failures import BufferFull, Failure, WrongResult, log_and_continue
+from ottla.link.producer.batch import EncodedRecord
+from ottla.streams.failures import BufferFull, Failure, WrongResult, log_and_continue, place_of
 from ottla.streams.results import Change, Output
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.topic_limits import Limits
@@ -18,6 +17,7 @@ _DETAIL_CHARACTERS_MAX: Final = 20_000
 """Per header of a dead letter. The message of an error can contain a whole value."""
 _NOT_SKIPPED: Final = (BufferFull, RegistryError)
 """Errors that are never skipped, because the record has not caused them."""
+_DEFAULT_LIMITS: Final = Limits()
 _log = logging.getLogger("ottla.streams")
 
 
@@ -27,7 +27,7 @@ class Skipper:
     def __init__(self, settings: StreamsSettings) -> None:
         self._handler = settings.error_handler or log_and_continue
         self._topic = settings.errors_dead_letter_queue_topic_name
-        self.limits: defaultdict[str, Limits] = defaultdict(Limits)
+        self.limits: dict[str, Limits] = {}
         """By topic. The runner fetches them after a broker has refused a result."""
         self._fatal_error: Exception | None = None
         """The last error that was not skipped. Outer steps catch it too, but do not ask the handler again."""
@@ -35,10 +35,10 @@ class Skipper:
     def check_results(self, outputs: Iterable[EncodedRecord], changes: Iterable[Change], now_ms: int) -> None:
         """Raise WrongResult if a topic would refuse one of these records."""
         for topic, _, key, value, timestamp, headers in outputs:
-            if violation := self.limits[topic].violation(key, value, timestamp, headers, now_ms):
+            if violation := self._limits_of(topic).violation(key, value, timestamp, headers, now_ms):
                 raise WrongResult(f"A result for the topic {topic} {violation}")
         for (topic, _), key, value, timestamp in changes:
-            if violation := self.limits[topic].violation(key, value, timestamp, (), now_ms):
+            if violation := self._limits_of(topic).violation(key, value, timestamp, (), now_ms):
                 raise WrongResult(f"A value for {topic} {violation}")
 
     def should_skip(self, failure: Failure) -> bool:
@@ -74,16 +74,12 @@ class Skipper:
         )
         added = _error_headers(failure)
         headers = (*record.headers, *added)
-        if self.limits[self._topic].violation(record.key, record.value, record.timestamp, headers, now_ms):
+        if self._limits_of(self._topic).violation(record.key, record.value, record.timestamp, headers, now_ms):
             return [Output(self._topic, None, None, None, now_ms, added)]
         return [Output(self._topic, None, record.key, record.value, record.timestamp, headers)]
 
-
-def place_of(record: RawRecord) -> str:
-    """Return where a record is, for messages."""
-    if record.offset < 0:
-        return f"a timer or held-back result of {record.topic}, partition {record.partition}"
-    return f"{record.topic}-{record.partition}, offset {record.offset}"
+    def _limits_of(self, topic: str) -> Limits:
+        return self.limits.get(topic, _DEFAULT_LIMITS)
 
 
 def _error_headers(failure: Failure) -> list[tuple[str, bytes]]:

@@ -109,7 +109,7 @@ def suppress(
     name: str,
     time_limit: timedelta | None,
     idle: timedelta | None,
-    bound: suppressing.Bound,
+    buffer: suppressing.BufferConfig,
 ) -> tuple[Step, SuppressedValues]:
     """Hold back changes for `time_limit`. Without one, hold back the changes of windows until their end."""
     key, value = require_serde(table.key, name), require_serde(table.value, name)
@@ -124,23 +124,23 @@ def suppress(
             f"suppress({name!r}) needs a time_limit, because {table.name} is not a table of windows."
         )
     store, is_final = f"{name}-store", time_limit is None
-    _check_bound(name, bound, is_final=is_final)
+    _check_buffer(name, buffer, is_final=is_final)
     if idle is not None:
         check_positive(idle, "idle")
     table.topology.add_store(Store(store, partial(PendingStore, key, value)))
     suppressed = SuppressedValues(values, store, is_final=is_final)
     idle_ms = None if idle is None else milliseconds(idle)
-    start = suppressing.suppress(store, wait_ms, idle_ms, bound, is_final=is_final)
+    start = suppressing.suppress(store, wait_ms, idle_ms, buffer, is_final=is_final)
     return table.then_named(name, start, (store,)), suppressed
 
 
-def _check_bound(name: str, bound: suppressing.Bound, *, is_final: bool) -> None:
-    check_choice("when_full", bound.when_full, get_args(suppressing.WhenFull))
-    if bound.when_full == "emit" and (is_final or not bound.has_limit):
+def _check_buffer(name: str, buffer: suppressing.BufferConfig, *, is_final: bool) -> None:
+    check_choice("when_full", buffer.when_full, get_args(suppressing.WhenFull))
+    if buffer.when_full == "emit" and (is_final or not buffer.has_limit):
         raise TopologyError(
             f"suppress({name!r}) needs a time_limit and max_records or max_bytes to emit results early."
         )
-    for argument, limit in (("max_records", bound.max_records), ("max_bytes", bound.max_bytes)):
+    for argument, limit in (("max_records", buffer.max_records), ("max_bytes", buffer.max_bytes)):
         if limit is not None and (not isinstance(limit, int) or limit < 1):
             raise ValueError(f"{argument} is {limit!r}, but must be an int of at least 1.")
 

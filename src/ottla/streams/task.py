@@ -4,17 +4,16 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Literal
 
-from ottla.client.producer import EncodedRecord
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.link.consumer.record import ConsumerRecord, RawRecord
+from ottla.link.producer.batch import EncodedRecord
 from ottla.model.ids import TopicPartition
 from ottla.records.records import Header
-from ottla.streams.failures import Failure
+from ottla.streams.failures import Failure, SkipPolicy, place_of
 from ottla.streams.offset_metadata import STREAM_TIME, OffsetMetadata
 from ottla.streams.results import Call, Change
 from ottla.streams.sinks import start_sink
-from ottla.streams.skipping import Skipper, place_of
 from ottla.streams.sources import decoded_timestamp, extract_timestamp, restore_if_decodable
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal, Reloadable
@@ -49,7 +48,7 @@ class Task:
         now_ms: int,
         global_stores: Mapping[str, Any],
         state: TaskState,
-        skipper: Skipper | None,
+        skipper: SkipPolicy | None,
         metadata: OffsetMetadata | None = None,
     ) -> None:
         """`now_ms` is the time by the wall clock. `global_stores` are those of global tables, by name.

@@ -149,6 +149,7 @@ class TopologyTestDriver(Driver):
         if task.has_calls:
             asyncio.run(finish_calls(task))
         outputs, changes = task.take_results()
+        task.state.commit({})
         return [*map(Output._make, outputs)] + [
             Output(name.topic, 0, key, value, time) for name, key, value, time in changes
         ]

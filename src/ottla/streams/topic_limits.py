@@ -1,13 +1,11 @@
 """Detects results that a topic would refuse, early enough to skip their input record."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
-from ottla.link.admin.configs import describe_configs
+from ottla.link.admin.configs import ConfigEntry
 from ottla.link.producer.batch import record_size
 from ottla.link.producer.settings import ProducerSettings
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.errors import ErrorCode
 from ottla.records.batch import HEADER_SIZE
 from ottla.records.records import Header
@@ -47,16 +45,9 @@ class Limits(NamedTuple):
         return None
 
 
-async def fetch_limits(cluster: Cluster, topics: Iterable[str]) -> dict[str, Limits]:
-    """Return the limits of topics from their configuration. Raises ApiError and CallTimedOut."""
-    resources = [ConfigResource(ConfigResourceType.TOPIC, topic) for topic in topics]
-    return {
-        resource.name: _limits({entry.name: entry.value or "" for entry in entries})
-        for resource, entries in (await cluster.call(describe_configs(resources))).items()
-    }
-
-
-def _limits(config: Mapping[str, str]) -> Limits:
+def configured_limits(entries: Iterable[ConfigEntry]) -> Limits:
+    """Return the limits of a topic with this configuration."""
+    config = {entry.name: entry.value or "" for entry in entries}
     limits = Limits(
         batch_bytes_max=min(int(config["max.message.bytes"]), ProducerSettings.max_request_size),
         needs_key="compact" in config["cleanup.policy"],

@@ -17,6 +17,8 @@ from ottla.records.batch_builder import assemble, put_record
 from ottla.records.compression import Codec, compress
 from ottla.records.records import Header, records
 
+EncodedRecord = tuple[str, int | None, bytes | None, bytes | None, int, Sequence[Header]]
+"""See `Producer.enqueue_all`. A plain tuple, because a NamedTuple takes several times as long to create."""
 _RECORD_OVERHEAD_MAX = 21
 """Upper bound for a record's fields besides its content (`DefaultRecord.MAX_RECORD_OVERHEAD`)."""
 

@@ -12,7 +12,7 @@ from ottla.streams.topology import Process, ProcessorContext, Start
 WhenFull = Literal["fail", "emit"]
 
 
-class Bound(NamedTuple):
+class BufferConfig(NamedTuple):
     """How much a task holds back at most, and what it does with more."""
 
     max_records: int | None
@@ -30,7 +30,7 @@ class Bound(NamedTuple):
         return "bytes" if self.max_bytes is not None and size_bytes > self.max_bytes else None
 
 
-def suppress(store_name: str, wait_ms: int, idle_ms: int | None, bound: Bound, *, is_final: bool) -> Start:
+def suppress(store_name: str, wait_ms: int, idle_ms: int | None, buffer: BufferConfig, *, is_final: bool) -> Start:
     """Hold back the changes of each key for `wait_ms` after the first one, and then pass on the latest.
 
     With `is_final`, keys are windows, and the waiting time starts at their end. Time is measured by the
@@ -38,7 +38,7 @@ def suppress(store_name: str, wait_ms: int, idle_ms: int | None, bound: Bound, *
     """
 
     def start(context: ProcessorContext) -> Process:
-        return _Suppression(context, store_name, wait_ms, idle_ms, bound, is_final=is_final).process
+        return _Suppression(context, store_name, wait_ms, idle_ms, buffer, is_final=is_final).process
 
     return start
 
@@ -50,14 +50,14 @@ class _Suppression:
         store_name: str,
         wait_ms: int,
         idle_ms: int | None,
-        bound: Bound,
+        buffer: BufferConfig,
         *,
         is_final: bool,
     ) -> None:
         self._context, self._wait_ms, self._is_final = context, wait_ms, is_final
         self._pending: PendingStore[Any, Any] = context.store(store_name)
-        self._store_name, self._bound = store_name, bound
-        if bound.has_limit:
+        self._store_name, self._buffer = store_name, buffer
+        if buffer.has_limit:
             self._pending.start_counting()
         self._latest = context.saved_time(store_name)
         """The latest timestamp of all records."""
@@ -72,14 +72,14 @@ class _Suppression:
         elif key.end_ms > self._pending.closed_ms:
             self._pending.put(key, (change[0], None), key.end_ms, timestamp, self._context.headers())
         self._pass_on(self._pending.until(self._latest.ms - self._wait_ms), timestamp)
-        if self._bound.has_limit:
+        if self._buffer.has_limit:
             self._pass_on(self._excess(), timestamp)
 
     def _excess(self) -> Iterator[tuple[Any, PendingChange[Any]]]:
         """Yield the oldest change while there are too many. The caller removes each. Raises BufferFull."""
-        while unit := self._bound.exceeded_by(*self._pending.size):
-            if self._bound.when_full == "fail":
-                limit = self._bound.max_records if unit == "records" else self._bound.max_bytes
+        while unit := self._buffer.exceeded_by(*self._pending.size):
+            if self._buffer.when_full == "fail":
+                limit = self._buffer.max_records if unit == "records" else self._buffer.max_bytes
                 raise BufferFull(
                     f"{self._store_name} holds back more than {limit} {unit}. Increase max_{unit} of its "
                     "suppress step."

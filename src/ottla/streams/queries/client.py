@@ -13,14 +13,15 @@ from ottla.streams.queries.paths import path_of
 from ottla.streams.queries.results import BYTES, JSON, decode_result
 from ottla.streams.queries.retries import retry
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.subjects import register_store
+from ottla.streams.subjects import changelog_of
+from ottla.client.topic import Topic
 from ottla.streams.topology import Topology
 
 if TYPE_CHECKING:
     from aiohttp import ClientSession
 
 _FOUND, _BAD_REQUEST, _NOT_FOUND = 200, 400, 404
-_STALE_TIMEOUT_MS: Final = 3_000
+_ROUTED_STALE_TIMEOUT_MS: Final = 3_000
 """How long a query with `allow_stale` waits for a process, which may itself wait for another one."""
 
 
@@ -71,7 +72,8 @@ class QueryClient:
 
 async def ask_application(topology: Topology, settings: StreamsSettings, query: KeyQuery) -> Result:
     """Return the result of a query for an application that runs elsewhere. Raises QueryFailed."""
-    register_store(topology.application_id, topology.stores[query.store])  # keys can have a schema id
+    changelog = changelog_of(topology.application_id, topology.stores[query.store])
+    await Topic(changelog.name, key=changelog.key).register()  # keys can contain the id of their schema
     key_format, value_format = query.checked_formats(topology)
     path = path_of(query, key_format)
     data = await fetch(settings, topology.application_id, path, BYTES, allow_stale=query.allow_stale)
@@ -92,7 +94,7 @@ async def fetch(
     If no process runs, retry until the timeout. Without `waits_for_start`, fail at once instead.
     """
     cluster = Cluster(settings.addresses, settings)
-    client = QueryClient(content_type, _STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms)
+    client = QueryClient(content_type, _ROUTED_STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms)
 
     async def attempt() -> bytes:
         members = (await cluster.call(describe_streams_group(application_id))).members

@@ -1,0 +1,31 @@
+"""Fetches the limits of topics, so that tasks can skip a record whose result a broker has refused."""
+
+import asyncio
+from collections.abc import Iterable
+
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.link.admin.configs import describe_configs
+from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.model.errors import ApiError
+from ottla.streams.topic_limits import Limits, configured_limits
+
+
+async def fetch_limits(cluster: Cluster, known: dict[str, Limits], topics: Iterable[str]) -> bool:
+    """Add the limits of `topics` to `known`. Returns whether any has changed. Raises ApiError, CallTimedOut."""
+    configs = await cluster.call(describe_configs([ConfigResource(ConfigResourceType.TOPIC, each) for each in topics]))
+    fetched = {resource.name: configured_limits(entries) for resource, entries in configs.items()}
+    has_changed = any(known.get(topic) != limits for topic, limits in fetched.items())
+    known.update(fetched)
+    return has_changed
+
+
+async def refresh_limits(cluster: Cluster, known: dict[str, Limits], interval_ms: int) -> None:
+    """Fetch the known limits regularly, so that no records are skipped after a limit was raised."""
+    while True:
+        await asyncio.sleep(interval_ms / 1000)
+        try:
+            if known:
+                await fetch_limits(cluster, known, known)
+        except (ApiError, CallTimedOut):
+            known.clear()  # they are fetched again when a broker refuses a result
