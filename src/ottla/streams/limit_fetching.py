@@ -12,8 +12,13 @@ from ottla.streams.topic_limits import Limits, configured_limits
 
 
 async def fetch_limits(cluster: Cluster, known: dict[str, Limits], topics: Iterable[str]) -> bool:
-    """Add the limits of `topics` to `known`. Returns whether any has changed. Raises ApiError, CallTimedOut."""
-    configs = await cluster.call(describe_configs([ConfigResource(ConfigResourceType.TOPIC, each) for each in topics]))
+    """Add the limits of `topics` to `known`. Returns whether this changes it.
+
+    Raises ApiError and CallTimedOut.
+    """
+    configs = await cluster.call(
+        describe_configs([ConfigResource(ConfigResourceType.TOPIC, each) for each in topics])
+    )
     fetched = {resource.name: configured_limits(entries) for resource, entries in configs.items()}
     has_changed = any(known.get(topic) != limits for topic, limits in fetched.items())
     known.update(fetched)

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine
 from contextlib import AsyncExitStack
 from threading import get_ident
 from typing import Any, Final, TypeVar
@@ -15,8 +15,6 @@ from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
 from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.link.admin.configs import describe_configs
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.errors import ApiError, ErrorCode
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.global_tables import GlobalTables
@@ -43,7 +41,7 @@ from ottla.streams.subjects import register_schemas
 from ottla.streams.task import Task
 from ottla.streams.task_executor import TaskExecutor
 from ottla.streams.task_manager import CreateState, TaskManager, open_state
-from ottla.streams.topic_limits import REFUSED_RECORD, Limits, configured_limits
+from ottla.streams.topic_limits import REFUSED_RECORD
 from ottla.streams.topology import Topology, TopologyError
 
 _POLL_MS: Final = 100
@@ -203,7 +201,9 @@ class Runner:
             background.start(restorer.run())
             background.start(self.global_tables.run(global_consumer))
             if self._skipper is not None:
-                background.start(refresh_limits(consumer.cluster, self._skipper.limits, self._settings.metadata_max_age_ms))
+                background.start(
+                    refresh_limits(consumer.cluster, self._skipper.limits, self._settings.metadata_max_age_ms)
+                )
             background.start(self._purge(consumer.cluster, self._manager))
             if self._path is not None:
                 background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))

@@ -1,7 +1,6 @@
 """Decides which failed records are skipped, and logs them or makes dead letters of them (KIP-1034)."""
 
 import logging
-from collections import defaultdict
 from collections.abc import Iterable
 from traceback import format_exception
 from typing import Final
@@ -74,7 +73,9 @@ class Skipper:
         )
         added = _error_headers(failure)
         headers = (*record.headers, *added)
-        if self._limits_of(self._topic).violation(record.key, record.value, record.timestamp, headers, now_ms):
+        if self._limits_of(self._topic).violation(
+            record.key, record.value, record.timestamp, headers, now_ms
+        ):
             return [Output(self._topic, None, None, None, now_ms, added)]
         return [Output(self._topic, None, record.key, record.value, record.timestamp, headers)]
 

@@ -30,7 +30,9 @@ class BufferConfig(NamedTuple):
         return "bytes" if self.max_bytes is not None and size_bytes > self.max_bytes else None
 
 
-def suppress(store_name: str, wait_ms: int, idle_ms: int | None, buffer: BufferConfig, *, is_final: bool) -> Start:
+def suppress(
+    store_name: str, wait_ms: int, idle_ms: int | None, buffer: BufferConfig, *, is_final: bool
+) -> Start:
     """Hold back the changes of each key for `wait_ms` after the first one, and then pass on the latest.
 
     With `is_final`, keys are windows, and the waiting time starts at their end. Time is measured by the

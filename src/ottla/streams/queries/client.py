@@ -5,6 +5,7 @@ from contextlib import aclosing
 from typing import TYPE_CHECKING, Final
 
 from ottla.client.cluster import Cluster
+from ottla.client.topic import Topic
 from ottla.link.admin.streams_groups import describe_streams_group
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.errors import QueryFailed, Unavailable
@@ -14,7 +15,6 @@ from ottla.streams.queries.results import BYTES, JSON, decode_result
 from ottla.streams.queries.retries import retry
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.subjects import changelog_of
-from ottla.client.topic import Topic
 from ottla.streams.topology import Topology
 
 if TYPE_CHECKING:
@@ -94,7 +94,9 @@ async def fetch(
     If no process runs, retry until the timeout. Without `waits_for_start`, fail at once instead.
     """
     cluster = Cluster(settings.addresses, settings)
-    client = QueryClient(content_type, _ROUTED_STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms)
+    client = QueryClient(
+        content_type, _ROUTED_STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms
+    )
 
     async def attempt() -> bytes:
         members = (await cluster.call(describe_streams_group(application_id))).members
