@@ -27,7 +27,7 @@ BUGS = (
     PlantedBug(
         "removed members of a chain can commit",
         [Invariant.EXACTLY_ONCE],
-        5,
+        15,
         _removed_members_can_commit,
         NODE_CHAIN,
     ),

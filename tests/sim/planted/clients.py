@@ -131,12 +131,12 @@ BUGS = (
         "a retry gets a new sequence number", [Invariant.IDEMPOTENCE], 3, _a_retry_gets_a_new_sequence_number
     ),
     _bug("a lost response counts as success", [Invariant.DURABILITY], 3, _a_lost_response_counts_as_success),
-    _bug("a failed batch counts as written", [Invariant.DURABILITY], 1, _a_failed_batch_counts_as_written),
+    _bug("a failed batch counts as written", [Invariant.DURABILITY], 3, _a_failed_batch_counts_as_written),
     _bug("sequence numbers do not continue", [Invariant.DURABILITY], 1, _sequence_numbers_do_not_continue),
     _bug(
         "batches overtake each other",
         [Invariant.IDEMPOTENCE, Invariant.DURABILITY],
-        1,
+        3,
         _batches_overtake_each_other,
     ),
     _bug("the first record of a fetch is skipped", _READS, 1, _the_first_record_of_a_fetch_is_skipped),
@@ -149,7 +149,7 @@ BUGS = (
     _bug(
         "old data is read after a revocation",
         [Invariant.EXCLUSIVE_ASSIGNMENT, *_READS],
-        5,
+        10,
         _old_data_is_read_after_a_revocation,
     ),
     _bug("records are fetched again", _READS, 1, _the_position_after_a_fetch_is_that_before_it),
@@ -166,13 +166,13 @@ BUGS = (
     _bug(
         "everyone gets all partitions",
         [Invariant.EXCLUSIVE_ASSIGNMENT],
-        1,
+        2,
         _the_leader_of_a_group_assigns_everything_to_everyone,
     ),
     PlantedBug(
         "client: a lost record does not prevent a commit",
         [Invariant.EXACTLY_ONCE, Invariant.ATOMICITY],
-        1,
+        5,
         _a_lost_record_does_not_prevent_a_commit,
         TRANSACTIONS,
     ),

@@ -57,7 +57,7 @@ BUGS = (
     PlantedBug(
         "a coordinator skips records while loading",
         [Invariant.COMMITTED_OFFSETS],
-        2,
+        3,
         _a_coordinator_skips_records_while_loading,
     ),
     PlantedBug(

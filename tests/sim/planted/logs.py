@@ -163,7 +163,7 @@ def _tombstones_are_removed_immediately() -> Plant:
 
 
 BUGS = (
-    PlantedBug("recovery skips checksums", [Invariant.DATA_INTEGRITY], 5, _recovery_skips_checksums),
+    PlantedBug("recovery skips checksums", [Invariant.DATA_INTEGRITY], 10, _recovery_skips_checksums),
     PlantedBug(
         "recovery removes a valid batch", [Invariant.IDEMPOTENT_RECOVERY], 1, _recovery_removes_a_valid_batch
     ),
@@ -186,7 +186,7 @@ BUGS = (
         _duplicate_batches_are_not_recognised,
     ),
     PlantedBug(
-        "sequence numbers are not checked", [Invariant.IDEMPOTENCE], 1, _sequence_numbers_are_not_checked
+        "sequence numbers are not checked", [Invariant.IDEMPOTENCE], 3, _sequence_numbers_are_not_checked
     ),
     PlantedBug(
         "a restart loses the producer state",
@@ -200,7 +200,7 @@ BUGS = (
         9,
         _a_batch_has_the_next_leader_epoch,
     ),
-    PlantedBug("an offset is skipped", [Invariant.CONSISTENT_READS], 3, _an_offset_is_skipped),
+    PlantedBug("an offset is skipped", [Invariant.CONSISTENT_READS], 4, _an_offset_is_skipped),
     PlantedBug(
         "the last stable offset ignores transactions",
         [Invariant.ISOLATION],
@@ -210,19 +210,19 @@ BUGS = (
     PlantedBug(
         "the recovery point advances before the sync",
         [Invariant.RECOVERY_POINT, Invariant.DATA_INTEGRITY],
-        1,
+        3,
         _the_recovery_point_advances_before_the_sync,
     ),
     PlantedBug(
         "the directory is not synced after a roll",
         [Invariant.RECOVERY_POINT],
-        1,
+        8,
         _the_directory_is_not_synced_after_a_roll,
     ),
     PlantedBug(
         "writes are buffered in memory",
         [Invariant.DURABILITY, Invariant.DATA_INTEGRITY],
-        10,
+        16,
         _writes_are_buffered_in_memory,
     ),
     PlantedBug(

@@ -35,7 +35,7 @@ BUGS = (
     PlantedBug(
         "metadata is acknowledged before it is synced",
         [Invariant.METADATA_CONSISTENCY],
-        3,
+        8,
         _metadata_is_acknowledged_before_it_is_synced,
     ),
 )

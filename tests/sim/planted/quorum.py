@@ -64,7 +64,7 @@ BUGS = (
     PlantedBug(
         "a leader commits without followers",
         [Invariant.LEADER_COMPLETENESS, Invariant.METADATA_CONSISTENCY],
-        2,
+        4,
         _a_leader_commits_without_followers,
         CLUSTER,
     ),

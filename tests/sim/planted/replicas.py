@@ -89,7 +89,7 @@ BUGS = (
     PlantedBug(
         "a new leader has no producer state",
         [Invariant.IDEMPOTENCE, Invariant.EXACTLY_ONCE, Invariant.NO_ABORTED_READS],
-        6,
+        7,
         _a_new_leader_has_no_producer_state,
         CLUSTER,
     ),
@@ -124,21 +124,21 @@ BUGS = (
     PlantedBug(
         "a replaced leader acknowledges waiting requests",
         [Invariant.DURABILITY],
-        1,
+        4,
         _a_replaced_leader_acknowledges_waiting_requests,
         CLUSTER,
     ),
     PlantedBug(
         "a follower accepts any high watermark",
         [Invariant.HIGH_WATERMARK],
-        3,
+        4,
         _a_follower_accepts_any_high_watermark,
         CLUSTER,
     ),
     PlantedBug(
         "a commit is effective before it is replicated",
         [Invariant.EXCLUSIVE_ASSIGNMENT, Invariant.COMMITTED_OFFSETS, Invariant.LIVENESS],
-        1,
+        7,
         _a_commit_is_effective_before_it_is_replicated,
         CLUSTER,
     ),

@@ -112,7 +112,7 @@ BUGS = (
     _bug(
         "a new coordinator does not load outcomes",
         _TORN,
-        3,
+        10,
         lambda: _a_new_coordinator_does_not_load(Status.PREPARE_COMMIT, Status.PREPARE_ABORT),
         TRANSACTIONS,
     ),
