@@ -126,7 +126,7 @@ def test_a_transaction_that_lost_a_record_can_only_be_aborted(node: Served) -> N
         await producer.flush()
         results: list[object] = []
         await producer.enqueue("small", bytes(500), on_delivery=results.append)
-        with pytest.raises(ApiError, match="Abort it to continue"):
+        with pytest.raises(ApiError, match="The transaction must be aborted"):
             await producer.commit_transaction()
         assert isinstance(results[0], ApiError)
         await producer.abort_transaction()

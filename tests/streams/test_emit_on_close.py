@@ -1,10 +1,13 @@
 """With `emit="close"`, an aggregation passes on one result for each window."""
 
+import asyncio
 from datetime import timedelta
 from typing import Any
+from uuid import uuid4
 
 import pytest
 
+from ottla.client import Producer
 from ottla.streams import (
     App,
     SessionWindows,
@@ -12,12 +15,14 @@ from ottla.streams import (
     Table,
     TimeWindows,
     Topic,
+    TopologyError,
     TopologyTestDriver,
     Windowed,
 )
 from ottla.streams.state.closing import ClosingWindowStore
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.storage import MemoryStorage
+from tests.client.running import run
 from tests.streams.comparison.with_faults import results_with_and_without_faults
 
 PULSES, COUNTS = Topic("pulses", key=str, value=int), Topic("counts", key=str, value=int)
@@ -112,3 +117,62 @@ def test_wrong_arguments_are_refused(options: dict[str, Any], message: str) -> N
 def test_faults_neither_repeat_nor_lose_a_final_result(name: str, seed: int) -> None:
     with_faults, without_faults = results_with_and_without_faults(name, seed)
     assert with_faults == without_faults
+
+
+class Monitor:
+    """An application with a broker. It collects its final counts in a list, and writes no results."""
+
+    def __init__(self, bootstrap: str) -> None:
+        self._bootstrap, self._topic = bootstrap, Topic(f"pulses-{uuid4().hex}", key=str, value=int)
+        self.closed: list[str] = []
+
+    def app(self, grace: timedelta, idle: timedelta | None = None) -> App:
+        app, windows = (
+            App(f"{self._topic.name}-app", bootstrap_servers=self._bootstrap),
+            TimeWindows(SECOND / 10, grace=grace),
+        )
+        counts = (
+            app.stream(self._topic)
+            .group_by_key()
+            .windowed_by(windows, emit="close", idle=idle)
+            .count("counts")
+        )
+        counts.to_stream().foreach(lambda window, _: self.closed.append(window.key))
+        return app
+
+    async def send(self, key: str, timestamp_ms: int) -> None:
+        async with Producer(bootstrap_servers=self._bootstrap) as producer:
+            await producer.send(self._topic, 72, key=key, timestamp_ms=timestamp_ms)
+
+    async def run_until_closed(self, app: App, key: str) -> None:
+        async with app:
+            while key not in self.closed:
+                await asyncio.sleep(0.01)
+
+
+def test_a_window_that_the_clock_has_closed_stays_closed_after_a_restart(
+    ottla_servers: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def work() -> None:
+        monitor = Monitor(ottla_servers)
+        await monitor.send("ana", 0)
+        await monitor.run_until_closed(monitor.app(0 * SECOND, idle=SECOND / 2), "ana")
+        await monitor.send("late", 1)
+        await monitor.send("luis", 60_000)
+        await monitor.run_until_closed(monitor.app(0 * SECOND, idle=SECOND / 10), "luis")
+        assert monitor.closed == ["ana", "luis"]
+
+    run(work)
+    assert "Records that task 0_0 has dropped: 1." in caplog.text
+
+
+def test_the_grace_period_cannot_become_shorter(ottla_servers: str) -> None:
+    async def work() -> None:
+        monitor = Monitor(ottla_servers)
+        await monitor.send("ana", 0)
+        await monitor.send("luis", 600_000)
+        await monitor.run_until_closed(monitor.app(MINUTE), "ana")
+        with pytest.raises(TopologyError, match="have closed 60000 ms after their end"):
+            await monitor.run_until_closed(monitor.app(SECOND), "luis")
+
+    run(work)

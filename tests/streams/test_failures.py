@@ -5,7 +5,16 @@ from typing import Any, Literal
 
 import pytest
 
-from ottla.streams import App, Failure, TimeWindows, Topic, TopologyTestDriver, log_and_continue
+from ottla.streams import (
+    App,
+    Context,
+    Failure,
+    TimeWindows,
+    Topic,
+    TopologyError,
+    TopologyTestDriver,
+    log_and_continue,
+)
 from ottla.testing.streams import SimulatedTestDriver
 
 NUMBERS, RAW_NUMBERS = Topic("numbers", key=str, value=int), Topic("numbers", key=str, value=bytes)
@@ -148,3 +157,32 @@ def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() ->
     app.stream(NUMBERS).map_values(text_of).to(TEXTS)
     with pytest.raises(ValueError, match="no topic textz"):
         TopologyTestDriver(app).read(Topic("textz"))
+
+
+@pytest.mark.parametrize("name", [FAILED, "bad name"])
+def test_the_dead_letter_topic_must_be_a_valid_name(name: Any) -> None:
+    with pytest.raises(ValueError, match="must be the name of a topic"):
+        App("app", errors_dead_letter_queue_topic_name=name)
+
+
+def test_an_application_cannot_read_its_dead_letters() -> None:
+    app = app_with_dead_letters()
+    app.stream(FAILED)
+    with pytest.raises(TopologyError, match="reads its dead-letter topic"):
+        TopologyTestDriver(app)
+
+
+@pytest.mark.parametrize("timestamp", [-1, 1.5])
+def test_a_record_fails_if_its_processor_forwards_an_invalid_timestamp(timestamp: Any) -> None:
+    class Forward:
+        def __init__(self, context: Context[str, str]) -> None:
+            self.context = context
+
+        def process(self, key: str, _: int) -> None:
+            self.context.forward(key, "text", timestamp=timestamp)
+
+    app = app_with_dead_letters()
+    app.stream(NUMBERS).process(Forward).to(TEXTS)
+    driver = TopologyTestDriver(app)
+    driver.send(NUMBERS, 1, key="ana")
+    assert (len(driver.read(FAILED)), driver.read(TEXTS)) == (1, [])

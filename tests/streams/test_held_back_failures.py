@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 import pytest
 
+from ottla.client.serde import Long
 from ottla.streams import App, Context, Failure, StateStore, Stream, TimeWindows, Topic, TopologyTestDriver
 
 NUMBERS, OTHERS = Topic("numbers", key=str, value=int), Topic("others", key=str, value=int)
@@ -48,6 +49,39 @@ def test_a_held_back_result_that_fails_is_the_only_dead_letter(build: Any) -> No
     assert driver.read(RESULTS) == [("b", 3)]
 
 
+class NoZero(Long):
+    """Writes all numbers, but can't read 0."""
+
+    def deserialize(self, data: bytes | None) -> int:
+        if (number := super().deserialize(data)) == 0:
+            raise ValueError("zero")
+        return number
+
+
+@pytest.mark.parametrize("step", ["suppress", "close", "ttl", "left_join", "grace"])
+def test_a_held_back_result_that_cannot_be_decoded_blocks_no_other_record(step: str) -> None:
+    app = App("app", errors_dead_letter_queue_topic_name=FAILED.name)
+    numbers = app.stream(NUMBERS).map_values(int, value=NoZero())
+    match step:
+        case "suppress":
+            numbers.to_table("latest").suppress("slow", time_limit=SECOND)
+        case "close":
+            numbers.group_by_key().windowed_by(TimeWindows(SECOND), emit="close").reduce("highest", max)
+        case "ttl":
+            numbers.to_table("latest", ttl=SECOND)
+        case "left_join":
+            numbers.left_join(app.stream(OTHERS), lambda *_: 1, within=SECOND, name="both")
+        case "grace":
+            table = app.table(OTHERS, name="others", history=10 * SECOND)
+            numbers.left_join(table, lambda *_: 1, name="both", grace=SECOND)
+    numbers.to(RESULTS)
+    driver = TopologyTestDriver(app)
+    for number in range(3):
+        driver.send(NUMBERS, number, key=str(number), timestamp_ms=number * 5_000)
+    assert driver.read(RESULTS) == [("0", 0), ("1", 1), ("2", 2)]
+    assert len(driver.read(Topic(FAILED.name))) == 1
+
+
 def test_the_handler_gets_a_held_back_result_once_and_can_end_the_application() -> None:
     records = []
 
@@ -57,7 +91,7 @@ def test_the_handler_gets_a_held_back_result_once_and_can_end_the_application() 
 
     with pytest.raises(ZeroDivisionError):
         run(App("app", error_handler=handle), suppressed)
-    assert records == [("slow", -1, b"a")]
+    assert records == [("slow-store", -1, b"a")]
 
 
 def test_a_key_expires_although_a_later_step_fails_for_its_deletion() -> None:

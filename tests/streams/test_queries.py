@@ -15,7 +15,7 @@ from ottla.streams import App, QueryFailed, Table, TimeWindows, Topic, Windowed
 from tests.client.running import run
 from tests.oracle.ports import free_ports
 
-BEATS = "ana", "luis", "eva", "juan", "rosa", "pía/ñ"
+BEATS = "ana", "luis", "eva", "juan", "rosa", "pía/ñ", "{ana}", ""
 MINUTE = timedelta(minutes=1)
 
 

@@ -9,7 +9,7 @@ import pytest
 from ottla.client import Admin, Consumer, Producer
 from ottla.model.config_resource import ConfigResource, ConfigResourceType
 from ottla.model.errors import ApiError
-from ottla.streams import App, MetricName, Topic
+from ottla.streams import App, MetricName, Topic, log_and_continue
 from tests.client.running import run
 
 YEAR_2200_MS = 7_258_118_400_000
@@ -78,6 +78,42 @@ def test_results_are_written_again_after_the_limit_of_their_topic_was_raised(ott
             while not reading.done():
                 await producer.send(name, b"large", key=b"ana")
             assert reading.result()
+
+    run(work)
+
+
+def test_without_transactions_the_state_has_no_effect_of_a_refused_result(ottla_servers: str) -> None:
+    async def work() -> None:
+        name = f"app-{uuid4().hex}"
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.create_topic(f"{name}-out", 1, configs={"max.message.bytes": "2000"})
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            for line in (b"x" * 3000, b"last"):
+                await producer.send(name, line, key=b"ana")
+        app = App(
+            name,
+            bootstrap_servers=ottla_servers,
+            processing_guarantee="at_least_once",
+            commit_interval_ms=1,
+            error_handler=log_and_continue,
+        )
+        app.stream(Topic(name, value=bytes)).group_by_key().reduce("all", bytes.__add__).to(
+            Topic(f"{name}-out")
+        )
+        async with app:
+            await read_until(ottla_servers, f"{name}-out", b"last")
+
+    run(work)
+
+
+def test_a_dead_letter_gets_a_key_if_its_topic_needs_one(ottla_servers: str) -> None:
+    async def work() -> None:
+        failed = f"failed-{uuid4().hex}"
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.create_topic(failed, 1, configs={"cleanup.policy": "compact"})
+        async with await prepared_app(ottla_servers, b"no key", errors_dead_letter_queue_topic_name=failed):
+            (letter,) = await read_until(ottla_servers, failed, b"no key")
+        assert letter.key.endswith(b"-0, offset 0")
 
     run(work)
 

@@ -76,3 +76,12 @@ def test_sessions_are_found_if_they_overlap_the_period() -> None:
     view = driven(app).query(table)
     assert view.windows("b", from_ms=12, to_ms=29) == [(Windowed("b", 5, 12), 2)]
     assert [window.key for window, _ in view.windows(from_ms=11, to_ms=20)] == ["b", "a"]
+
+
+@pytest.mark.parametrize("argument", ["as_of_ms", "from_ms", "to_ms"])
+def test_a_time_with_a_fraction_is_refused(argument: str) -> None:
+    app, times = App("app"), dict[str, Any]({argument: 1.5})
+    table = app.table(Topic("beds", key=str, value=int), name="beds", history=timedelta(days=1))
+    as_of_ms = times.pop("as_of_ms", None)
+    with pytest.raises(TypeError, match=f"{argument}.* int"):
+        TopologyTestDriver(app).query(table, as_of_ms=as_of_ms).versions("ana", **times)

@@ -91,6 +91,9 @@ def _results(
         raise TopologyError(f"{name} has windows, which are deleted after their grace period. Leave out ttl.")
     store, window = _window_store(name, require_serde(key, name), require_serde(value, name), windows, emit)
 
+    if emit.on_close:
+        store = replace(store, closing_delay_ms=windows.closing_delay_ms)
+
     def create_step(aggregation: Aggregation) -> Start:
         start_emitter: StartEmitter
         if emit.on_close:

@@ -8,6 +8,7 @@ from ottla.records.records import Header
 from ottla.streams.processor_stores import Opened, ProcessorStore
 from ottla.streams.timers import TimerCallback
 from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.types import check_time
 from ottla.streams.windows import milliseconds
 
 InKey = TypeVar("InKey", contravariant=True)
@@ -82,6 +83,8 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
 
     def forward(self, key: OutKey, value: OutValue, *, timestamp: int | None = None) -> None:
         """Pass on a record. By default, it has the timestamp of the current one."""
+        if timestamp is not None:
+            check_time(timestamp, "timestamp")
         self._task.forward(key, value, self.timestamp if timestamp is None else timestamp)
 
 

@@ -29,6 +29,7 @@ from ottla.streams.types import (
     check_is_function,
     check_is_function_or_none,
     check_is_topic,
+    check_takes,
     format_of,
 )
 from ottla.streams.windows import (
@@ -64,17 +65,19 @@ class Stream(Generic[K, V]):
 
     def filter(self, predicate: Callable[[V], object]) -> "Stream[K, V]":
         """Keep the records for which `predicate` is true."""
-        check_is_function(predicate)
+        check_takes(predicate, "value")
         return Stream(self.step.then("KSTREAM-FILTER-", stateless.filter_records(predicate)))
 
     def filter_not(self, predicate: Callable[[V], object]) -> "Stream[K, V]":
         """Leave out the records for which `predicate` is true."""
+        check_takes(predicate, "value")
         return self.filter(stateless.negate(predicate))
 
     def map_values(
         self, function: Callable[[V], NewValue], *, value: Type[NewValue] | None = None
     ) -> "Stream[K, NewValue]":
         """Replace each value by the result of `function`."""
+        check_takes(function, "value")
         step = self.step.then("KSTREAM-MAPVALUES-", stateless.map_values(function))
         return Stream(replace(step, value=format_of(function, value, step.name, "value")))
 
@@ -87,6 +90,7 @@ class Stream(Generic[K, V]):
         keep their order. The transaction waits for all calls, so they must end within
         `transaction_timeout_ms`.
         """
+        check_takes(function, "value")
         step = self.step.then("KSTREAM-MAPVALUES-", stateless.map_values_async(function))
         step.topology.has_async_steps = True
         return Stream(replace(step, value=format_of(function, value, step.name, "value")))
@@ -95,6 +99,7 @@ class Stream(Generic[K, V]):
         self, function: Callable[[V], Iterable[NewValue]], *, value: Type[NewValue] | None = None
     ) -> "Stream[K, NewValue]":
         """Replace each value by all values that `function` returns for it."""
+        check_takes(function, "value")
         step = self.step.then("KSTREAM-FLATMAPVALUES-", stateless.flat_map_values(function))
         return Stream(replace(step, value=format_of(function, value, step.name, "value", 0)))
 
@@ -106,6 +111,7 @@ class Stream(Generic[K, V]):
         value: Type[NewValue] | None = None,
     ) -> "Stream[NewKey, NewValue]":
         """Replace each key and value by the result of `function`."""
+        check_takes(function, "key", "value")
         step = self.step.then("KSTREAM-MAP-", stateless.map_records(function))
         new_key = format_of(function, key, step.name, "key", 0)
         new_value = format_of(function, value, step.name, "value", 1)
@@ -119,6 +125,7 @@ class Stream(Generic[K, V]):
         value: Type[NewValue] | None = None,
     ) -> "Stream[NewKey, NewValue]":
         """Replace each record by all pairs of key and value that `function` returns for it."""
+        check_takes(function, "key", "value")
         step = self.step.then("KSTREAM-FLATMAP-", stateless.flat_map(function))
         new_key = format_of(function, key, step.name, "key", 0, 0)
         new_value = format_of(function, value, step.name, "value", 0, 1)
@@ -128,17 +135,18 @@ class Stream(Generic[K, V]):
         self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None
     ) -> "Stream[NewKey, V]":
         """Replace each key by the result of `function`."""
+        check_takes(function, "value")
         step = self.step.then("KSTREAM-KEY-SELECT-", stateless.select_key(function))
         return Stream(replace(step, key=format_of(function, key, step.name, "key"), has_new_key=True))
 
     def peek(self, function: Callable[[K, V], object]) -> "Stream[K, V]":
         """Call `function` for each record, and pass on the record unchanged."""
-        check_is_function(function)
+        check_takes(function, "key", "value")
         return Stream(self.step.then("KSTREAM-PEEK-", stateless.peek(function)))
 
     def foreach(self, function: Callable[[K, V], object]) -> None:
         """Call `function` for each record."""
-        check_is_function(function)
+        check_takes(function, "key", "value")
         self.step.then("KSTREAM-FOREACH-", stateless.peek(function))
 
     # --- several streams -------------------------------------------------------------------------
@@ -148,6 +156,8 @@ class Stream(Generic[K, V]):
 
         Each record goes to the first stream whose predicate is true.
         """
+        for predicate in predicates:
+            check_takes(predicate, "value")
         topology = self.step.topology
         name = topology.new_name("KSTREAM-BRANCH-")
         children = [f"{name}{at}" for at in (*range(1, len(predicates) + 1), 0)]
@@ -593,6 +603,7 @@ class Table(Generic[K, V]):
 
     def filter(self, predicate: Callable[[V], object], *, name: str | None = None) -> "Table[K, V]":
         """Keep the keys whose value makes `predicate` true. With a `name`, the result has a store."""
+        check_takes(predicate, "value")
 
         def keep(value: Any) -> V | None:
             return value if predicate(value) else None
@@ -604,6 +615,7 @@ class Table(Generic[K, V]):
 
     def filter_not(self, predicate: Callable[[V], object], *, name: str | None = None) -> "Table[K, V]":
         """Leave out the keys whose value makes `predicate` true. With a `name`, the result has a store."""
+        check_takes(predicate, "value")
         return self.filter(stateless.negate(predicate), name=name)
 
     def map_values(
@@ -614,6 +626,7 @@ class Table(Generic[K, V]):
         name: str | None = None,
     ) -> "Table[K, NewValue]":
         """Replace each value by the result of `function`. With a `name`, the result has a store."""
+        check_takes(function, "value")
         format_ = format_of(function, value, name or "map_values", "value")
         step, values, prefix = self.step, self.values, "KTABLE-MAPVALUES-"
         return Table(
@@ -751,6 +764,7 @@ class Table(Generic[K, V]):
         self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None
     ) -> "GroupedTable[NewKey, V]":
         """Group by the result of `function`, which becomes the key."""
+        check_takes(function, "value")
         self.values.require_old_values()
         start = tables.without_late_changes(self.values, tables.group_by(function))
         step = self.step.then("KTABLE-SELECT-", start)

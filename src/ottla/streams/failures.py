@@ -21,7 +21,7 @@ class Failure(NamedTuple):
     """An input record, with key and value as bytes, and the error that it has caused.
 
     If a timer or a held-back result has failed, the record has the offset -1, and its topic is the name of
-    the step. Key and value are those of the held-back result, or None for a timer.
+    the step's store. Key and value are those of the held-back result, or None for a timer.
     """
 
     record: RawRecord

@@ -250,7 +250,7 @@ class Restorer:
             copy.committed = {name: committed[name] for name in copy.inputs if name in committed}
             copy.metadata = decode_metadata(found[name].metadata for name in copy.committed)
             # Processes with other steps may have committed since this one has started.
-            check_formats(copy.topology, copy.metadata.formats)
+            check_formats(copy.topology, copy.metadata)
             copy.limits = {name: committed.get(name, 0) for name in copy.inputs if name in copy.stores}
 
     def _update_progress(self) -> None:

@@ -97,7 +97,7 @@ class Runner:
             self.endpoint = Endpoint(host, port + worker - 1)
         self.router: Router | None = None
         """Answers queries for all keys. None before this process is a member of the group."""
-        self._skipper = Skipper(settings) if settings.can_skip_records else None
+        self._skipper = Skipper(topology, settings) if settings.can_skip_records else None
         self.global_tables = GlobalTables(topology, self._skipper, self._create_state, worker)
         self.metrics = StreamsMetrics(topology)
         self._manager: TaskManager | None = None
@@ -218,7 +218,7 @@ class Runner:
         telemetry.start()
         stack.push_async_callback(telemetry.close)
         committed = await consumers[0].cluster.call(fetch_offsets(self._topology.application_id, None))
-        check_formats(self._topology, decode_metadata(each.metadata for each in committed.values()).formats)
+        check_formats(self._topology, decode_metadata(each.metadata for each in committed.values()))
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
             await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
         stack.callback(self.global_tables.close)

@@ -7,6 +7,7 @@ from typing import Any, Literal, get_args
 from ottla.link.settings import ClientSettings, check_choice, read_address
 from ottla.streams.failures import ErrorHandler
 from ottla.streams.restore_progress import RestoreProgress
+from ottla.streams.topology import VALID_NAME
 
 ProcessingGuarantee = Literal["exactly_once_v2", "at_least_once"]
 
@@ -62,6 +63,12 @@ class StreamsSettings(ClientSettings):
         _ = self.addresses, self.endpoint  # both raise ValueError
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no folder. Leave out state_dir or state_store.")
+        topic = self.errors_dead_letter_queue_topic_name
+        if topic is not None and not (isinstance(topic, str) and VALID_NAME.fullmatch(topic)):
+            raise ValueError(
+                f"errors_dead_letter_queue_topic_name is {topic!r}, but must be the name of a topic: a text "
+                "of letters, digits, '.', '_' and '-'."
+            )
         if self.error_handler is not None and not callable(self.error_handler):
             raise TypeError("error_handler must be a function, such as ottla.streams.log_and_continue.")
         if self.max_poll_interval_ms <= self.commit_interval_ms:

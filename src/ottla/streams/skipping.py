@@ -11,6 +11,7 @@ from ottla.streams.failures import BufferFull, Failure, WrongResult, log_and_con
 from ottla.streams.results import Change, Output
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.topic_limits import Limits
+from ottla.streams.topology import Topology, TopologyError
 
 _DETAIL_CHARACTERS_MAX: Final = 20_000
 """Per header of a dead letter. The message of an error can contain a whole value."""
@@ -23,9 +24,15 @@ _log = logging.getLogger("ottla.streams")
 class Skipper:
     """The error handler and the dead-letter topic of an application. All tasks of a process share it."""
 
-    def __init__(self, settings: StreamsSettings) -> None:
+    def __init__(self, topology: Topology, settings: StreamsSettings) -> None:
+        """Raises TopologyError if the application reads its dead-letter topic."""
         self._handler = settings.error_handler or log_and_continue
         self._topic = settings.errors_dead_letter_queue_topic_name
+        if any(self._topic in each.sources for each in topology.subtopologies()):
+            raise TopologyError(
+                f"The application reads its dead-letter topic {self._topic}, so a record could fail again "
+                "and again. Choose another errors_dead_letter_queue_topic_name."
+            )
         self.limits: dict[str, Limits] = {}
         """By topic. The runner fetches them after a broker has refused a result."""
         self._fatal_error: Exception | None = None
@@ -71,13 +78,12 @@ class Skipper:
             type(error).__name__,
             self._topic,
         )
-        added = _error_headers(failure)
-        headers = (*record.headers, *added)
-        if self._limits_of(self._topic).violation(
-            record.key, record.value, record.timestamp, headers, now_ms
-        ):
-            return [Output(self._topic, None, None, None, now_ms, added)]
-        return [Output(self._topic, None, record.key, record.value, record.timestamp, headers)]
+        added, limits = _error_headers(failure), self._limits_of(self._topic)
+        no_key = place_of(record).encode() if limits.needs_key else None
+        key, headers = no_key if record.key is None else record.key, (*record.headers, *added)
+        if limits.violation(key, record.value, record.timestamp, headers, now_ms):
+            return [Output(self._topic, None, no_key, None, now_ms, added)]
+        return [Output(self._topic, None, key, record.value, record.timestamp, headers)]
 
     def _limits_of(self, topic: str) -> Limits:
         return self.limits.get(topic, _DEFAULT_LIMITS)

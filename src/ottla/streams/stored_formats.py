@@ -4,11 +4,11 @@ Changelogs don't say in which format they are. Therefore the metadata of each co
 stores of its task with their formats, also those that earlier versions of the application had.
 """
 
-from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final
 
 from ottla.client.serde import format_name
+from ottla.streams.offset_metadata import OffsetMetadata
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology import Store, Subtopology, Topology, TopologyError
 
@@ -27,9 +27,22 @@ def disk_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]
     return {name: f"{_kind(topology.stores[name])}: {format_}" for name, format_ in formats.items()}
 
 
-def check_formats(topology: Topology, formats: Mapping[str, str]) -> None:
-    """Raise TopologyError if the format that a step needs differs from its stored format in `formats`."""
-    for name, stored in formats.items():
+def closing_delay_name(store: str) -> str:
+    """Return the name of the saved time that has the `closing_delay_ms` of a store."""
+    return f"{store}/delay"
+
+
+def check_formats(topology: Topology, metadata: OffsetMetadata) -> None:
+    """Raise TopologyError if a step can't continue with the state that `metadata` describes."""
+    for name, each in topology.stores.items():
+        stored_ms = metadata.times.get(closing_delay_name(name), 0)
+        if each.closing_delay_ms is not None and each.closing_delay_ms < stored_ms:
+            raise TopologyError(
+                f"The windows of {name} have closed {stored_ms} ms after their end. With a shorter time, "
+                "open windows would expire without their final results. Give the step another name, so that "
+                "it begins without state, or undo the change."
+            )
+    for name, stored in metadata.formats.items():
         store = topology.stores.get(name)
         if store is not None and (needed := _format(store)) != stored:
             raise TopologyError(

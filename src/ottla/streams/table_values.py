@@ -131,7 +131,7 @@ class SuppressedValues:
             change = pending.get(key)
             if change is None:
                 return get_from_parent(key)
-            return None if change.old is None else Timestamped(change.old, -1)
+            return None if change.old is None else Timestamped(pending.serdes[1].deserialize(change.old), -1)
 
         return get
 

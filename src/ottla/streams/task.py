@@ -22,10 +22,10 @@ from ottla.streams.state.task_state import TaskState
 from ottla.streams.timers import TimerCallback, Timers
 from ottla.streams.topology import (
     ChoosingSink,
-    Encode,
     Node,
     Process,
     Processor,
+    Release,
     SavedTime,
     Sink,
     Source,
@@ -113,9 +113,10 @@ class Task:
 
     def offset_metadata(self) -> str:
         """Return the metadata to commit with the current `offsets`."""
-        return self._metadata._replace(
-            times={name: time.ms for name, time in self.saved_times.items()}
-        ).encode()
+        return self._metadata._replace(times=self._times_ms()).encode()
+
+    def _times_ms(self) -> dict[str, int]:
+        return {name: time.ms for name, time in self.saved_times.items()}
 
     def process(self, records: Iterable[RawRecord], now_ms: int) -> None:
         """Process records. Raises UndecodableRecord or the error of a step, unless the record is skipped."""
@@ -168,22 +169,19 @@ class Task:
         self._calls = [each for each in self._calls if each.record is not call.record]
         return False
 
-    def advance(self, now_ms: int) -> None:
-        """Call the timers that are due by the wall clock."""
-        self.now_ms, self.headers = now_ms, ()
+    def advance(self, now_ms: int) -> bool:
+        """Call the timers that are due by the wall clock. Returns whether they have changed a saved time."""
+        self.now_ms, self.headers, before = now_ms, (), self._times_ms()
         self.timers["wall"].run(now_ms)
+        return self._times_ms() != before
 
-    def isolate(self, step: str, process: Process, encode: Encode) -> Process:
+    def isolate(self, step: str, release: Release) -> Release:
         """See `ProcessorContext.isolate`."""
-        if self._skipper is None:
-            return process
 
-        def isolated(key: Any, value: Any, timestamp: int) -> None:
-            self._run_for(
-                self._placeholder(step, *encode(key, value)), partial(process, key, value, timestamp)
-            )
+        def isolated(key: bytes, value: bytes | None, *others: Any) -> None:
+            self._run_for(self._placeholder(step, key, value), partial(release, key, value, *others))
 
-        return isolated
+        return release if self._skipper is None else isolated
 
     def run_timer(self, step: str, function: TimerCallback, now_ms: int) -> None:
         """Call a timer of a step. If it fails, it can be skipped like a record."""
@@ -289,7 +287,9 @@ class _TaskContext:
         self._task, self._node, self.partition = task, node, task.partition
         children = task.children(node)
         self.call, self.saved_time = task.call, task.saved_time
-        self.isolate = partial(task.isolate, node.name)
+        self._name = next(iter(node.stores), node.name)
+        """For failures. Users know the names of their stores, but not the generated names of steps."""
+        self.isolate = partial(task.isolate, self._name)
         self.forward = children[0] if len(children) == 1 else partial(_forward_to_all, children)
 
     def child(self, name: str) -> Process:
@@ -317,7 +317,7 @@ class _TaskContext:
         else:  # the first multiple of the interval after the stream time at which the task started
             first_ms = (self._task.initial_stream_time_ms // interval_ms + 1) * interval_ms
         self._task.timers[clock].add(
-            first_ms, interval_ms, partial(self._task.run_timer, self._node.name, function)
+            first_ms, interval_ms, partial(self._task.run_timer, self._name, function)
         )
 
 

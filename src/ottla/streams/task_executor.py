@@ -1,6 +1,7 @@
 """Processes records in transactions: results, state and offsets are committed together."""
 
 import asyncio
+import logging
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
@@ -29,6 +30,7 @@ _WAITING_POLL_MS: Final = 10
 """How long to poll while records wait for older ones of other partitions."""
 _WAITING_RECORDS_MAX: Final = 20_000
 """Per partition. A lower limit would be slow, because a pause discards the rest of a fetch."""
+_log = logging.getLogger("ottla.streams")
 
 
 class TaskExecutor:
@@ -100,6 +102,9 @@ class TaskExecutor:
                     break
                 await self._process()
             began_s = self._now_s()
+            if not self._producer.has_transactions:
+                # Otherwise, the state could be restored with the effects of results that were not written.
+                await self._producer.flush()
             await self._write_changes()
         # If the process ends here, the next start restores the missing changes from the changelogs.
         for task in self._changed_tasks:
@@ -150,15 +155,16 @@ class TaskExecutor:
         """Process the records that can be processed now, and call the timers that are due."""
         for task, waiting in self._waiting.items():
             records, offsets = waiting.take_ready(self._is_at_end)
-            began_s = self._now_s()
+            began_s, dropped = self._now_s(), task.dropped_records
             task.process(records, int(self._wall_s() * 1000))
             if records:
                 self._metrics.measure("process", self._now_s() - began_s, len(records))
-            task.advance(int(self._wall_s() * 1000))
+            _warn_of_drops(task, dropped)
+            has_closed_windows = task.advance(int(self._wall_s() * 1000))
             await finish_calls(task)
             task.offsets |= offsets  # after the calls, because queries wait for these offsets
             outputs, changes = task.take_results()
-            if records or outputs or changes:
+            if records or outputs or changes or has_closed_windows:
                 self._changed_tasks[task] = None
                 self._metrics.count_batch(task, records, outputs, changes)
                 self._collect_changes(changes)
@@ -205,3 +211,14 @@ class TaskExecutor:
             self._changelog_failure = result
         elif result.offset >= 0:
             self._changelog_ends[TopicPartition(result.topic, result.partition)] = result.offset + 1
+
+
+def _warn_of_drops(task: Task, before: int) -> None:
+    """Log when the number of dropped records reaches 1, 10, 100 and so on. `before` is the last number."""
+    if task.dropped_records >= (10 ** len(str(before)) if before else 1):
+        _log.warning(
+            "Records that task %s has dropped: %d. They were too late for their window, lacked a key or "
+            "value, or failed.",
+            task.id,
+            task.dropped_records,
+        )

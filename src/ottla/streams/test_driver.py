@@ -21,7 +21,7 @@ from ottla.streams.state.task_state import MemoryState
 from ottla.streams.subjects import register_schemas
 from ottla.streams.task import Task
 from ottla.streams.topology import ChoosingSink, Sink
-from ottla.streams.types import check_is_topic
+from ottla.streams.types import check_is_topic, check_time
 from ottla.streams.windows import milliseconds
 
 if TYPE_CHECKING:
@@ -55,6 +55,7 @@ class Driver(ABC):
         topic.register_blocking()
         value_bytes, key_bytes = topic.serialize(value, key)
         timestamp = self.now_ms if timestamp_ms is None else timestamp_ms
+        check_time(timestamp, "timestamp_ms")
         self._write(Output(topic.name, 0, key_bytes, value_bytes, timestamp, headers))
 
     def read(self, topic: Topic[Key, Value]) -> list[tuple[Key, Value]]:
@@ -106,7 +107,7 @@ class TopologyTestDriver(Driver):
     def __init__(self, app: "App") -> None:
         super().__init__(app)
         topology, subtopologies = app.topology, app.topology.subtopologies()
-        skipper = Skipper(app.settings) if app.settings.can_skip_records else None
+        skipper = Skipper(topology, app.settings) if app.settings.can_skip_records else None
         self._tasks: list[Task] = []
         stores: dict[str, Any] = {}
         for subtopology in sorted(subtopologies, key=lambda each: not each.is_global):

@@ -16,15 +16,15 @@ Process = Callable[[Any, Any, int], None]
 """Processes a record: its key, its value, and its timestamp in milliseconds."""
 Start = Callable[["ProcessorContext"], Process]
 """Starts a processor in one task. Returns the function that processes its records."""
-Encode = Callable[[Any, Any], tuple[bytes | None, bytes | None]]
-"""Returns the bytes of a key and a value."""
+Release = Callable[..., None]
+"""Decodes a held-back result and passes it on. The first two arguments are its key and value as bytes."""
 Extractor = Callable[[Any], int | datetime]
 """Returns the timestamp of a decoded `ConsumerRecord`."""
 Partitioner = Callable[[Any, Any], int]
 """Returns a number for a key and a value. The partition is this number modulo the number of partitions."""
 
 
-_VALID_NAME: Final = re.compile(r"[a-zA-Z0-9._-]+")
+VALID_NAME: Final = re.compile(r"[a-zA-Z0-9._-]+")
 _GLOBAL = " for global store (will not generate tasks)"
 
 
@@ -62,11 +62,10 @@ class ProcessorContext(Protocol):
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         """Call an asynchronous function after the current records, and then `finish` with its result."""
 
-    def isolate(self, process: Process, encode: Encode) -> Process:
-        """Wrap `process` for results that were held back, so that a failed one can be skipped on its own.
+    def isolate(self, release: Release) -> Release:
+        """Wrap `release`, so that a held-back result that fails can be skipped on its own.
 
-        Otherwise, the result would stay in its store, and each record that releases it would be skipped.
-        `encode` returns key and value for the dead letter of the result.
+        Otherwise, it would stay in its store, and each record that releases it would be skipped.
         """
 
     def drop(self) -> None:
@@ -151,6 +150,8 @@ class Store:
     """How long the store keeps earlier values of each key. None: it only has the latest values."""
     windows: str = ""
     """For results of windows: the kind of the windows, such as `TimeWindows`."""
+    closing_delay_ms: int | None = None
+    """For final results of windows: how long after its end a window closes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,7 +227,7 @@ class Topology:
     def add_store(self, store: Store) -> None:
         if store.name in self.stores:
             raise TopologyError(f"There are two stores with the name {store.name}. Give one another name.")
-        if not _VALID_NAME.fullmatch(name := f"{self.application_id}-{store.name}"):
+        if not VALID_NAME.fullmatch(name := f"{self.application_id}-{store.name}"):
             raise TopologyError(
                 f"{name!r} can't be part of a topic's name. Use only letters, digits, '.', '_' and '-' in "
                 "the names of applications and steps."

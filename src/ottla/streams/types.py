@@ -3,10 +3,12 @@
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from types import UnionType
+from inspect import signature
+from types import FunctionType, UnionType
 from typing import Any, NamedTuple, Protocol, TypeVar, Union, get_args, get_origin, get_type_hints
 
 from ottla.client.serde import Serde, nullable, serde_for
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology import TopologyError
 
 Result = TypeVar("Result")
@@ -74,10 +76,31 @@ def check_is_function(function: object) -> None:
         )
 
 
+def check_takes(function: Callable[..., Any], *arguments: str) -> None:
+    """Raise TypeError if `function` can't be called with these arguments, such as "key" and "value"."""
+    check_is_function(function)
+    if isinstance(function, FunctionType):  # the signatures of other callables can be missing or wrong
+        try:
+            signature(function, follow_wrapped=False).bind(*arguments)
+        except TypeError:
+            raise TypeError(
+                f"{function.__name__} ({call_site()}) has other parameters than this step passes. Write it "
+                f"as `lambda {', '.join(arguments)}: …`."
+            ) from None
+
+
 def check_is_function_or_none(function: object) -> None:
     """Like `check_is_function`, for an optional argument."""
     if function is not None:
         check_is_function(function)
+
+
+def check_time(time_ms: int, name: str) -> None:
+    """Raise TypeError or ValueError unless `time_ms` is a whole number of milliseconds since 1970."""
+    if not isinstance(time_ms, int):
+        raise TypeError(f"{name} is {time_ms!r}, but must be an int: milliseconds since 1970.")
+    if not 0 <= time_ms <= TIME_MAX:
+        raise ValueError(f"{name} is {time_ms}, which is not a time in milliseconds since 1970.")
 
 
 def check_is_topic(topic: object) -> None:

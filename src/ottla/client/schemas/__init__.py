@@ -3,10 +3,15 @@
 Install their packages with `pip install "path/to/ottla[schemas]"`.
 """
 
-from ottla.client.schemas.avro import Avro
 from ottla.client.schemas.json_schema import JsonSchema
-from ottla.client.schemas.protobuf import Protobuf
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.serde import RegistryError
+
+try:
+    from ottla.client.schemas.avro import Avro
+    from ottla.client.schemas.protobuf import Protobuf
+except ModuleNotFoundError as error:
+    error.add_note("Install it with: pip install 'path/to/ottla[schemas]'")
+    raise
 
 __all__ = ["Avro", "JsonSchema", "Protobuf", "RegistryError", "SchemaRegistry"]

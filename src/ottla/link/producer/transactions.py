@@ -191,7 +191,7 @@ class Transactions:
         if not self.is_open:
             raise ApiError(ErrorCode.INVALID_TXN_STATE, "There is no transaction to end.")
         if commit and self.failure is not None:
-            text = f"A record of the transaction was not written: {self.failure} Abort it to continue."
+            text = f"The transaction must be aborted, because a record was not written: {self.failure}"
             raise ApiError(self.failure.code, text)
         if not self._is_started:
             self.is_open = False

@@ -7,8 +7,9 @@ from typing import Any, Literal, NamedTuple, get_args
 from ottla.client.serde import Serde
 from ottla.link.settings import check_choice
 from ottla.streams.processors.idling import IdleTimer
-from ottla.streams.processors.tables import isolated_forward
+from ottla.streams.processors.tables import release_changes
 from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
+from ottla.streams.stored_formats import closing_delay_name
 from ottla.streams.topology import Process, ProcessorContext
 from ottla.streams.windows import TimeWindows, Windows, check_positive, milliseconds
 
@@ -59,16 +60,17 @@ class FinalEmitter(Emitter):
     def __init__(
         self, context: ProcessorContext, name: str, windows: Windows, key: Serde[Any], idle_ms: int | None
     ) -> None:
-        """`name` is the name of the store. `key` encodes a window for its dead letter."""
+        """`name` is the name of the store. `key` is the format of its windows in topics."""
         super().__init__(context, name, windows)
         self._store: ClosingWindowStore[Any, Any] | ClosingSessionStore[Any, Any] = context.store(name)
         self.forward_change = lambda _window, _change, _timestamp: None
-        self._forward_final = isolated_forward(context, key, self._store.formats[1])
+        self._release = release_changes(context, key, self._store.formats[1])
         self._extra_ms = 1 if isinstance(windows, TimeWindows) else 0
         """`TimeWindows` do not include their end, so they close one millisecond earlier than the others."""
         self._idle = IdleTimer(context, idle_ms, self._on_idle)
         self._latest = context.saved_time(f"{name}/latest")
         """The latest timestamp of all records. The time without records is added to it."""
+        context.saved_time(closing_delay_name(name)).ms = self._delay_ms
         # After a restoration, the index also has windows whose results were already passed on.
         self._store.index.remove_before(self._closed.ms + self._extra_ms)
 
@@ -88,7 +90,6 @@ class FinalEmitter(Emitter):
     def _forward_closed(self, closed_ms: int) -> None:
         index, first_open_end_ms = self._store.index, closed_ms + self._extra_ms
         if index.first_end_ms < first_open_end_ms:
-            for window, found in self._store.ending_before(first_open_end_ms):
-                assert found is not None, "windows leave the index when they are deleted or expire"
-                self._forward_final(window, (found.value, None), found.timestamp)
+            for window, value, timestamp in self._store.ending_before(first_open_end_ms):
+                self._release(window, value, None, timestamp)
             index.remove_before(first_open_end_ms)

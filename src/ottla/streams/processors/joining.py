@@ -60,7 +60,7 @@ def join_after_grace(table: Values, function: Join, buffer: str, grace_ms: int, 
     def start(context: ProcessorContext) -> Process:
         join = start_join(context)
         waiting: RecordBuffer[Any, Any] = context.store(buffer)
-        release = context.isolate(join, waiting.encode)
+        release = context.isolate(lambda key, value, timestamp: join(*waiting.decode(key, value), timestamp))
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None or value is None or timestamp < waiting.latest_ms - grace_ms:

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 from ottla.streams.state.segments import TIME_MAX
@@ -85,13 +84,7 @@ class _Side:
             """The timestamp of the unmatched record that expires next, or TIME_MAX if there is none."""
             if self._earliest.ms == TIME_MAX and any(self._unmatched.items()):
                 self._earliest.ms = -1  # Java has added these records, and does not update this time
-            self._release = {
-                side: context.isolate(
-                    partial(self._forward_unmatched, is_left=side),
-                    partial(self._unmatched.encode, is_left=side),
-                )
-                for side in (True, False)
-            }
+            self._release = context.isolate(self._forward_unmatched)
 
     def process(self, key: Any, value: Any, timestamp: int) -> None:
         unmatched = self._unmatched
@@ -138,11 +131,14 @@ class _Side:
                 waiting.add(record.is_left)
                 continue
             for value in values:
-                self._release[record.is_left](record.key, value, record.timestamp)
-            unmatched.remove(record, now_ms)
+                self._release(record.key, value, record)
+            unmatched.remove_encoded(record, now_ms)
 
-    def _forward_unmatched(self, key: Any, value: Any, timestamp: int, *, is_left: bool) -> None:
-        self._forward(key, self._join.function(*((value, None) if is_left else (None, value))), timestamp)
+    def _forward_unmatched(self, key_bytes: bytes, value_bytes: bytes, record: TimestampedKey[bytes]) -> None:
+        assert self._unmatched is not None, "only left and outer joins have unmatched records"
+        key, value = self._unmatched.decode(key_bytes, value_bytes, is_left=record.is_left)
+        joined = self._join.function(*((value, None) if record.is_left else (None, value)))
+        self._forward(key, joined, record.timestamp)
 
     def _combine(self, value: Any, other: Any) -> Any:
         return self._join.function(*((value, other) if self._is_left else (other, value)))

@@ -5,7 +5,7 @@ from typing import Any, Literal, NamedTuple
 
 from ottla.streams.failures import BufferFull
 from ottla.streams.processors.idling import IdleTimer
-from ottla.streams.processors.tables import isolated_forward
+from ottla.streams.processors.tables import release_changes
 from ottla.streams.state.pending import PendingChange, PendingStore
 from ottla.streams.topology import Process, ProcessorContext, Start
 
@@ -64,7 +64,7 @@ class _Suppression:
         self._latest = context.saved_time(store_name)
         """The latest timestamp of all records."""
         self._idle = IdleTimer(context, idle_ms, self._on_idle)
-        self._forward = isolated_forward(context, *self._pending.serdes)
+        self._release = release_changes(context, *self._pending.serdes)
 
     def process(self, key: Any, change: tuple[Any, Any], timestamp: int) -> None:
         self._latest.ms = max(self._latest.ms, timestamp)
@@ -77,7 +77,7 @@ class _Suppression:
         if self._buffer.has_limit:
             self._pass_on(self._excess(), timestamp)
 
-    def _excess(self) -> Iterator[tuple[Any, PendingChange[Any]]]:
+    def _excess(self) -> Iterator[tuple[bytes, PendingChange]]:
         """Yield the oldest change while there are too many. The caller removes each. Raises BufferFull."""
         while unit := self._buffer.exceeded_by(*self._pending.size):
             if self._buffer.when_full == "fail":
@@ -88,13 +88,13 @@ class _Suppression:
                 )
             yield self._pending.oldest()
 
-    def _pass_on(self, changes: Iterable[tuple[Any, PendingChange[Any]]], now_ms: int) -> None:
+    def _pass_on(self, changes: Iterable[tuple[bytes, PendingChange]], now_ms: int) -> None:
         """Forward changes, and remove them from the store."""
         headers = self._context.headers()
         for key, change in changes:
             if change.new is not None or not self._is_final:  # a final result is not a deletion
                 self._context.set_headers(change.headers)
-                self._forward(key, (change.new, change.old), change.timestamp)
+                self._release(key, change.new, change.old, change.timestamp)
             self._pending.remove(key, now_ms)
         self._context.set_headers(headers)
 

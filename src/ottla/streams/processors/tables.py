@@ -8,7 +8,7 @@ from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.key_value import KeyValueStore
 from ottla.streams.state.versions import VersionedStore
 from ottla.streams.table_values import SourceValues, Values
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import Process, ProcessorContext, Release, Start
 
 Change = tuple[Any, Any]
 
@@ -17,17 +17,21 @@ class LateChange(Change):
     """A change of a versioned table whose key already has a later value (KIP-914)."""
 
 
-def isolated_forward(context: ProcessorContext, key: Serde[Any], value: Serde[Any]) -> Process:
-    """Return the function that forwards changes that were held back. See `ProcessorContext.isolate`."""
-    serialize = nullable(value).serialize
-    return context.isolate(context.forward, lambda each, change: (key.serialize(each), serialize(change[0])))
+def release_changes(context: ProcessorContext, key: Serde[Any], value: Serde[Any]) -> Release:
+    """Return the function that forwards a held-back change. See `ProcessorContext.isolate`."""
+    forward, deserialize = context.forward, nullable(value).deserialize
+
+    def release(key_bytes: bytes, new: bytes | None, old: bytes | None, timestamp: int) -> None:
+        forward(key.deserialize(key_bytes), (deserialize(new), deserialize(old)), timestamp)
+
+    return context.isolate(release)
 
 
 def forward_expired(store: KeyValueStore[Any, Any], context: ProcessorContext) -> None:
     """Forward a deletion for each key that expires."""
     if isinstance(store, ExpiringStore):
-        forward = isolated_forward(context, *store.formats)
-        store.on_expired = lambda key, old, timestamp: forward(key, (None, old), timestamp)
+        release = release_changes(context, *store.formats)
+        store.on_expired = lambda key, old, timestamp: release(key, None, old, timestamp)
 
 
 def read_table(values: SourceValues) -> Start:

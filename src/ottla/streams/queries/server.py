@@ -52,7 +52,7 @@ class QueryServer:
         from aiohttp import web
 
         application = web.Application()
-        application.router.add_get("/{store}/{key}", self._answer)
+        application.router.add_get("/{store}/{key:[^/]*}", self._answer)  # the default refuses braces
         # A request can wait long for another process. It must neither outlive its client nor delay a stop.
         runner = web.AppRunner(
             application,

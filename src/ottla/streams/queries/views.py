@@ -16,6 +16,7 @@ from ottla.streams.state.versions import Version, VersionedStore
 from ottla.streams.state.window_keys import Windowed, check_has_window
 from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology import Topology
+from ottla.streams.types import check_time
 
 _SHOWN_MAX: Final = 10
 K = TypeVar("K")
@@ -45,6 +46,8 @@ class StoreView(Mapping[K, V]):
 
         `as_of_ms` selects the values at an earlier time. Raises ValueError if the table has no history.
         """
+        if as_of_ms is not None:
+            check_time(as_of_ms, "as_of_ms")
         self._find_replicas, self._as_of_ms = find_replicas, as_of_ms
         self._topology, self._store = topology, store
         for part in self._find_parts():
@@ -167,6 +170,8 @@ class StoreView(Mapping[K, V]):
 
 
 def _check_period(from_ms: int, to_ms: int) -> None:
+    if isinstance(from_ms, float) or isinstance(to_ms, float):
+        raise TypeError(f"from_ms={from_ms} and to_ms={to_ms} must be ints: milliseconds since 1970.")
     if not 0 <= from_ms <= to_ms <= TIME_MAX:
         raise ValueError(f"from_ms={from_ms} and to_ms={to_ms} are not a period in milliseconds since 1970.")
 

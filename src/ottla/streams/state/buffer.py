@@ -19,12 +19,12 @@ _NUMBER: Final = Struct(">i")
 _CONTENT: Final = msgpack.Decoder(tuple[bytes, tuple[Header, ...]])
 
 
-class BufferedRecord(NamedTuple, Generic[K, V]):
+class BufferedRecord(NamedTuple):
     """A record that waits."""
 
     id: bytes
-    key: K
-    value: V
+    key: bytes
+    value: bytes
     timestamp: int
     headers: Sequence[Header]
 
@@ -54,17 +54,15 @@ class RecordBuffer(LoggedStore, Generic[K, V]):
         content = msgpack.encode((self._value.serialize(value) or b"", headers))
         self._change(prefix + _NUMBER.pack(number), content, timestamp)
 
-    def until(self, time_ms: int) -> Iterator[BufferedRecord[K, V]]:
+    def until(self, time_ms: int) -> Iterator[BufferedRecord]:
         """Iterate over the records up to this time, the oldest first. They may be removed meanwhile."""
         for id_, content in self._storage.range(end=TIMESTAMP.pack(max(0, time_ms + 1))):
             key, (value, headers) = id_[TIMESTAMP.size : -_NUMBER.size], _CONTENT.decode(content)
             timestamp = TIMESTAMP.unpack_from(id_)[0]
-            yield BufferedRecord(
-                id_, self._key.deserialize(key), self._value.deserialize(value), timestamp, headers
-            )
+            yield BufferedRecord(id_, key, value, timestamp, headers)
 
-    def encode(self, key: K, value: V) -> tuple[bytes | None, bytes | None]:
-        return self._key.serialize(key), self._value.serialize(value)
+    def decode(self, key: bytes, value: bytes) -> tuple[K, V]:
+        return self._key.deserialize(key), self._value.deserialize(value)
 
-    def remove(self, record: BufferedRecord[K, V]) -> None:
+    def remove(self, record: BufferedRecord) -> None:
         self._change(record.id, None, record.timestamp)

@@ -5,15 +5,16 @@ from struct import Struct
 from typing import Any, Final, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import Log, Timestamped
+from ottla.streams.state.key_value import TIMESTAMP, Log
 from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.state.sessions import SessionStore, split_session_key
+from ottla.streams.state.sessions import SessionStore, session_key, split_session_key
 from ottla.streams.state.storage import Storage, StoragePart
-from ottla.streams.state.window_keys import Windowed
-from ottla.streams.state.windows import WindowStore, split_window_key
+from ottla.streams.state.windows import WindowStore, split_window_key, window_key
 
 K = TypeVar("K")
 V = TypeVar("V")
+FinalResult = tuple[bytes, bytes, int]
+"""A window in the format of topics, its value, and its timestamp."""
 _TIMES: Final = Struct(">QQ")
 """End and start of a window. Its key follows."""
 _PART: Final = 0x80
@@ -71,10 +72,16 @@ class ClosingWindowStore(WindowStore[K, V]):
         self.index.update(record_key, start_ms, start_ms + self._size_ms, exists=value is not None)
         self.index.remove_before(self._segments.first_live_ms + self._size_ms)
 
-    def ending_before(self, time_ms: int) -> Iterator[tuple[Windowed[K], Timestamped[V] | None]]:
-        """Iterate over the windows of the index that end before this time, with their values."""
-        for key, start_ms, end_ms in self.index.ending_before(time_ms):
-            yield Windowed(self._key.deserialize(key), start_ms, end_ms), self._get(key, start_ms)
+    def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
+        """Iterate over the windows of the index that end before this time."""
+        for key, start_ms, _ in self.index.ending_before(time_ms):
+            stored = self._segments.get(start_ms, window_key(key, start_ms))
+            if stored is not None:
+                yield (
+                    key + TIMESTAMP.pack(start_ms),
+                    stored[TIMESTAMP.size :],
+                    TIMESTAMP.unpack_from(stored)[0],
+                )
 
     def reload(self) -> None:
         super().reload()
@@ -96,10 +103,12 @@ class ClosingSessionStore(SessionStore[K, V]):
         self.index.update(*split_session_key(key), exists=value is not None)
         self.index.remove_before(self._segments.first_live_ms)
 
-    def ending_before(self, time_ms: int) -> Iterator[tuple[Windowed[K], Timestamped[V] | None]]:
-        """Iterate over the sessions of the index that end before this time, with their values."""
+    def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
+        """Iterate over the sessions of the index that end before this time."""
         for key, start_ms, end_ms in self.index.ending_before(time_ms):
-            yield Windowed(self._key.deserialize(key), start_ms, end_ms), self._get(key, start_ms, end_ms)
+            session = session_key(key, start_ms, end_ms)
+            if (value := self._segments.get(end_ms, session)) is not None:
+                yield session, value, end_ms
 
     def reload(self) -> None:
         super().reload()

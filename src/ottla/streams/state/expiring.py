@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import KeyValueStore, Log
+from ottla.streams.state.key_value import TIMESTAMP, KeyValueStore, Log
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.time_order import TimeOrderedStorage
 from ottla.streams.windows import check_positive, milliseconds
@@ -21,19 +21,17 @@ class ExpiringStore(KeyValueStore[K, V]):
     def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, ttl_ms: int) -> None:
         self._by_time, self._ttl_ms = TimeOrderedStorage(storage), ttl_ms
         super().__init__(key, value, self._by_time, log)
-        self.on_expired: Callable[[K, V, int], None] | None = None
+        self.on_expired: Callable[[bytes, bytes, int], None] | None = None
         """Called with each key that has expired, its last value, and the time when it expired."""
 
     def expire(self, now_ms: int) -> None:
         """Delete the keys that have expired, the oldest first."""
-        for key_bytes, _ in self._by_time.until(now_ms - self._ttl_ms):
-            key = self._key.deserialize(key_bytes)
-            found = self.get(key)
-            assert found is not None, "only other keys are deleted meanwhile"
-            expired_ms = found.timestamp + self._ttl_ms
-            self.put(key, None, expired_ms)
+        for key, stored in self._by_time.until(now_ms - self._ttl_ms):
+            expired_ms = TIMESTAMP.unpack_from(stored)[0] + self._ttl_ms
+            self._by_time.delete(key)
+            self._log(key, None, expired_ms)
             if self.on_expired is not None:
-                self.on_expired(key, found.value, expired_ms)
+                self.on_expired(key, stored[TIMESTAMP.size :], expired_ms)
 
 
 def key_value_store(

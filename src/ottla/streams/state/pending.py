@@ -28,14 +28,14 @@ _SIZE_KEY: Final = b"\2"
 _SIZE: Final = Struct(">qq")
 
 
-class PendingChange(NamedTuple, Generic[V]):
+class PendingChange(NamedTuple):
     """The latest change of a key, which is held back."""
 
     start_ms: int
     """When the waiting time starts: at the first change of the key, or at the end of the window."""
     timestamp: int
-    new: V | None
-    old: V | None
+    new: bytes | None
+    old: bytes | None
     """The value that was passed on last."""
     headers: Sequence[Header]
 
@@ -52,9 +52,9 @@ class PendingStore(LoggedStore, Generic[K, V]):
         self._changes = TimeOrderedStorage(storage)
         self.serdes, self._is_counting = (key, value), False
 
-    def get(self, key: K) -> PendingChange[V] | None:
+    def get(self, key: K) -> PendingChange | None:
         data = self._changes.get(self._key.serialize(key) or b"")
-        return None if data is None else self._read(data)
+        return None if data is None else _read(data)
 
     def put(
         self,
@@ -74,8 +74,8 @@ class PendingStore(LoggedStore, Generic[K, V]):
         data = _TIMES.pack(start_ms, timestamp) + msgpack.encode((new, old, headers))
         self._replace(key_bytes, data, timestamp)
 
-    def remove(self, key: K, timestamp: int) -> None:
-        self._replace(self._key.serialize(key) or b"", None, timestamp)
+    def remove(self, key: bytes, timestamp: int) -> None:
+        self._replace(key, None, timestamp)
 
     def start_counting(self) -> None:
         """Count the restored changes, and keep `size` up to date from now on."""
@@ -91,14 +91,14 @@ class PendingStore(LoggedStore, Generic[K, V]):
         assert self._is_counting, "start_counting is called first"
         return _SIZE.unpack(self._storage.get(_SIZE_KEY) or b"")
 
-    def oldest(self) -> tuple[K, PendingChange[V]]:
+    def oldest(self) -> tuple[bytes, PendingChange]:
         """Return the change with the earliest `start_ms`. The store must not be empty."""
         return next(self.until(TIME_MAX - 1))
 
-    def until(self, time_ms: int) -> Iterator[tuple[K, PendingChange[V]]]:
+    def until(self, time_ms: int) -> Iterator[tuple[bytes, PendingChange]]:
         """Iterate over the changes whose `start_ms` is at most `time_ms`, the earliest first."""
         for key, data in self._changes.until(time_ms):
-            yield self._key.deserialize(key), self._read(data)
+            yield key, _read(data)
 
     @property
     def closed_ms(self) -> int:
@@ -128,8 +128,7 @@ class PendingStore(LoggedStore, Generic[K, V]):
             self._storage.put(_SIZE_KEY, _SIZE.pack(records, size_bytes))
         self._change(_CHANGE + key, data, timestamp)
 
-    def _read(self, data: bytes) -> PendingChange[V]:
-        start_ms, timestamp = _TIMES.unpack_from(data)
-        *values, headers = _CONTENT.decode(data[_TIMES.size :])
-        new, old = (None if value is None else self._value.deserialize(value) for value in values)
-        return PendingChange(start_ms, timestamp, new, old, headers)
+
+def _read(data: bytes) -> PendingChange:
+    start_ms, timestamp = _TIMES.unpack_from(data)
+    return PendingChange(start_ms, timestamp, *_CONTENT.decode(data[_TIMES.size :]))

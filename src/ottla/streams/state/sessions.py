@@ -34,15 +34,13 @@ class SessionStore(Generic[K, V]):
         self._segments.reload()
 
     def get(self, session: Windowed[K]) -> Timestamped[V] | None:
-        return self._get(self._key.serialize(session.key) or b"", session.start_ms, session.end_ms)
-
-    def _get(self, key: bytes, start_ms: int, end_ms: int) -> Timestamped[V] | None:
-        found = self._segments.get(end_ms, key + _SUFFIX.pack(end_ms, start_ms))
+        key, start_ms, end_ms = session
+        found = self._segments.get(end_ms, session_key(self._key.serialize(key) or b"", start_ms, end_ms))
         return None if found is None else Timestamped(self._value.deserialize(found), end_ms)
 
     def put(self, session: Windowed[K], value: V | None, timestamp: int) -> None:
         """Set the value of a session, or delete it with None."""
-        key_bytes = (self._key.serialize(session.key) or b"") + _SUFFIX.pack(session.end_ms, session.start_ms)
+        key_bytes = session_key(self._key.serialize(session.key) or b"", session.start_ms, session.end_ms)
         value_bytes = None if value is None else self._value.serialize(value)
         self.restore(key_bytes, value_bytes, timestamp)
         self._log(key_bytes, value_bytes, timestamp)
@@ -70,6 +68,11 @@ class SessionStore(Generic[K, V]):
             _, start_ms, end_ms = split_session_key(key_bytes)
             if len(key_bytes) == len(start) and start_ms <= starts_to_ms and self._segments.is_live(end_ms):
                 yield Windowed(key, start_ms, end_ms), self._value.deserialize(value)
+
+
+def session_key(key: bytes, start_ms: int, end_ms: int) -> bytes:
+    """Return the key of a session in the changelog."""
+    return key + _SUFFIX.pack(end_ms, start_ms)
 
 
 def split_session_key(key_bytes: bytes) -> tuple[bytes, int, int]:

@@ -35,7 +35,7 @@ class UnmatchedStore(LoggedStore, Generic[K]):
         self._key, self._values = key, (right, left)
 
     def add(self, key: TimestampedKey[K], value: Any, timestamp: int) -> None:
-        key_bytes, data = self._bytes(key), self._values[key.is_left].serialize(value) or b""
+        key_bytes, data = _bytes(self._encode(key)), self._values[key.is_left].serialize(value) or b""
         before = self._storage.get(key_bytes) or _LIST.pack(1, 0)
         kind, count = _LIST.unpack_from(before)
         entry = _LENGTH.pack(len(data) + 1) + bytes([key.is_left]) + data
@@ -43,26 +43,33 @@ class UnmatchedStore(LoggedStore, Generic[K]):
 
     def remove(self, key: TimestampedKey[K], timestamp: int) -> None:
         """Delete the records with this key and timestamp, if there are any."""
-        key_bytes = self._bytes(key)
-        if self._storage.get(key_bytes) is not None:
-            self._change(key_bytes, None, timestamp)
+        self.remove_encoded(self._encode(key), timestamp)
 
-    def items(self) -> Iterator[tuple[TimestampedKey[K], list[Any]]]:
-        for key_bytes, value in self._storage.range():
-            timestamp, is_left = _PREFIX.unpack_from(key_bytes)
-            key = self._key.deserialize(key_bytes[_PREFIX.size :])
-            yield TimestampedKey(timestamp, is_left, key), list(self._read(value, self._values[is_left]))
+    def remove_encoded(self, key: TimestampedKey[bytes], timestamp: int) -> None:
+        """Like `remove`, for a key from `items`."""
+        if self._storage.get(_bytes(key)) is not None:
+            self._change(_bytes(key), None, timestamp)
 
-    def encode(self, key: K, value: Any, *, is_left: bool) -> tuple[bytes | None, bytes | None]:
-        return self._key.serialize(key), self._values[is_left].serialize(value)
+    def items(self) -> Iterator[tuple[TimestampedKey[bytes], list[bytes]]]:
+        """Iterate over the keys and their values, as bytes for `decode`."""
+        for key, values in self._storage.range():
+            timestamp, is_left = _PREFIX.unpack_from(key)
+            yield TimestampedKey(timestamp, is_left, key[_PREFIX.size :]), list(_split(values))
 
-    def _bytes(self, key: TimestampedKey[K]) -> bytes:
-        return _PREFIX.pack(key.timestamp, key.is_left) + (self._key.serialize(key.key) or b"")
+    def decode(self, key: bytes, value: bytes, *, is_left: bool) -> tuple[K, Any]:
+        return self._key.deserialize(key), self._values[is_left].deserialize(value)
 
-    @staticmethod
-    def _read(data: bytes, serde: Serde[Any]) -> Iterator[Any]:
-        at = _LIST.size
-        while at < len(data):
-            (length,) = _LENGTH.unpack_from(data, at)
-            at += _LENGTH.size + length
-            yield serde.deserialize(data[at - length + 1 : at])
+    def _encode(self, key: TimestampedKey[K]) -> TimestampedKey[bytes]:
+        return TimestampedKey(key.timestamp, key.is_left, self._key.serialize(key.key) or b"")
+
+
+def _bytes(key: TimestampedKey[bytes]) -> bytes:
+    return _PREFIX.pack(key.timestamp, key.is_left) + key.key
+
+
+def _split(data: bytes) -> Iterator[bytes]:
+    at = _LIST.size
+    while at < len(data):
+        (length,) = _LENGTH.unpack_from(data, at)
+        at += _LENGTH.size + length
+        yield data[at - length + 1 : at]

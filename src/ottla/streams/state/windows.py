@@ -51,10 +51,8 @@ class WindowStore(Generic[K, V]):
 
     def get(self, window: Windowed[K]) -> Timestamped[V] | None:
         """Return the value of a window, in a store without duplicates."""
-        return self._get(self._key.serialize(window.key) or b"", window.start_ms)
-
-    def _get(self, key: bytes, start_ms: int) -> Timestamped[V] | None:
-        found = self._segments.get(start_ms, key + _SUFFIX.pack(start_ms, 0))
+        key, start_ms, _ = window
+        found = self._segments.get(start_ms, window_key(self._key.serialize(key) or b"", start_ms))
         return None if found is None else self._read(found)
 
     def put(self, key: K, value: V | None, start_ms: int, timestamp: int) -> None:
@@ -115,6 +113,11 @@ class WindowStore(Generic[K, V]):
     def _read(self, value: bytes) -> Timestamped[V]:
         found = self._value.deserialize(value[8:]), TIMESTAMP.unpack_from(value)[0]
         return tuple.__new__(Timestamped, found)  # takes half the time of `Timestamped(…)`
+
+
+def window_key(key: bytes, start_ms: int) -> bytes:
+    """Return the key of a window in the changelog, for a store without duplicates."""
+    return key + _SUFFIX.pack(start_ms, 0)
 
 
 def split_window_key(key_bytes: bytes) -> tuple[bytes, int]:
