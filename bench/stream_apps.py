@@ -23,7 +23,7 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, guarantee: Any 
     from ottla.streams import App, TimeWindows, Topic, windowed
 
     minute = timedelta(minutes=1)
-    app = App(name, bootstrap_servers=bootstrap, processing_guarantee=guarantee)
+    app = App(name, bootstrap_servers=bootstrap, processing_guarantee=guarantee, state_dir=directory)
     stream = app.stream(Topic(name, key=str, value=str))
     match step:
         case "map":

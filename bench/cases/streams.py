@@ -35,6 +35,8 @@ _JAVA = "Kafka Streams in Java"
 _TITLES = {"map": "map", "count": "count", "windows": "count per minute", "join": "join with a table"}
 _RECORDS, _KEYS = 2_000_000, 1_000
 _START_S, _WARM_UP_S, _MEASURED_S, _RESULT_S = 60, 8, 12, 120
+_KEPT = {"retention.ms": "-1"}
+"""Records have timestamps of 1970, so the broker would delete them during a measurement."""
 _SETTLE_S = 8
 """Members send heartbeats more often for some seconds after a change of their tasks."""
 
@@ -50,8 +52,8 @@ class _Sample(NamedTuple):
 
 def _run(contender: Contender, library: str, step: str) -> Figures:
     nodes, count = _nodes(contender), int(_RECORDS * contender.scale)
-    with nodes.topic() as topic:
-        nodes.create([f"{topic}-out", f"{topic}-table"])
+    with nodes.topic(configs=_KEPT) as topic:
+        nodes.create([f"{topic}-out", f"{topic}-table"], configs=_KEPT)
         _write(nodes.bootstrap, f"{topic}-table", _KEYS)
         _write(nodes.bootstrap, topic, count)
         with (
@@ -128,8 +130,8 @@ def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Samp
 def _latency(contender: Contender, library: str) -> Figures:
     """Measure the time from the timestamp of a record to its result, at 200 records per second."""
     nodes, count = _nodes(contender), int(2_000 * contender.scale)
-    with nodes.topic() as topic, TemporaryDirectory() as directory:
-        nodes.create([f"{topic}-out"])
+    with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
+        nodes.create([f"{topic}-out"], configs=_KEPT)
         results = _results(nodes.bootstrap, topic)
         producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
         with _running(library, "map", nodes.bootstrap, topic, directory):
@@ -151,8 +153,8 @@ def _latency(contender: Contender, library: str) -> Figures:
 def _restart(contender: Contender, library: str) -> Figures:
     """Measure the time from the start of an application with 1 GB of state to its first result."""
     nodes, count = _nodes(contender), int(1_000_000 * contender.scale)
-    with nodes.topic() as topic, TemporaryDirectory() as directory:
-        nodes.create([f"{topic}-out"])
+    with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
+        nodes.create([f"{topic}-out"], configs=_KEPT)
         nodes.create([f"{topic}-latest-changelog"], configs={"cleanup.policy": "compact"})
         _write(nodes.bootstrap, f"{topic}-latest-changelog", count, keys=count, value=b"v" * 1_000)
         _write(nodes.bootstrap, topic, 1)
@@ -165,8 +167,8 @@ def _restart(contender: Contender, library: str) -> Figures:
 def _takeover(contender: Contender) -> Figures:
     """Measure the time from SIGTERM for the owner of a task to the first committed result of its standby."""
     nodes, count = _nodes(contender), int(100_000 * contender.scale)
-    with nodes.topic() as topic, TemporaryDirectory() as first, TemporaryDirectory() as second:
-        nodes.create([f"{topic}-out"])
+    with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as first, TemporaryDirectory() as second:
+        nodes.create([f"{topic}-out"], configs=_KEPT)
         _write(nodes.bootstrap, topic, count, keys=count)
         results = _results(nodes.bootstrap, topic)
         running = partial(_running, "ottla.streams", "count", nodes.bootstrap, topic)
