@@ -60,6 +60,7 @@ _ABORTED: Final = frozenset(
         ErrorCode.UNKNOWN_PRODUCER_ID,
         ErrorCode.INVALID_TXN_STATE,
         ErrorCode.TRANSACTION_ABORTABLE,
+        ErrorCode.NETWORK_EXCEPTION,  # the next producer could not connect, because no broker was reachable
     }
 )
 """Errors after which the same records can be processed again, by this process or another one."""
