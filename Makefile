@@ -6,7 +6,7 @@ UV := $(shell command -v uv 2>/dev/null)
 KAFKA := build/kafka/4.4.0
 KAFKA_PREVIOUS := build/kafka/4.3.1
 KAFKA_OLDEST := build/kafka/4.0.2
-NODE_MODULES := tests/clients/node/node_modules
+NODE_MODULES := tests/system/clients/node/node_modules
 FRAMEWORKS := build/frameworks
 export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
@@ -31,7 +31,7 @@ check: $(VENV)/test
 	$(VENV)/bin/lint-imports
 
 messages: $(VENV)/test $(KAFKA)/complete
-	$(RUN) -m tools.messages --jars $(KAFKA) --out src/ottla/wire
+	$(RUN) -m tools.messages --jars $(KAFKA) --out src/ottla/protocol/wire
 
 # Generate the pages of docs/ that describe the code.
 docs: $(VENV)/test
@@ -46,11 +46,11 @@ simulate: $(VENV)/test
 
 # Kill, pause and disconnect nodes and let their disks fail, while clients write and read.
 chaos: $(VENV)/test $(KAFKA)/complete
-	$(RUN) -m tests.chaos $(ARGS)
+	$(RUN) -m tests.system.chaos $(ARGS)
 
 # Send valid and damaged requests of every API and version. `make fuzz SECONDS=3600` runs for an hour.
 fuzz: $(VENV)/test
-	$(RUN) -m tests.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
+	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
 bench: $(VENV)/test $(KAFKA)/complete $(FRAMEWORKS)/frameworks
 	@$(RUN) -m bench $(ARGS)
@@ -115,7 +115,7 @@ build/kafka/streams-test-utils/complete:
 	else echo "Maven is missing: tests with Kafka Streams are skipped"; fi
 
 # Install the JavaScript clients. Without npm their tests are skipped.
-$(NODE_MODULES)/complete: tests/clients/node/package-lock.json
+$(NODE_MODULES)/complete: tests/system/clients/node/package-lock.json
 	@if command -v npm >/dev/null 2>&1; then npm ci --silent --prefix $(dir $<) && touch $@; \
 	else echo "npm is missing: tests of JavaScript clients are skipped"; fi
 

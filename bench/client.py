@@ -3,8 +3,8 @@
 import socket
 from typing import Any
 
-from ottla.link.connection import OPENED, LinkConnection
-from ottla.wire.message import Message
+from ottla.net.connection import OPENED, LinkConnection
+from ottla.protocol.wire.message import Message
 
 
 class BlockingClient:

@@ -9,9 +9,9 @@ from itertools import cycle
 from pathlib import Path
 from types import MappingProxyType
 
-from tests.e2e.ottla_node import OttlaNode
-from tests.e2e.our_cluster import OurCluster
-from tests.oracle.apache_kafka import KAFKA_LIB
+from tests.support.oracle.apache_kafka import KAFKA_LIB
+from tests.system.e2e.ottla_node import OttlaNode
+from tests.system.e2e.our_cluster import OurCluster
 
 from bench.frames import fetch_frame, produce_frame
 from bench.load import load

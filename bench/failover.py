@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-from tests.e2e.our_cluster import OurCluster, our_cluster, wait_for
-from tests.e2e.replicated import Replicated
+from tests.system.e2e.our_cluster import OurCluster, our_cluster, wait_for
+from tests.system.e2e.replicated import Replicated
 
 from bench.pulse import Pulse, changing, producing
 

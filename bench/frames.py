@@ -4,19 +4,23 @@ import time
 from struct import Struct
 from typing import Any
 
-from ottla.records.batch_builder import build_batch
-from ottla.records.records import Record
-from ottla.wire.catalogue import response_class
-from ottla.wire.headers import put_request_header, read_response_header, response_header_version
-from ottla.wire.message import Message
-from ottla.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from ottla.wire.messages.offset_commit_request import (
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.catalogue import response_class
+from ottla.protocol.wire.headers import put_request_header, read_response_header, response_header_version
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.offset_commit_request import (
     OffsetCommitRequest,
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
-from ottla.wire.messages.produce_request import PartitionProduceData, ProduceRequest, TopicProduceData
-from ottla.wire.primitives import Reader
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from ottla.protocol.wire.primitives import Reader
 
 KIB, MIB = 1 << 10, 1 << 20
 _VERSIONS = {ProduceRequest: 9, FetchRequest: 12, OffsetCommitRequest: 8}

@@ -9,18 +9,18 @@ from itertools import count
 from pathlib import Path
 from typing import Self
 
-from tests.e2e.ottla_node import OttlaNode
+from tests.system.e2e.ottla_node import OttlaNode
 
 from bench.client import BlockingClient
 from bench.frames import commit_error, commit_frame, produce_error, produce_frame
-from ottla.wire.messages.create_topics_request import (
+from ottla.protocol.wire.messages.create_topics_request import (
     CreatableReplicaAssignment,
     CreatableTopic,
     CreatableTopicConfig,
     CreateTopicsRequest,
 )
-from ottla.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
-from ottla.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 
 ROOT = Path(__file__).parent.parent
 _NO_CONFIGS: Mapping[str, str] = {}

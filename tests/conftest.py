@@ -16,14 +16,14 @@ import pytest
 from hypothesis import settings
 
 from tests.docs.engine import missing_docker
-from tests.oracle.apache_kafka import LATEST, jars
+from tests.support.oracle.apache_kafka import LATEST, jars
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parent.parent
-NODE_MODULES = ROOT / "tests/clients/node/node_modules"
+NODE_MODULES = ROOT / "tests/system/clients/node/node_modules"
 FRAMEWORKS = ROOT / "build/frameworks"
 REQUIRE_ALL = bool(os.environ.get("OTTLA_REQUIRE_ALL"))
 
-INTEGRATION = ("chaos", "clients", "differential", "docs", "e2e", "fuzz", "interchange", "tools")
+INTEGRATION = ("system", "docs", "testing", "cli/kafka")
 """Folders of integration tests, except those marked `quick`. Others are marked `integration` or `needs`."""
 
 settings.register_profile("ottla", deadline=None)  # tests must not fail on a busy machine
@@ -125,7 +125,7 @@ def _left_out(config: pytest.Config, item: pytest.Item) -> str | None:
 
 def _is_integration(item: pytest.Item) -> bool:
     marks = {mark.name for mark in item.iter_markers()}
-    is_in_folder = item.path.relative_to(ROOT / "tests").parts[0] in INTEGRATION
+    is_in_folder = any(item.path.is_relative_to(ROOT / "tests" / folder) for folder in INTEGRATION)
     return bool(marks & {"integration", "needs"}) or (is_in_folder and "quick" not in marks)
 
 

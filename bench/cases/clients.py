@@ -8,7 +8,7 @@ from functools import partial
 from threading import Thread
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
-from tests.oracle.apache_kafka import KAFKA_LIB
+from tests.support.oracle.apache_kafka import KAFKA_LIB
 
 from bench.cases.case import BOTH, SINGLE, Case
 from bench.contenders import Contender

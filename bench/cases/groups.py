@@ -10,12 +10,14 @@ from bench.client import BlockingClient
 from bench.contenders import Contender
 from bench.figures import CPU_PER_REQUEST, CPU_TIME, REQUESTS, TIME, Figures
 from bench.nodes import Nodes
-from ottla.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
-from ottla.wire.messages.consumer_group_heartbeat_request import TopicPartitions as HeartbeatPartitions
-from ottla.wire.messages.consumer_group_heartbeat_response import TopicPartitions
-from ottla.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
-from ottla.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
-from ottla.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
+from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
+from ottla.protocol.wire.messages.consumer_group_heartbeat_request import (
+    TopicPartitions as HeartbeatPartitions,
+)
+from ottla.protocol.wire.messages.consumer_group_heartbeat_response import TopicPartitions
+from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
+from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
+from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
 
 _TIMEOUT_MS = 30_000
 _PROTOCOL_TYPE = "bench"

@@ -9,8 +9,8 @@ from pathlib import Path
 from tempfile import mkdtemp
 from typing import NamedTuple
 
-from tests.certificates import create_certificates
-from tests.oracle.ports import free_ports
+from tests.support.certificates import create_certificates
+from tests.support.oracle.ports import free_ports
 
 from bench.cases.case import Case
 from bench.cases.clients import BYTES, consume, produce, text, timed
@@ -19,14 +19,14 @@ from bench.figures import CPU_PER_LOGIN, LOGINS, Figures
 from bench.frames import fetch_frame, produce_frame
 from bench.load import load
 from bench.nodes import Nodes
-from ottla.dial.channel import Channel
-from ottla.dial.client_security import security_of
-from ottla.dial.system_entropy import SystemEntropy
-from ottla.link.admin.acls import create_acls
-from ottla.link.admin.scram import alter_credentials, salted_credential
-from ottla.link.settings import ClientSettings
-from ottla.model.acls import ALL_OPERATIONS, Acl, PatternType, PermissionType
-from ottla.model.authorization import ResourceType
+from ottla.client.core.admin.acls import create_acls
+from ottla.client.core.admin.scram import alter_credentials, salted_credential
+from ottla.net.channel import Channel
+from ottla.net.client_security import security_of
+from ottla.net.settings import ClientSettings
+from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.acls import ALL_OPERATIONS, Acl, PatternType, PermissionType
+from ottla.protocol.authorization import ResourceType
 
 _LOGINS, _AT_ONCE = 2_000, 16
 _ACLS = 1_000

@@ -4,7 +4,7 @@ import time
 from contextlib import closing
 from typing import Any, Final
 
-from tests.e2e.features import enable_share_groups
+from tests.system.e2e.features import enable_share_groups
 
 from bench.cases.case import BOTH, case
 from bench.cases.clients import produce, text
@@ -12,19 +12,19 @@ from bench.client import BlockingClient
 from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, Figures
 from bench.nodes import wait_until
-from ottla.wire.messages.find_coordinator_request import FindCoordinatorRequest
-from ottla.wire.messages.incremental_alter_configs_request import (
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from ottla.protocol.wire.messages.incremental_alter_configs_request import (
     AlterableConfig,
     AlterConfigsResource,
     IncrementalAlterConfigsRequest,
 )
-from ottla.wire.messages.share_fetch_request import (
+from ottla.protocol.wire.messages.share_fetch_request import (
     AcknowledgementBatch,
     FetchPartition,
     FetchTopic,
     ShareFetchRequest,
 )
-from ottla.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
+from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
 
 _COUNT: Final = 200_000
 _AT_ONCE: Final = 500

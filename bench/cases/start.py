@@ -3,7 +3,7 @@
 import subprocess
 import time
 
-from tests.oracle.apache_kafka import KAFKA_LIB
+from tests.support.oracle.apache_kafka import KAFKA_LIB
 
 from bench.cases.case import ALL, BOTH, case
 from bench.contenders import Contender

@@ -18,8 +18,8 @@ from typing import NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from tests.conftest import FRAMEWORKS
-from tests.e2e.features import enable_streams_groups
-from tests.oracle.apache_kafka import KAFKA_LIB
+from tests.support.oracle.apache_kafka import KAFKA_LIB
+from tests.system.e2e.features import enable_streams_groups
 
 from bench.cases.case import Case
 from bench.cases.latency import percentiles
@@ -28,8 +28,8 @@ from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
 from bench.nodes import ROOT, Nodes
 from bench.stream_apps import STEPS
 from ottla.client import Admin
-from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
 _JAVA = "Kafka Streams in Java"
 _TITLES = {"map": "map", "count": "count", "windows": "count per minute", "join": "join with a table"}

@@ -7,7 +7,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.testing import broker
-from tests.oracle.apache_kafka import OLDEST, apache_kafka
+from tests.support.oracle.apache_kafka import OLDEST, apache_kafka
 
 _APACHE = pytest.mark.needs("kafka")
 _OLDEST = [pytest.mark.needs(f"kafka-{OLDEST}"), pytest.mark.proof]

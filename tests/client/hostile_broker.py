@@ -5,13 +5,13 @@ from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from struct import Struct
 
-from ottla.wire.catalogue import request_class
-from ottla.wire.index import BY_KEY
-from ottla.wire.message import Message
-from ottla.wire.messages.api_versions_request import ApiVersionsRequest
-from ottla.wire.messages.api_versions_response import ApiVersion, ApiVersionsResponse
-from ottla.wire.messages.metadata_request import MetadataRequest
-from ottla.wire.messages.metadata_response import (
+from ottla.protocol.wire.catalogue import request_class
+from ottla.protocol.wire.index import BY_KEY
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.protocol.wire.messages.api_versions_response import ApiVersion, ApiVersionsResponse
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest
+from ottla.protocol.wire.messages.metadata_response import (
     MetadataResponse,
     MetadataResponseBroker,
     MetadataResponsePartition,

@@ -13,13 +13,13 @@ from ottla.client.admin import (
     ResourceType,
 )
 from ottla.client.blocking import Admin as BlockingAdmin
-from ottla.model.config.authorizer_keys import STANDARD_AUTHORIZER
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError, ErrorCode
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.streams import App
 from ottla.testing import broker
 from tests.client.running import run
-from tests.e2e.served import eventually
+from tests.system.e2e.served import eventually
 
 
 async def retention_ms(admin: Admin, topic: ConfigResource) -> str | None:

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from ottla.client import Consumer, Producer
-from ottla.model.errors import ApiError
+from ottla.protocol.errors import ApiError
 from ottla.testing import broker
 from tests.client.running import run
-from tests.e2e.ottla_node import both_listeners, ottla_node
-from tests.oracle.ports import free_ports
+from tests.support.oracle.ports import free_ports
+from tests.system.e2e.ottla_node import both_listeners, ottla_node
 
 pytestmark = pytest.mark.quick
 

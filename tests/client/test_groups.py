@@ -7,7 +7,7 @@ from unittest.mock import ANY
 import pytest
 
 from ottla.client import Admin, ApiError, Consumer, ErrorCode, Producer
-from ottla.link.admin.topics import create_topic
+from ottla.client.core.admin.topics import create_topic
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
 

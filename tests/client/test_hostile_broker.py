@@ -9,24 +9,24 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin, ApiError, CallTimedOut, Consumer, ErrorCode, Producer, TopicPartition
-from ottla.records.batch import HEADER_SIZE, LOG_OVERHEAD, MAGIC, BatchHeader
-from ottla.records.batch_builder import assemble
-from ottla.records.compression import Codec
-from ottla.wire.message import Message
-from ottla.wire.messages.api_versions_request import ApiVersionsRequest
-from ottla.wire.messages.fetch_request import FetchRequest
-from ottla.wire.messages.fetch_response import FetchableTopicResponse, FetchResponse, PartitionData
-from ottla.wire.messages.find_coordinator_request import FindCoordinatorRequest
-from ottla.wire.messages.find_coordinator_response import Coordinator, FindCoordinatorResponse
-from ottla.wire.messages.list_offsets_request import ListOffsetsRequest
-from ottla.wire.messages.list_offsets_response import (
+from ottla.protocol.records.batch import HEADER_SIZE, LOG_OVERHEAD, MAGIC, BatchHeader
+from ottla.protocol.records.batch_builder import assemble
+from ottla.protocol.records.compression import Codec
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.protocol.wire.messages.fetch_request import FetchRequest
+from ottla.protocol.wire.messages.fetch_response import FetchableTopicResponse, FetchResponse, PartitionData
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from ottla.protocol.wire.messages.find_coordinator_response import Coordinator, FindCoordinatorResponse
+from ottla.protocol.wire.messages.list_offsets_request import ListOffsetsRequest
+from ottla.protocol.wire.messages.list_offsets_response import (
     ListOffsetsPartitionResponse,
     ListOffsetsResponse,
     ListOffsetsTopicResponse,
 )
-from ottla.wire.messages.metadata_request import MetadataRequest
-from ottla.wire.messages.metadata_response import MetadataResponse
-from ottla.wire.messages.produce_request import ProduceRequest
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest
+from ottla.protocol.wire.messages.metadata_response import MetadataResponse
+from ottla.protocol.wire.messages.produce_request import ProduceRequest
 from tests.client.hostile_broker import TOPIC_ID, Reply, hostile_broker
 from tests.client.running import run
 

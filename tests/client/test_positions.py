@@ -4,7 +4,7 @@ import pytest
 
 from ottla.client import Consumer, ConsumerRecord, Producer, TopicPartition
 from ottla.client.blocking import Consumer as BlockingConsumer
-from ottla.link.admin.topics import create_topic
+from ottla.client.core.admin.topics import create_topic
 from tests.client.running import run
 
 

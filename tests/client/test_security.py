@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from ottla.client import Consumer, Producer
-from ottla.model.errors import ApiError
+from ottla.protocol.errors import ApiError
+from tests.cli.kafka import our_tools
 from tests.client.running import run
-from tests.secured import SCRAM, Secured, secured_node
-from tests.tools import our_tools
+from tests.support.secured import SCRAM, Secured, secured_node
 
 pytestmark = pytest.mark.needs("openssl")
 MECHANISMS = ("PLAIN", *SCRAM, "OAUTHBEARER")

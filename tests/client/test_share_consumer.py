@@ -7,12 +7,12 @@ import pytest
 
 from ottla.client import Acknowledgement, Admin, Producer, ShareConsumer, Topic, UndecodableRecord, blocking
 from ottla.client.share_consumer import AcknowledgedOffsets
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 from ottla.testing import broker
 from tests.client.running import run
-from tests.e2e.features import disable_new_groups, enable_share_groups
+from tests.system.e2e.features import disable_new_groups, enable_share_groups
 
 
 @pytest.fixture(params=["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))])

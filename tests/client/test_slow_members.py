@@ -6,12 +6,12 @@ from typing import Any
 import pytest
 
 from ottla.client import Consumer, Producer
-from ottla.link.consumer.record import RawRecord
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
-from tests.e2e.replicated import until
+from tests.system.e2e.replicated import until
 
 
 def a_member(groups: GroupBroker, topic: str, **more: Any) -> Consumer:

@@ -10,7 +10,8 @@ from ottla.client import Consumer, Producer
 from ottla.client.admin import Admin, ConfigResource, ConfigResourceType
 from ottla.streams import App, Topic
 from tests.client.running import run
-from tests.oracle.apache_kafka import ROOT, ApacheKafka, apache_kafka
+from tests.support.oracle.apache_kafka import ApacheKafka, apache_kafka
+from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.needs("kafka")
 _METRIC = re.compile(r"^metric org\.apache\.kafka\.(\S+) (\S+)\n", re.MULTILINE)
@@ -23,7 +24,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApacheKafka]:
 
     with apache_kafka(
         tmp_path_factory.mktemp("telemetry"),
-        main=str(ROOT / "tests/java/MetricsReceiver.java"),
+        main=str(ROOT / "tests/support/java/MetricsReceiver.java"),
         overrides={"metric.reporters": "MetricsReceiver"},
     ) as started:
 

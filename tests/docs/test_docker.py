@@ -9,12 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.conftest import FRAMEWORKS, ROOT
+from tests.conftest import FRAMEWORKS
 from tests.docs.page import Block, blocks
 from tests.docs.page_runner import PageRunner
-from tests.e2e.composed import wait_until
-from tests.oracle.apache_kafka import KAFKA_LIB
-from tests.oracle.ports import free_ports
+from tests.support.oracle.apache_kafka import KAFKA_LIB
+from tests.support.oracle.ports import free_ports
+from tests.support.paths import ROOT
+from tests.system.e2e.composed import wait_until
 
 pytestmark = [pytest.mark.proof, pytest.mark.needs("docker")]
 
@@ -112,7 +113,7 @@ def test_testcontainers_for_java_start_the_image(tmp_path: Path) -> None:
     [snippet] = [block.text for block in IMAGE_PAGE if block.language == "java"]
     (tmp_path / "Example.java").write_text(IN_JAVA % snippet)
     jars = ("dependency:copy-dependencies", f"-DoutputDirectory={tmp_path}")
-    run("mvn", "-q", "-B", "-f", "tests/java/testcontainers.xml", *jars)
+    run("mvn", "-q", "-B", "-f", "tests/support/java/testcontainers.xml", *jars)
     run("java", "-cp", f"{KAFKA_LIB}/*:{tmp_path}/*", tmp_path / "Example.java")
 
 

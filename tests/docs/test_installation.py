@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from ottla.testing import broker
-from tests.conftest import ROOT
 from tests.docs.page import blocks
+from tests.support.paths import ROOT
 
 SAVED_AS = "saved as "
 CLIENT_TEST = """

@@ -14,9 +14,9 @@ import pytest
 
 import ottla.client
 from ottla.client import blocking
-from ottla.link.consumer.settings import ConsumerSettings
+from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.testing import Kafka
-from tests.conftest import ROOT
+from tests.support.paths import ROOT
 
 with warnings.catch_warnings(action="ignore"):  # about its own use of the standard library
     import kafka as kafka_python

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from ottla.node.ports import is_free
+from ottla.server.node.ports import is_free
 from tests.docs.page import RUN_LANGUAGES, Block, blocks
 from tests.docs.page_runner import PageRunner
-from tests.oracle.ports import free_ports
+from tests.support.oracle.ports import free_ports
+from tests.support.paths import ROOT
 
-ROOT = Path(__file__).parents[2]
 RUN_PAGES = [
     "docs/python-client.md",
     "docs/python-tutorial.md",

@@ -5,8 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.conftest import ROOT
 from tests.docs.page import blocks
+from tests.support.paths import ROOT
 
 PAGES = ("python-client", "python-tutorial")
 TYPED_RECORDS = """

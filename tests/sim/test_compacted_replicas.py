@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
+from ottla.client.core.admin.topics import create_topic
 from ottla.client.producer import Producer
-from ottla.link.admin.topics import create_topic
-from ottla.log.partition_log import PartitionLog
+from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.checkers.durability import records_of
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.members import create_cluster

@@ -5,24 +5,24 @@ from typing import Any
 
 import pytest
 
-from ottla.log.origin import Origin
-from ottla.model.errors import ErrorCode
-from ottla.records.batch import HEADER_SIZE, MAGIC_AT
-from ottla.records.batch_builder import build_batch
-from ottla.records.records import Record
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records.batch import HEADER_SIZE, MAGIC_AT
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.list_offsets_request import (
+    ListOffsetsPartition,
+    ListOffsetsRequest,
+    ListOffsetsTopic,
+)
+from ottla.server.core.log.origin import Origin
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.client import SimClient
 from ottla.sim.history import History
 from ottla.sim.single_node import single_node
 from ottla.sim.workloads.topic_setup import create_topic
 from ottla.sim.world import SimWorld
-from ottla.wire.message import Message
-from ottla.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from ottla.wire.messages.list_offsets_request import (
-    ListOffsetsPartition,
-    ListOffsetsRequest,
-    ListOffsetsTopic,
-)
 
 LENGTH_AT = 8
 

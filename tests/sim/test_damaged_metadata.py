@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.node.storage.log_directories import StorageError
+from ottla.server.node.storage.log_directories import StorageError
 from ottla.sim.mount import Mount
 from ottla.sim.single_node import single_node
 from ottla.sim.world import SimWorld

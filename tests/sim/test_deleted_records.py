@@ -4,13 +4,13 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.records import delete_records
+from ottla.client.core.admin.topics import create_topic
+from ottla.client.core.call import Call
 from ottla.client.producer import Producer
-from ottla.link.admin.records import delete_records
-from ottla.link.admin.topics import create_topic
-from ottla.link.call import Call
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.runtime.partitions.partition import Partition
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.machine import SimMachine

@@ -4,13 +4,14 @@ import os
 import shutil
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
+from tests.support.paths import ROOT
+
 pytestmark = pytest.mark.integration
 
-_SOURCE = Path(__file__).parents[2] / "src"
+_SOURCE = ROOT / "src"
 _RUNS = ("node 3", "node 12", "node 21", "cluster 4", "cluster 9", "security 3", "streams 2")
 _OTHER_PYTHONS = ("python3.11", "python3.12", "python3.13", "python3.14")
 _RUN = """

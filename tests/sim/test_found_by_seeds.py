@@ -7,14 +7,23 @@ from typing import Any
 
 import pytest
 
-from ottla.dial.channel import Channel, Disconnected
-from ottla.log.origin import Origin
-from ottla.records.batch_builder import build_batch
-from ottla.records.records import Record
-from ottla.runtime.loop.tasks import Tasks
-from ottla.runtime.partitions.cleaning import Cleaner
-from ottla.runtime.partitions.partition import Partition
-from ottla.runtime.peers.controller_channel import ControllerChannel, ControllerUnreachable
+from ottla.net.channel import Channel, Disconnected
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
+from ottla.protocol.wire.messages.describe_cluster_request import DescribeClusterRequest
+from ottla.protocol.wire.messages.fetch_request import (
+    FetchPartition,
+    FetchRequest,
+    FetchTopic,
+    ForgottenTopic,
+)
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest
+from ottla.server.core.log.origin import Origin
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.partitions.cleaning import Cleaner
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.peers.controller_channel import ControllerChannel, ControllerUnreachable
 from ottla.sim.checkers.whole_node import broker_of, partitions_of
 from ottla.sim.client import SimClient
 from ottla.sim.history import History
@@ -23,10 +32,6 @@ from ottla.sim.mount import Mount
 from ottla.sim.single_node import CONTROLLER_PORT, HOST, single_node
 from ottla.sim.workloads.topic_setup import create_topic
 from ottla.sim.world import SimWorld
-from ottla.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
-from ottla.wire.messages.describe_cluster_request import DescribeClusterRequest
-from ottla.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic, ForgottenTopic
-from ottla.wire.messages.metadata_request import MetadataRequest
 
 _COMPACTED = {
     "cleanup.policy": "compact",

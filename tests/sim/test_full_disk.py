@@ -4,11 +4,11 @@ import asyncio
 
 import pytest
 
-from ottla.log.origin import Origin
-from ottla.model.now import Now
-from ottla.records.batch_builder import build_batch
-from ottla.records.records import Record
-from ottla.runtime.partitions.partition import Partition
+from ottla.protocol.now import Now
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.server.core.log.origin import Origin
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.logs import check_log, log_bytes
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.history import History

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ottla.client.cluster import Cluster
-from ottla.link.admin.topics import create_topic, delete_topics
-from ottla.link.settings import ClientSettings
+from ottla.client.core.admin.topics import create_topic, delete_topics
+from ottla.net.settings import ClientSettings
 from ottla.sim.checkers.whole_node import broker_of, partitions_of
 from ottla.sim.machine import SimMachine
 from ottla.sim.single_node import DATA, HOST, PORT, single_node

@@ -4,8 +4,8 @@ import asyncio
 import gc
 
 from ottla.client.cluster import Cluster
-from ottla.link.admin.topics import create_topic, delete_topics
-from ottla.link.settings import ClientSettings
+from ottla.client.core.admin.topics import create_topic, delete_topics
+from ottla.net.settings import ClientSettings
 from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
 

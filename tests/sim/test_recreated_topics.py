@@ -3,11 +3,12 @@
 import asyncio
 
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.producer import Producer
-from ottla.link.admin.topics import create_topic, delete_topics
-from ottla.link.settings import ClientSettings
-from ottla.model.ids import TopicPartition
-from ottla.runtime.partitions.partition import Partition
+from ottla.net.settings import ClientSettings
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.logs import log_bytes
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.client import SimClient
@@ -15,7 +16,6 @@ from ottla.sim.cluster.members import Members, create_cluster
 from ottla.sim.machine import SimMachine
 from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
-from ottla.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 
 _SESSION_S = 3
 

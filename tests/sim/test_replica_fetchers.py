@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from ottla.link.admin.topics import create_topic
+from ottla.client.core.admin.topics import create_topic
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.world import SimWorld
 

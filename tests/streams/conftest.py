@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from ottla.model.config.definitions import TOPOLOGY_DESCRIPTIONS
+from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
 from ottla.testing import broker
-from tests.oracle.apache_kafka import apache_kafka
+from tests.support.oracle.apache_kafka import apache_kafka
 
 SETTINGS = {
     "log_retention_ms": "-1",  # tests write records with timestamps of 1970

@@ -13,10 +13,10 @@ from uuid import uuid4
 
 from ottla.client import Admin, Consumer, Producer
 from ottla.client.attempt import CallTimedOut
-from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.link.producer.murmur2 import partition_for_key
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.client.core.producer.murmur2 import partition_for_key
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 from tests.streams.counting import counting
 
 _PARTITIONS = 4

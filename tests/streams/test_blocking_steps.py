@@ -6,7 +6,7 @@ from threading import Event
 from uuid import uuid4
 
 from ottla.client import Admin, Consumer, Producer
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, Topic
 from tests.client.running import run
 

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ottla.client import Admin
-from ottla.link.admin.streams_groups import forget_topology
+from ottla.client.core.admin.streams_groups import forget_topology
 from ottla.streams import App, Table, TimeWindows, TopologyError
 from tests.client.running import run
 from tests.streams.test_running import WordCount

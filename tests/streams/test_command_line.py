@@ -17,7 +17,7 @@ from ottla.client import Admin, Consumer, Producer, Topic
 from ottla.streams import App
 from ottla.testing import broker
 from tests.client.running import run
-from tests.oracle.ports import free_ports
+from tests.support.oracle.ports import free_ports
 
 _WORDS = 300
 

@@ -9,8 +9,8 @@ import time
 import pytest
 
 from ottla.client import Admin
-from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams.pool import restart_delay_s
 from tests.client.running import run
 from tests.streams.test_queries import Monitor

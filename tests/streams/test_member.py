@@ -2,12 +2,15 @@
 
 import pytest
 
-from ottla.model.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.streams_group_heartbeat_request import Topology
+from ottla.protocol.wire.messages.streams_group_heartbeat_response import (
+    StreamsGroupHeartbeatResponse,
+    TaskIds,
+)
+from ottla.protocol.wire.messages.streams_group_topology_description_update_request import TopologyDescription
 from ottla.streams.group.member import MemberDescription, StreamsMember
 from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks, write_tasks
-from ottla.wire.messages.streams_group_heartbeat_request import Topology
-from ottla.wire.messages.streams_group_heartbeat_response import StreamsGroupHeartbeatResponse, TaskIds
-from ottla.wire.messages.streams_group_topology_description_update_request import TopologyDescription
 
 DESCRIPTION = MemberDescription("words", "me", "here", Topology(), TopologyDescription(), 60_000)
 FIRST, SECOND = TaskId(0, 0), TaskId(0, 1)

@@ -3,8 +3,8 @@
 import asyncio
 
 from ottla.client import Admin
-from ottla.link.consumer.settings import EARLIEST
-from ottla.model.ids import TopicPartition
+from ottla.client.core.consumer.settings import EARLIEST
+from ottla.protocol.ids import TopicPartition
 from tests.client.running import run
 from tests.streams.test_running import WordCount
 

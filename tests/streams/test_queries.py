@@ -13,7 +13,7 @@ import pytest
 from ottla.client import Admin, Producer, RecordMetadata
 from ottla.streams import App, QueryFailed, Table, TimeWindows, Topic, Windowed
 from tests.client.running import run
-from tests.oracle.ports import free_ports
+from tests.support.oracle.ports import free_ports
 
 BEATS = "ana", "luis", "eva", "juan", "rosa", "pía/ñ", "{ana}", ""
 MINUTE = timedelta(minutes=1)

@@ -7,8 +7,8 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, Producer
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError
 from ottla.streams import App, MetricName, Topic, log_and_continue
 from tests.client.running import run
 

@@ -13,16 +13,16 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Producer, RecordMetadata
-from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.link.producer.murmur2 import partition_for_key
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.client.core.producer.murmur2 import partition_for_key
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, QueryFailed, Table, Topic
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.restoring import StateCopy
 from ottla.streams.state.task_state import MemoryState
 from tests.client.running import run
-from tests.oracle.ports import free_ports
 from tests.streams.test_queries import get
+from tests.support.oracle.ports import free_ports
 
 _PARTITIONS = 4
 _PATIENTS = frozenset({"ana", *"abcdefghij"})

@@ -9,9 +9,9 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer
-from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError, ErrorCode
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams import App, Context, Table, TimeWindows, Topic, TopologyError, Windowed, windowed
 from ottla.testing import broker
 from tests.client.running import run

@@ -25,7 +25,7 @@ from ottla.streams import (
 from ottla.testing.streams import SimulatedTestDriver
 from tests.client.running import run
 from tests.client.schema_registry import schema_registry, subjects
-from tests.oracle.ports import free_ports
+from tests.support.oracle.ports import free_ports
 
 SECOND = timedelta(seconds=1)
 OUT, DEAD = Topic("out", key=str, value=int), Topic("dead")

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.state import storage
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.journal import Journal

@@ -12,8 +12,8 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, Producer
-from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from tests.client.running import run
 from tests.streams.counting import counting
 

@@ -7,13 +7,13 @@ from uuid import uuid4
 
 import pytest
 
-from ottla.cli.streams_group.topology_text import topology_text
+from ottla.cli.kafka.streams_groups.topology_text import topology_text
 from ottla.client import Admin
-from ottla.link.admin.streams_groups import describe_streams_group
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.protocol.wire.messages.streams_group_describe_response import TopologyDescription
+from ottla.protocol.wire.primitives import Reader
 from ottla.streams import App, Topic
 from ottla.streams.group.topology_description import describe_steps
-from ottla.wire.messages.streams_group_describe_response import TopologyDescription
-from ottla.wire.primitives import Reader
 from tests.client.running import run
 from tests.streams.comparison.topologies import TOPOLOGIES
 

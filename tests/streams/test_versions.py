@@ -16,8 +16,8 @@ from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.storage import MemoryStorage
 from ottla.streams.state.versions import VersionedStore
 from tests.client.running import run
-from tests.oracle.ports import free_ports
 from tests.streams.test_queries import get
+from tests.support.oracle.ports import free_ports
 
 HOUR = timedelta(hours=1)
 HISTORY_MS = 100_000

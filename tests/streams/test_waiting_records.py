@@ -1,7 +1,7 @@
 """The order in which a task processes the records of several partitions."""
 
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
-from ottla.model.ids import TopicPartition
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.waiting_records import WaitingRecords
 
 PATIENTS, PULSES = TopicPartition("patients", 0), TopicPartition("pulses", 0)

@@ -6,7 +6,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Producer
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, Table, Topic
 from ottla.streams.group.progress_reports import ProgressReports
 from ottla.streams.group.tasks import Progress, TaskId

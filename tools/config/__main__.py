@@ -8,7 +8,7 @@ from tools.config.kafka import kafka_definitions
 from tools.config.table import table
 
 ROOT = Path(__file__).parent.parent.parent
-TABLE = ROOT / "src/ottla/model/config/kafka_definitions.py"
+TABLE = ROOT / "src/ottla/server/config/kafka_definitions.py"
 
 
 def main() -> int:

@@ -20,7 +20,7 @@ Row = tuple[str, str, str | None, str, tuple[Any, ...] | None, str]
 
 
 def table(kafka: KafkaDefinitions) -> str:
-    """Return the text of `ottla/model/config/kafka_definitions.py`."""
+    """Return the text of `ottla/server/config/kafka_definitions.py`."""
     groups = (kafka.broker, kafka.broker_quotas, kafka.topic, kafka.group, kafka.client_metrics)
     names = ("BROKER", "BROKER_QUOTAS", "TOPIC", "GROUP", "CLIENT_METRICS")
     parts = [_rows(name, keys, kafka.update_modes) for name, keys in zip(names, groups, strict=True)]

@@ -7,9 +7,9 @@ from pathlib import Path
 from textwrap import fill
 from typing import Final
 
-import ottla.server.apis
-from ottla.server.api import Api, served_apis
-from ottla.wire.index import REQUESTS
+import ottla.server.requests.apis
+from ottla.protocol.wire.index import REQUESTS
+from ottla.server.requests.api import Api, served_apis
 
 _HEAD: Final = """\
 # APIs
@@ -28,7 +28,7 @@ def apis_page() -> str:
     """Return the text of docs/apis.md."""
     lines = [_HEAD]
     for listener, (title, where) in _LISTENERS.items():
-        served = served_apis(ottla.server.apis, listener)
+        served = served_apis(ottla.server.requests.apis, listener)
         lines += [f"## {title}", "", f"Served {where}.", "", "| Key | API | Versions | What it does |"]
         lines += ["|---|---|---|---|", *(_row(api) for _, api in sorted(served.items())), ""]
     not_served = fill(", ".join(_not_served()) + ".", 120)
@@ -53,7 +53,7 @@ def _summary(module: str) -> str:
 
 def _not_served() -> Iterator[str]:
     """Yield the names of the APIs that Kafka's brokers and controllers serve and Ottla does not."""
-    served = {key for listener in _LISTENERS for key in served_apis(ottla.server.apis, listener)}
+    served = {key for listener in _LISTENERS for key in served_apis(ottla.server.requests.apis, listener)}
     for entry in sorted(REQUESTS.values()):
         if entry.key not in served and entry.listeners & _LISTENERS.keys():
             yield entry.request[1].removesuffix("Request")

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from ottla.cli.help import commands
+from ottla.cli.commands.help import commands
 
 _HEAD: Final = """\
 # Commands

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from tests.unit.model.config.effects import (
+from tests.server.config.effects import (
     AUTHORIZER_EFFECTS,
     BROKER_EFFECTS,
     DYNAMIC_EFFECTS,
@@ -15,10 +15,10 @@ from tests.unit.model.config.effects import (
     Effects,
 )
 
-from ottla.cli.start import HELP
-from ottla.model.config import support
-from ottla.model.config.broker_configs import ALTERED_AT_A_RESTART
-from ottla.model.config.definitions import (
+from ottla.cli.commands.start import HELP
+from ottla.server.config import support
+from ottla.server.config.broker_configs import ALTERED_AT_A_RESTART
+from ottla.server.config.definitions import (
     AUTHORIZER,
     BROKER,
     CLIENT_METRICS,
@@ -29,10 +29,10 @@ from ottla.model.config.definitions import (
     ConfigKey,
     Definitions,
 )
-from ottla.model.config.kafka_definitions import TOPIC_SYNONYMS
-from ottla.model.config.support import Reasons
-from ottla.node.config_files import environment_properties
-from ottla.node.quick_start import Ports, alone_properties
+from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
+from ottla.server.config.support import Reasons
+from ottla.server.node.config_files import environment_properties
+from ottla.server.node.quick_start import Ports, alone_properties
 
 _HERE: Final = Path(__file__).parent
 _VARIABLES: Final = ("KAFKA_LOG_RETENTION_MS", "KAFKA_NODE_ID", "KAFKA_MY__OWN_KEY", "KAFKA_MY___OWN_KEY")

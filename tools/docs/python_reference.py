@@ -13,11 +13,11 @@ from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin,
 
 import ottla.client
 from ottla.client import admin, blocking, schemas
-from ottla.link.call import Call
-from ottla.link.consumer.settings import ConsumerSettings
-from ottla.link.consumer.share_settings import ShareConsumerSettings
-from ottla.link.producer.settings import ProducerSettings
-from ottla.link.settings import ClientSettings
+from ottla.client.core.call import Call
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.client.core.producer.settings import ProducerSettings
+from ottla.net.settings import ClientSettings
 
 _HEAD: Final = """\
 # Reference of the Python client

@@ -1,1 +1,1 @@
-"""Generate the message classes of `ottla.wire` from the definitions in Apache Kafka's jars."""
+"""Generate the message classes of `ottla.protocol.wire` from the definitions in Apache Kafka's jars."""

@@ -49,7 +49,7 @@ def _write(files: dict[str, str], out: Path) -> None:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tools.messages", description=__doc__)
     parser.add_argument("--jars", type=Path, required=True, help="directory with Kafka's jars")
-    parser.add_argument("--out", type=Path, required=True, help="the folder of ottla.wire")
+    parser.add_argument("--out", type=Path, required=True, help="the folder of ottla.protocol.wire")
     parser.add_argument("--check", action="store_true", help="compare with the existing files, write nothing")
     return parser.parse_args()
 

@@ -53,8 +53,8 @@ def _imports(body: str) -> list[str]:
     return [
         "from typing import Self",
         "",
-        *_import("ottla.wire.message", message),
-        *_import("ottla.wire.primitives", primitives),
+        *_import("ottla.protocol.wire.message", message),
+        *_import("ottla.protocol.wire.primitives", primitives),
     ]
 
 

@@ -1,1 +1,1 @@
-"""The commands, one file each. Folders contain the parts of larger commands."""
+"""The command line: Ottla's own commands, and Kafka's tools."""

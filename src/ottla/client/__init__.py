@@ -11,6 +11,10 @@ if TYPE_CHECKING:
     from ottla.client.attempt import CallTimedOut as CallTimedOut
     from ottla.client.consumer import Consumer as Consumer
     from ottla.client.consuming.membership import RebalanceListener as RebalanceListener
+    from ottla.client.core.consumer.fetcher import NoOffsetForPartition as NoOffsetForPartition
+    from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
+    from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
+    from ottla.client.core.consumer.share_session import Acknowledgement as Acknowledgement
     from ottla.client.producer import Producer as Producer
     from ottla.client.producing.deliveries import EarlierRecordFailed as EarlierRecordFailed
     from ottla.client.producing.deliveries import RecordMetadata as RecordMetadata
@@ -19,36 +23,32 @@ if TYPE_CHECKING:
     from ottla.client.share_consumer import ShareConsumer as ShareConsumer
     from ottla.client.topic import Topic as Topic
     from ottla.client.topic import UndecodableRecord as UndecodableRecord
-    from ottla.dial.channel import Disconnected as Disconnected
-    from ottla.link.consumer.fetcher import NoOffsetForPartition as NoOffsetForPartition
-    from ottla.link.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
-    from ottla.link.consumer.record import ConsumerRecord as ConsumerRecord
-    from ottla.link.consumer.share_session import Acknowledgement as Acknowledgement
-    from ottla.model.errors import ApiError as ApiError
-    from ottla.model.errors import ErrorCode as ErrorCode
-    from ottla.model.errors import KafkaError as KafkaError
-    from ottla.model.ids import TopicPartition as TopicPartition
+    from ottla.net.channel import Disconnected as Disconnected
+    from ottla.protocol.errors import ApiError as ApiError
+    from ottla.protocol.errors import ErrorCode as ErrorCode
+    from ottla.protocol.errors import KafkaError as KafkaError
+    from ottla.protocol.ids import TopicPartition as TopicPartition
 
 _MODULES = {
-    "Acknowledgement": "ottla.link.consumer.share_session",
+    "Acknowledgement": "ottla.client.core.consumer.share_session",
     "Admin": "ottla.client.admin",
-    "ApiError": "ottla.model.errors",
+    "ApiError": "ottla.protocol.errors",
     "CallTimedOut": "ottla.client.attempt",
     "Consumer": "ottla.client.consumer",
-    "ConsumerRecord": "ottla.link.consumer.record",
-    "Disconnected": "ottla.dial.channel",
+    "ConsumerRecord": "ottla.client.core.consumer.record",
+    "Disconnected": "ottla.net.channel",
     "EarlierRecordFailed": "ottla.client.producing.deliveries",
-    "ErrorCode": "ottla.model.errors",
-    "KafkaError": "ottla.model.errors",
-    "NoOffsetForPartition": "ottla.link.consumer.fetcher",
-    "OffsetOutOfRange": "ottla.link.consumer.fetcher",
+    "ErrorCode": "ottla.protocol.errors",
+    "KafkaError": "ottla.protocol.errors",
+    "NoOffsetForPartition": "ottla.client.core.consumer.fetcher",
+    "OffsetOutOfRange": "ottla.client.core.consumer.fetcher",
     "Producer": "ottla.client.producer",
     "RebalanceListener": "ottla.client.consuming.membership",
     "RecordMetadata": "ottla.client.producing.deliveries",
     "Serde": "ottla.client.serde",
     "ShareConsumer": "ottla.client.share_consumer",
     "Topic": "ottla.client.topic",
-    "TopicPartition": "ottla.model.ids",
+    "TopicPartition": "ottla.protocol.ids",
     "UndecodableRecord": "ottla.client.topic",
     "nullable": "ottla.client.serde",
 }

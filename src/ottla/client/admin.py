@@ -8,9 +8,7 @@ from ottla.client import groups, offsets, passwords, transactions
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import configured_by
 from ottla.client.connecting import connect
-from ottla.client.leaders import PartitionResults
-from ottla.client.telemetry import Telemetry
-from ottla.link.admin import (
+from ottla.client.core.admin import (
     acls,
     cluster,
     committed_offsets,
@@ -27,14 +25,14 @@ from ottla.link.admin import (
     streams_groups,
     topics,
 )
-from ottla.link.admin import groups as group_calls
-from ottla.link.admin import transactions as transaction_calls
-from ottla.link.admin.cluster import DescribedCluster
-from ottla.link.admin.committed_offsets import CommittedOffset
-from ottla.link.admin.configs import ConfigEntry, ConfigSource, Synonym
-from ottla.link.admin.delegation_tokens import Token
-from ottla.link.admin.features import Direction, Features
-from ottla.link.admin.groups import (
+from ottla.client.core.admin import groups as group_calls
+from ottla.client.core.admin import transactions as transaction_calls
+from ottla.client.core.admin.cluster import DescribedCluster
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, Synonym
+from ottla.client.core.admin.delegation_tokens import Token
+from ottla.client.core.admin.features import Direction, Features
+from ottla.client.core.admin.groups import (
     DescribedGroup,
     DescribedMember,
     GroupListing,
@@ -42,30 +40,32 @@ from ottla.link.admin.groups import (
     GroupType,
     LastRebalance,
 )
-from ottla.link.admin.log_dirs import LogDir, ReplicaInfo
-from ottla.link.admin.offsets import FoundOffset
-from ottla.link.admin.quorum import DescribedQuorum, VoterEndpoint
-from ottla.link.admin.quotas import Component
-from ottla.link.admin.reassignments import Reassignment
-from ottla.link.admin.records import DeletedRecords
-from ottla.link.admin.share_groups import DescribedShareGroup, ShareMember, ShareOffset
-from ottla.link.admin.streams_groups import (
+from ottla.client.core.admin.log_dirs import LogDir, ReplicaInfo
+from ottla.client.core.admin.offsets import FoundOffset
+from ottla.client.core.admin.quorum import DescribedQuorum, VoterEndpoint
+from ottla.client.core.admin.quotas import Component
+from ottla.client.core.admin.reassignments import Reassignment
+from ottla.client.core.admin.records import DeletedRecords
+from ottla.client.core.admin.share_groups import DescribedShareGroup, ShareMember, ShareOffset
+from ottla.client.core.admin.streams_groups import (
     DescribedStreamsGroup,
     DescribedSubtopology,
     MemberTasks,
     StreamsMember,
 )
-from ottla.link.admin.topics import DescribedPartition, DescribedTopic, TopicListing, TopicPage
-from ottla.link.admin.transactions import ActiveProducer, DescribedTransaction, TransactionListing
-from ottla.link.call import Call
-from ottla.link.cluster_view import NodeAddress
-from ottla.link.settings import ClientSettings
-from ottla.model.acls import Acl, AclFilter, PatternType, PermissionType
-from ottla.model.authorization import Operation, Principal, ResourceType
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.election_type import ElectionType
-from ottla.model.ids import ProducerIdAndEpoch
-from ottla.model.topology_description import DescriptionStatus
+from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, TopicListing, TopicPage
+from ottla.client.core.admin.transactions import ActiveProducer, DescribedTransaction, TransactionListing
+from ottla.client.core.call import Call
+from ottla.client.core.cluster_view import NodeAddress
+from ottla.client.leaders import PartitionResults
+from ottla.client.telemetry import Telemetry
+from ottla.net.settings import ClientSettings
+from ottla.protocol.acls import Acl, AclFilter, PatternType, PermissionType
+from ottla.protocol.authorization import Operation, Principal, ResourceType
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.election_type import ElectionType
+from ottla.protocol.ids import ProducerIdAndEpoch
+from ottla.protocol.topology_description import DescriptionStatus
 
 __all__ = [
     "Acl",

@@ -1,6 +1,6 @@
 """Keeps track of a call with its retries, and describes a timeout like Kafka's clients."""
 
-from ottla.model.errors import KafkaError
+from ottla.protocol.errors import KafkaError
 
 
 class CallTimedOut(KafkaError):

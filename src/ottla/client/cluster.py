@@ -7,12 +7,8 @@ from functools import partial
 from typing import Any, TypeVar
 
 from ottla.client.attempt import Attempt
-from ottla.client.notices import Notice, TopicErrors, Unreachable
-from ottla.client.ports import current_ports
-from ottla.dial.channel import Channel, Disconnected
-from ottla.dial.client_security import security_of
-from ottla.link.admin.cluster import CONTROLLERS, describe_cluster
-from ottla.link.call import (
+from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
+from ottla.client.core.call import (
     MOVED,
     Anyone,
     Call,
@@ -23,13 +19,17 @@ from ottla.link.call import (
     Target,
     error_code,
 )
-from ottla.link.cluster_view import ClusterView, NodeAddress, metadata_request
-from ottla.link.coordinators import find_coordinator
-from ottla.link.settings import ClientSettings, backoff_ms
-from ottla.link.telemetry.metrics import ClientMetrics
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.wire.message import Message
-from ottla.wire.messages.metadata_response import MetadataResponse
+from ottla.client.core.cluster_view import ClusterView, NodeAddress, metadata_request
+from ottla.client.core.coordinators import find_coordinator
+from ottla.client.core.telemetry.metrics import ClientMetrics
+from ottla.client.notices import Notice, TopicErrors, Unreachable
+from ottla.client.ports import current_ports
+from ottla.net.channel import Channel, Disconnected
+from ottla.net.client_security import security_of
+from ottla.net.settings import ClientSettings, backoff_ms
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.metadata_response import MetadataResponse
 
 Result = TypeVar("Result")
 Address = tuple[str, int]

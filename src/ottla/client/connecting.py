@@ -4,10 +4,10 @@ import asyncio
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.dial.channel import Disconnected
-from ottla.link.call import Node
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.wire.primitives import UnsupportedVersion
+from ottla.client.core.call import Node
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _PAUSE_S = 0.1
 

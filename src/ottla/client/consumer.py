@@ -19,17 +19,17 @@ from ottla.client.consuming.record_stream import Positions, RawStream, RecordStr
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.consuming.subscription import Subscription
 from ottla.client.consuming.transactional_processing import TransactionalProcessing
+from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
+from ottla.client.core.consumer.fetcher import Fetcher
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.consumer.settings import EARLIEST, LATEST, ConsumerSettings
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Deserialize, Key, Topic, Value
-from ottla.link.admin.committed_offsets import CommittedOffset, fetch_offsets
-from ottla.link.consumer.fetcher import Fetcher
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
-from ottla.link.consumer.settings import EARLIEST, LATEST, ConsumerSettings
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.link.settings import ClientSettings
-from ottla.model.ids import TopicPartition
+from ottla.net.settings import ClientSettings
+from ottla.protocol.ids import TopicPartition
 
 Topics = str | Topic[Key, Value] | Sequence[str | Topic[Key, Value]] | re.Pattern[str]
 

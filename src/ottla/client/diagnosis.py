@@ -8,15 +8,15 @@ from typing import Final, NamedTuple
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.permissions import check_group_permission, topic_permissions
+from ottla.client.core.admin.quorum import describe_quorum
+from ottla.client.core.cluster_view import ClusterView, NodeAddress
 from ottla.client.protocol_check import LISTENERS, find_problem
-from ottla.dial.client_security import user_of
-from ottla.link.admin.permissions import check_group_permission, topic_permissions
-from ottla.link.admin.quorum import describe_quorum
-from ottla.link.cluster_view import ClusterView, NodeAddress
-from ottla.link.settings import ClientSettings
-from ottla.model.authorization import Operation
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.wire.primitives import UnsupportedVersion
+from ottla.net.client_security import user_of
+from ottla.net.settings import ClientSettings
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _WITHIN_MS = 5_000
 _DEFAULTS = ClientSettings()

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.link.admin.groups import (
+from ottla.client.core.admin.groups import (
     DescribedGroup,
     GroupListing,
     GroupState,
@@ -13,8 +13,8 @@ from ottla.link.admin.groups import (
     describe_consumer_group,
     list_groups,
 )
-from ottla.model.errors import ApiError, ErrorCode, KafkaError
-from ottla.wire.primitives import UnsupportedVersion
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
 class NodesUnknown(KafkaError):

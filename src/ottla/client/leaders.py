@@ -6,12 +6,12 @@ from typing import Final, Generic, NamedTuple, Protocol, TypeVar
 
 from ottla.client.attempt import Attempt
 from ottla.client.cluster import Cluster
-from ottla.dial.channel import Disconnected
-from ottla.link.call import Call, error_code
-from ottla.link.cluster_view import NO_LEADER, ClusterView
-from ottla.link.settings import backoff_ms
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.client.core.call import Call, error_code
+from ottla.client.core.cluster_view import NO_LEADER, ClusterView
+from ottla.net.channel import Disconnected
+from ottla.net.settings import backoff_ms
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 
 _FINAL: Final = {
     ErrorCode.INVALID_TOPIC_EXCEPTION: "invalid topic `{}`",

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from ottla.link.cluster_view import NodeAddress
+from ottla.client.core.cluster_view import NodeAddress
 
 
 class Unreachable(NamedTuple):

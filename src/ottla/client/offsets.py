@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.offsets import FoundOffset, list_offsets
+from ottla.client.core.admin.records import DeletedRecords, delete_records
+from ottla.client.core.call import Call
 from ottla.client.leaders import PartitionResults, call_leaders
-from ottla.link.admin.offsets import FoundOffset, list_offsets
-from ottla.link.admin.records import DeletedRecords, delete_records
-from ottla.link.call import Call
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 
 
 async def find_offsets(

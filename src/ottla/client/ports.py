@@ -5,8 +5,8 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Final, NamedTuple
 
-from ottla.dial.system_entropy import SystemEntropy
-from ottla.model.ports import Entropy
+from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.ports import Entropy
 
 
 class Ports(NamedTuple):

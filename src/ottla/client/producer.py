@@ -10,6 +10,11 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import configured_by
 from ottla.client.connecting import connect
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.producer.batch import EncodedRecord, record_size
+from ottla.client.core.producer.producer import ProducerCore
+from ottla.client.core.producer.settings import ProducerSettings
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
 from ottla.client.producing.buffer import RecordBuffer
 from ottla.client.producing.deliveries import Deliveries, OnDelivery, RecordMetadata, settle
 from ottla.client.producing.partitioners import Partitioners
@@ -18,14 +23,9 @@ from ottla.client.producing.transactions import TransactionCalls
 from ottla.client.serde import RawBytes
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Key, Topic, Value
-from ottla.link.admin.committed_offsets import CommittedOffset
-from ottla.link.producer.batch import EncodedRecord, record_size
-from ottla.link.producer.producer import ProducerCore
-from ottla.link.producer.settings import ProducerSettings
-from ottla.link.producer.transactions import ConsumerGroupMetadata, Transactions
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.records.records import Header
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.records import Header
 
 _RAW = RawBytes()
 _ABORTED = "Failing batch since transaction was aborted"

@@ -5,11 +5,11 @@ import ssl
 from typing import Final, NamedTuple
 
 from ottla.client.ports import current_ports
-from ottla.dial.channel import Channel, Disconnected
-from ottla.dial.client_security import security_of
-from ottla.dial.security import AuthenticationFailed
-from ottla.link.settings import ClientSettings
-from ottla.wire.messages.sasl_handshake_request import SaslHandshakeRequest
+from ottla.net.channel import Channel, Disconnected
+from ottla.net.client_security import security_of
+from ottla.net.security import AuthenticationFailed
+from ottla.net.settings import ClientSettings
+from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 
 LISTENERS: Final = "Is the node running, and is this the port of one of its listeners?"
 _NAMES = "Connect to a name that is in the certificate of the node, or create one with this name."

@@ -12,21 +12,21 @@ from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.connecting import connect
+from ottla.client.core.call import Coordinator, Node, RetriableError, error_code
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.consumer.share_member import ShareMember
+from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
+from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.ports import current_ports
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Key, Topic, UndecodableRecord, Value
-from ottla.dial.channel import Disconnected
-from ottla.link.call import Coordinator, Node, RetriableError, error_code
-from ottla.link.cluster_view import NO_LEADER
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
-from ottla.link.consumer.share_member import ShareMember
-from ottla.link.consumer.share_session import Acknowledgement, ShareSession
-from ottla.link.consumer.share_settings import ShareConsumerSettings
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicIdPartition, TopicPartition
-from ottla.model.uuid import uuid_text
-from ottla.wire.messages.share_acknowledge_response import ShareAcknowledgeTopicResponse
-from ottla.wire.primitives import UnsupportedVersion
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicIdPartition, TopicPartition
+from ottla.protocol.uuid import uuid_text
+from ottla.protocol.wire.messages.share_acknowledge_response import ShareAcknowledgeTopicResponse
+from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _log = logging.getLogger("ottla.client")
 Topics = str | Topic[Key, Value] | Sequence[str]

@@ -6,18 +6,20 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 
 from ottla.client.cluster import Cluster
+from ottla.client.core.call import ANYONE, RetriableError
+from ottla.client.core.telemetry.metrics import ClientMetrics, Metric
+from ottla.client.core.telemetry.otlp import encode_metrics
 from ottla.client.ports import current_ports
-from ottla.dial.channel import Disconnected
-from ottla.link.call import ANYONE, RetriableError
-from ottla.link.telemetry.metrics import ClientMetrics, Metric
-from ottla.link.telemetry.otlp import encode_metrics
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.uuid import uuid_text
-from ottla.records.compression import Codec, compress
-from ottla.wire.messages.get_telemetry_subscriptions_request import GetTelemetrySubscriptionsRequest
-from ottla.wire.messages.get_telemetry_subscriptions_response import GetTelemetrySubscriptionsResponse
-from ottla.wire.messages.push_telemetry_request import PushTelemetryRequest
-from ottla.wire.primitives import ZERO_UUID, UnsupportedVersion
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.records.compression import Codec, compress
+from ottla.protocol.uuid import uuid_text
+from ottla.protocol.wire.messages.get_telemetry_subscriptions_request import GetTelemetrySubscriptionsRequest
+from ottla.protocol.wire.messages.get_telemetry_subscriptions_response import (
+    GetTelemetrySubscriptionsResponse,
+)
+from ottla.protocol.wire.messages.push_telemetry_request import PushTelemetryRequest
+from ottla.protocol.wire.primitives import ZERO_UUID, UnsupportedVersion
 
 _DEFAULT_INTERVAL_MS = 300_000
 _INTERVAL_MIN_MS = 100

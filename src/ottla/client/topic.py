@@ -3,9 +3,9 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.serde import RawBytes, Serde, all_schema_serdes, schema_serde, serde_for
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
-from ottla.model.errors import KafkaError
+from ottla.protocol.errors import KafkaError
 
 if TYPE_CHECKING:  # the standard library has defaults for type variables from Python 3.13 on
     from typing_extensions import TypeVar as TypeVarWithDefault

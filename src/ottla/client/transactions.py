@@ -4,14 +4,14 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 
 from ottla.client.cluster import Cluster
-from ottla.link.admin.transactions import (
+from ottla.client.core.admin.transactions import (
     ActiveProducer,
     TransactionListing,
     describe_producers,
     list_transactions,
 )
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 
 
 async def all_transactions(

@@ -1,1 +1,1 @@
-"""Connections, the request pipeline and the APIs."""
+"""A node: a broker, a controller or both."""

@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from ottla.dial.channel import Channel, Disconnected
+from ottla.net.channel import Channel, Disconnected
+from ottla.protocol.wire.message import Message
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.single_node import HOST, PORT
-from ottla.wire.message import Message
 
 _PAUSE_S = 0.05
 _CONNECT_TIMEOUT_S = 20.0

@@ -2,7 +2,7 @@
 
 from random import Random
 
-from ottla.model.uuid import Uuid, is_reserved, uuid_text
+from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
 
 
 class SimEntropy:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from ottla.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
 from ottla.sim.invariants import Invariant, Violation
 
 

@@ -9,9 +9,9 @@ from itertools import pairwise
 from random import Random
 from typing import TypeVar
 
-from ottla.log.partition_log import PartitionLog
-from ottla.model.ids import TopicPartition
-from ottla.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.checkers.recovery import check_recovery
 from ottla.sim.checkers.whole_node import check_node, partitions_of
 from ottla.sim.history import History

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant, Violation
 
 

@@ -7,10 +7,10 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ottla.node.config import NodeConfig
-from ottla.node.node import Node, Platform
-from ottla.node.storage.formatter import FormatOptions, NodeToFormat, format_storage
-from ottla.runtime.loop.clock import Clock
+from ottla.server.node.config import NodeConfig
+from ottla.server.node.node import Node, Platform
+from ottla.server.node.storage.formatter import FormatOptions, NodeToFormat, format_storage
+from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.disk import SimDisk
 from ottla.sim.loop import context_of
 from ottla.sim.mount import Mount, ProcessKilled

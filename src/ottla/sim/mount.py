@@ -4,8 +4,8 @@ from collections.abc import Callable, Sequence
 from itertools import count
 from typing import Final
 
-from ottla.model.ports import Buffer, File
-from ottla.runtime.disk.descriptors import Descriptors
+from ottla.protocol.ports import Buffer, File
+from ottla.server.runtime.disk.descriptors import Descriptors
 from ottla.sim.disk import SimDisk
 
 OPEN_FILES_MAX: Final = 40

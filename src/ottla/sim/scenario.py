@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from ottla.model.ids import TopicPartition
-from ottla.runtime.partitions.partition import Partition
+from ottla.protocol.ids import TopicPartition
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.resources import FETCH_SESSIONS_MAX, check_bounds, check_nothing_is_kept
 from ottla.sim.checkers.whole_node import broker_of, check_node
 from ottla.sim.failures import failures_as_violations

@@ -6,7 +6,7 @@ from random import Random
 from typing import Any
 
 from ottla.client.ports import PORTS, Ports
-from ottla.node.config import NodeConfig
+from ottla.server.node.config import NodeConfig
 from ottla.sim.entropy import SimEntropy
 from ottla.sim.loop import SimLoop, host_of
 from ottla.sim.machine import SimMachine

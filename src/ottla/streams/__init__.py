@@ -30,8 +30,8 @@ from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.sensors import MetricName
 from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed, windowed
-from ottla.streams.test_driver import Driver, TopologyTestDriver
 from ottla.streams.topology import TopologyError
+from ottla.streams.topology_test_driver import Driver, TopologyTestDriver
 from ottla.streams.windows import JoinWindows, SessionWindows, SlidingWindows, TimeWindows
 
 __all__ = [

@@ -12,8 +12,8 @@ from typing import Self, Unpack
 
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.topic import Key, Topic, Value
-from ottla.link.consumer.record import ConsumerRecord
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.pool import Pool

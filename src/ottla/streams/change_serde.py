@@ -3,8 +3,8 @@
 from typing import Any
 
 from ottla.client.serde import Serde
-from ottla.records.records import read_varint
-from ottla.wire.primitives import put_varint
+from ottla.protocol.records.records import read_varint
+from ottla.protocol.wire.primitives import put_varint
 
 _OLD, _NEW, _BOTH = 0, 1, 2
 """The last byte of a record: which of the two values it contains."""

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import Any, Generic, Literal, Protocol, TypeVar
 
-from ottla.records.records import Header
+from ottla.protocol.records.records import Header
 from ottla.streams.processor_stores import Opened, ProcessorStore
 from ottla.streams.timers import TimerCallback
 from ottla.streams.topology import Process, ProcessorContext, Start

@@ -9,7 +9,7 @@ from types import TracebackType
 
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
-from ottla.model.errors import KafkaError
+from ottla.protocol.errors import KafkaError
 from ottla.streams.failures import BufferFull, WrongResult
 from ottla.streams.pool import WorkerFailed
 from ottla.streams.queries.errors import QueryFailed

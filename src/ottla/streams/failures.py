@@ -3,9 +3,9 @@
 from collections.abc import Callable, Iterable
 from typing import Literal, NamedTuple, Protocol
 
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.topic import UndecodableRecord
-from ottla.link.consumer.record import RawRecord
-from ottla.link.producer.batch import EncodedRecord
 from ottla.streams.results import Change, Output
 
 

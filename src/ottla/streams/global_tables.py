@@ -3,7 +3,7 @@
 from typing import Any
 
 from ottla.client.consumer import Consumer
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.skipping import Skipper
 from ottla.streams.task import Task

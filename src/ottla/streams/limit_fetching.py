@@ -5,9 +5,9 @@ from collections.abc import Iterable
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.link.admin.configs import describe_configs
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError
+from ottla.client.core.admin.configs import describe_configs
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError
 from ottla.streams.topic_limits import Limits, configured_limits
 
 

@@ -7,10 +7,10 @@ from functools import partial
 from operator import itemgetter
 from typing import Any, Final
 
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.producer.batch import EncodedRecord
+from ottla.client.core.telemetry.metrics import ClientMetrics
 from ottla.client.ports import current_ports
-from ottla.link.consumer.record import RawRecord
-from ottla.link.producer.batch import EncodedRecord
-from ottla.link.telemetry.metrics import ClientMetrics
 from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.results import Change

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any, Literal
 
-from ottla.records.records import Header
+from ottla.protocol.records.records import Header
 from ottla.streams.context import BaseContext, Context, OutKey, OutValue, ValuesContext
 from ottla.streams.processor_stores import ProcessorStore
 from ottla.streams.state.expiring import ExpiringStore

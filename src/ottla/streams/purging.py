@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.call import raise_error
 from ottla.client.offsets import delete_before
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.link.call import raise_error
-from ottla.model.errors import KafkaError
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import KafkaError
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 

@@ -5,7 +5,7 @@ import sys
 from dataclasses import replace
 
 from ottla.client.admin import Admin
-from ottla.model.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state_directory import existing_state_directories, locked_state_directory
 from ottla.streams.topology import Topology

@@ -13,11 +13,11 @@ from typing import Any, Final
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.settings import EARLIEST, LATEST
 from ottla.client.offsets import find_offsets
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.link.consumer.record import RawRecord
-from ottla.link.consumer.settings import EARLIEST, LATEST
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import Progress, TaskId
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata

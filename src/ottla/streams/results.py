@@ -3,9 +3,9 @@
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, NamedTuple
 
-from ottla.link.consumer.record import RawRecord
-from ottla.model.ids import TopicPartition
-from ottla.records.records import Header
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.records import Header
 
 
 class Output(NamedTuple):

@@ -11,11 +11,11 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
+from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.model.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.global_tables import GlobalTables
 from ottla.streams.group.background_thread import run_in_background_thread

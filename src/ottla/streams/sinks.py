@@ -4,9 +4,9 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
 from typing import Any, Final, Protocol
 
-from ottla.link.producer.batch import EncodedRecord
-from ottla.link.producer.murmur2 import key_hash
-from ottla.records.records import Header
+from ottla.client.core.producer.batch import EncodedRecord
+from ottla.client.core.producer.murmur2 import key_hash
+from ottla.protocol.records.records import Header
 from ottla.streams.failures import WrongResult
 from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde

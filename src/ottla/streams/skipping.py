@@ -5,8 +5,8 @@ from collections.abc import Iterable
 from traceback import format_exception
 from typing import Final
 
+from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serde import RegistryError
-from ottla.link.producer.batch import EncodedRecord
 from ottla.streams.failures import BufferFull, Failure, WrongResult, log_and_continue, place_of
 from ottla.streams.results import Change, Output
 from ottla.streams.settings import StreamsSettings

@@ -4,9 +4,9 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
-from ottla.link.consumer.record import RawRecord
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology import Source
 from ottla.streams.windows import milliseconds

@@ -10,7 +10,7 @@ from tempfile import gettempdir
 from typing import NamedTuple, TextIO
 
 from ottla.client.ports import current_ports
-from ottla.model.uuid import uuid_text
+from ottla.protocol.uuid import uuid_text
 from ottla.streams.settings import StreamsSettings, UnusableSetting
 from ottla.streams.state.state_folder import try_lock
 

@@ -11,7 +11,7 @@ from typing import Any, get_args
 
 from ottla.client.serde import nullable
 from ottla.client.topic import Topic
-from ottla.link.settings import check_choice
+from ottla.net.settings import check_choice
 from ottla.streams.processors import stateless, suppressing, tables
 from ottla.streams.state.expiring import key_value_store
 from ottla.streams.state.pending import PendingStore

@@ -4,12 +4,12 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Literal
 
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
-from ottla.link.producer.batch import EncodedRecord
-from ottla.model.ids import TopicPartition
-from ottla.records.records import Header
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.records import Header
 from ottla.streams.failures import Failure, SkipPolicy, place_of
 from ottla.streams.offset_metadata import STREAM_TIME, OffsetMetadata
 from ottla.streams.results import Call, Change

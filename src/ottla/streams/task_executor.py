@@ -10,13 +10,13 @@ from operator import itemgetter
 from typing import Final
 
 from ottla.client.consumer import Consumer
+from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
+from ottla.client.core.call import raise_error
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.link.admin.committed_offsets import CommittedOffset, commit_offsets
-from ottla.link.call import raise_error
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.group.membership import Membership
 from ottla.streams.metrics import StreamsMetrics

@@ -3,12 +3,12 @@
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from ottla.link.admin.configs import ConfigEntry
-from ottla.link.producer.batch import record_size
-from ottla.link.producer.settings import ProducerSettings
-from ottla.model.errors import ErrorCode
-from ottla.records.batch import HEADER_SIZE
-from ottla.records.records import Header
+from ottla.client.core.admin.configs import ConfigEntry
+from ottla.client.core.producer.batch import record_size
+from ottla.client.core.producer.settings import ProducerSettings
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records.batch import HEADER_SIZE
+from ottla.protocol.records.records import Header
 from ottla.streams.state.segments import TIME_MAX
 
 REFUSED_RECORD: Final = frozenset(

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Final, Literal, Protocol
 
 from ottla.client.serde import Serde, all_schema_serdes
-from ottla.records.records import Header
+from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import Log
 from ottla.streams.state.storage import Storage
 from ottla.streams.timers import TimerCallback

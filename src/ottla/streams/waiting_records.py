@@ -6,8 +6,8 @@ from heapq import merge
 from operator import attrgetter, itemgetter
 from typing import Final
 
-from ottla.link.consumer.record import RawRecord
-from ottla.model.ids import TopicPartition
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.ids import TopicPartition
 
 partition_of: Final = itemgetter(0, 1)
 """Returns the topic and partition of a record."""

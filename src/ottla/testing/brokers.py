@@ -12,15 +12,15 @@ from contextlib import closing, contextmanager
 from tempfile import TemporaryDirectory
 from typing import IO
 
-from ottla.dial.system_entropy import SystemEntropy
-from ottla.model.config.definitions import AUTHORIZER, BROKER, OWN_BROKER
-from ottla.node.config import NodeConfig, node_config
-from ottla.node.config_support import check_node_supported
-from ottla.node.node import Node, Platform
-from ottla.node.ottla_command import ottla_command
-from ottla.node.quick_start import Ports, alone_properties, choose_ports, format_on_first_use
-from ottla.runtime.disk.local_disk import LocalDisk
-from ottla.runtime.loop.clock import Clock
+from ottla.net.system_entropy import SystemEntropy
+from ottla.server.config.definitions import AUTHORIZER, BROKER, OWN_BROKER
+from ottla.server.node.config import NodeConfig, node_config
+from ottla.server.node.config_support import check_node_supported
+from ottla.server.node.node import Node, Platform
+from ottla.server.node.ottla_command import ottla_command
+from ottla.server.node.quick_start import Ports, alone_properties, choose_ports, format_on_first_use
+from ottla.server.runtime.disk.local_disk import LocalDisk
+from ottla.server.runtime.loop.clock import Clock
 from ottla.testing.kafka import Kafka
 from ottla.testing.loop_thread import LoopThread
 from ottla.testing.settings import Setting, properties

@@ -8,15 +8,15 @@ from uuid import uuid4  # noqa: TID251  # a name that no other test has
 
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
+from ottla.client.core.admin.offsets import EARLIEST, LATEST
+from ottla.client.core.admin.topics import create_topic
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
 from ottla.client.topic import Key, Topic, UndecodableRecord, Value
-from ottla.link.admin.offsets import EARLIEST, LATEST
-from ottla.link.admin.topics import create_topic
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
-from ottla.link.settings import ClientSettings
-from ottla.model.config.definitions import TOPIC
-from ottla.model.ids import TopicPartition
+from ottla.net.settings import ClientSettings
+from ottla.protocol.ids import TopicPartition
+from ottla.server.config.definitions import TOPIC
 from ottla.testing.loop_thread import LoopThread
 from ottla.testing.settings import Setting, properties
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from ottla.model.config.misspelt import similar
+from ottla.server.config.misspelt import similar
 
 Setting = str | int | float
 """Also True and False, which are integers in Python."""

@@ -7,8 +7,8 @@ from contextlib import contextmanager
 from datetime import timedelta
 from typing import Any, Final, Self
 
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.topic import Key, Value
-from ottla.link.consumer.record import RawRecord
 from ottla.sim.streams.deployment import Deployment
 from ottla.sim.world import SimWorld
 from ottla.streams.app import App
@@ -16,7 +16,7 @@ from ottla.streams.dsl import GlobalTable, Table, check_is_table
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.views import StoreView
 from ottla.streams.results import Output
-from ottla.streams.test_driver import Driver
+from ottla.streams.topology_test_driver import Driver
 from ottla.streams.windows import milliseconds
 
 _MUTED_LOGGERS: Final = ("kafka", "org.apache.kafka", "ottla.server", "ottla.coordinators", "ottla.client")

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from ottla.client.consuming import membership
-from ottla.groups.offsets.commit import CommitOffsets
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.protocol.ids import TopicPartition
+from ottla.server.core.groups.offsets.commit import CommitOffsets
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER_CHAIN, NODE_CHAIN
 from tests.sim.planted.planting import Plant, PlantedBug, instead

@@ -4,15 +4,15 @@ from collections.abc import Iterable
 from typing import Any
 
 from ottla.client.consuming.membership import Membership
-from ottla.link.consumer.fetch_session import FetchSession
-from ottla.link.consumer.fetched import FetchedPartition
-from ottla.link.consumer.fetcher import Fetcher
-from ottla.link.producer import producer
-from ottla.link.producer.batch import Batch
-from ottla.link.producer.partition_queue import PartitionQueue
-from ottla.link.producer.producer import ProducerCore, Written
-from ottla.link.producer.transactions import Transactions
-from ottla.model.ids import TopicPartition
+from ottla.client.core.consumer.fetch_session import FetchSession
+from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.client.core.consumer.fetcher import Fetcher
+from ottla.client.core.producer import producer
+from ottla.client.core.producer.batch import Batch
+from ottla.client.core.producer.partition_queue import PartitionQueue
+from ottla.client.core.producer.producer import ProducerCore, Written
+from ottla.client.core.producer.transactions import Transactions
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER, TRANSACTIONS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
@@ -102,7 +102,7 @@ def _committed_offsets_are_ignored() -> Plant:
 
 
 def _the_leader_of_a_group_assigns_everything_to_everyone() -> Plant:
-    from ottla.link.consumer import classic_member
+    from ottla.client.core.consumer import classic_member
 
     def assign(members: list[Any], partitions: dict[str, int]) -> Any:
         everything = [TopicPartition(topic, at) for topic, count in partitions.items() for at in range(count)]

@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from ottla.controller.partition_change import PartitionChangeBuilder
-from ottla.metadata import topics
-from ottla.metadata.loader import MetadataLoader
-from ottla.metadata.partitions import merged
+from ottla.server.core.controller.partition_change import PartitionChangeBuilder
+from ottla.server.core.metadata import topics
+from ottla.server.core.metadata.loader import MetadataLoader
+from ottla.server.core.metadata.partitions import merged
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER
 from tests.sim.planted.planting import Plant, PlantedBug, instead

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from ottla.log.segment import Segment
-from ottla.replication.fetch_sessions import FetchResult
-from ottla.runtime.partitions.fetching import PendingFetch
+from ottla.server.core.log.segment import Segment
+from ottla.server.core.replication.fetch_sessions import FetchResult
+from ottla.server.runtime.partitions.fetching import PendingFetch
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 

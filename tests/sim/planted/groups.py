@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from typing import Any
 
-from ottla.groups.classic import rebalance
-from ottla.groups.state import GroupsState
-from ottla.groups.types.classic import ClassicGroup
-from ottla.records.batch import BatchHeader
-from ottla.records.records import Record
-from ottla.runtime.coordinators.coordinator_log import CoordinatorLog
-from ottla.runtime.coordinators.loading import Loading
+from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.records import Record
+from ottla.server.core.groups.classic import rebalance
+from ottla.server.core.groups.state import GroupsState
+from ottla.server.core.groups.types.classic import ClassicGroup
+from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
+from ottla.server.runtime.coordinators.loading import Loading
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 

@@ -2,9 +2,9 @@
 
 from collections import OrderedDict
 
-from ottla.groups.classic.rebalance import SessionExpired
-from ottla.replication.fetch_sessions import FetchSessions
-from ottla.runtime.disk.descriptors import Descriptors
+from ottla.server.core.groups.classic.rebalance import SessionExpired
+from ottla.server.core.replication.fetch_sessions import FetchSessions
+from ottla.server.runtime.disk.descriptors import Descriptors
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 

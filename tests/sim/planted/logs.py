@@ -3,18 +3,18 @@
 from collections.abc import Generator
 from typing import Any
 
-from ottla.log import loading, partition_log, producer_rules, recovery
-from ottla.log.batch_filter import BatchFilter
-from ottla.log.flushing import Flushing
-from ottla.log.leader_epochs import LeaderEpochs
-from ottla.log.offset_index import OffsetIndex
-from ottla.log.partition_log import PartitionLog
-from ottla.log.producer_log import ProducerLog
-from ottla.log.producer_state import ProducerState
-from ottla.log.readable_log import ReadableLog
-from ottla.log.segment import Segment
-from ottla.records import batch
-from ottla.records.batch import BatchHeader
+from ottla.protocol.records import batch
+from ottla.protocol.records.batch import BatchHeader
+from ottla.server.core.log import loading, partition_log, producer_rules, recovery
+from ottla.server.core.log.batch_filter import BatchFilter
+from ottla.server.core.log.flushing import Flushing
+from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.offset_index import OffsetIndex
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producer_log import ProducerLog
+from ottla.server.core.log.producer_state import ProducerState
+from ottla.server.core.log.readable_log import ReadableLog
+from ottla.server.core.log.segment import Segment
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from ottla.runtime.quorum.metadata_log import MetadataLog
+from ottla.server.runtime.quorum.metadata_log import MetadataLog
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 

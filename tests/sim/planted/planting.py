@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from typing import Any, NamedTuple
 
-from ottla.runtime.partitions import partition
+from ottla.server.runtime.partitions import partition
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.worlds import NODE, Run
 

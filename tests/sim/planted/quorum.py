@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from ottla.raft.election import EpochElection
-from ottla.raft.replica import Replica
-from ottla.raft.roles.leader import Leader
-from ottla.raft.rpcs import vote
+from ottla.server.core.raft.election import EpochElection
+from ottla.server.core.raft.replica import Replica
+from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.core.raft.rpcs import vote
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER
 from tests.sim.planted.planting import Plant, PlantedBug, instead

@@ -2,17 +2,17 @@
 
 from typing import Any
 
-from ottla.log.partition_log import Appended, PartitionLog
-from ottla.log.producer_state import Staged
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import LeaderEpoch, Offset
-from ottla.model.now import Now
-from ottla.records.batch import batches
-from ottla.replication import fetch_plan
-from ottla.replication.ack_waiters import AckWaiters
-from ottla.replication.follower import FollowerReplica
-from ottla.replication.leader import LeaderReplica, ProposeIsr
-from ottla.runtime.coordinators.coordinator_log import CoordinatorLog
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import LeaderEpoch, Offset
+from ottla.protocol.now import Now
+from ottla.protocol.records.batch import batches
+from ottla.server.core.log.partition_log import Appended, PartitionLog
+from ottla.server.core.log.producer_state import Staged
+from ottla.server.core.replication import fetch_plan
+from ottla.server.core.replication.ack_waiters import AckWaiters
+from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr
+from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead, unannounced

@@ -1,9 +1,9 @@
 """Bugs in advancing the high watermark and waking waiting requests."""
 
-from ottla.model.ids import Offset
-from ottla.model.now import Now
-from ottla.replication.leader import LeaderReplica
-from ottla.runtime.partitions.partition import Partition
+from ottla.protocol.ids import Offset
+from ottla.protocol.now import Now
+from ottla.server.core.replication.leader import LeaderReplica
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 

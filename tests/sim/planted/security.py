@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from ottla.security.authorizer import StandardAuthorizer
-from ottla.security.sasl.login import SaslLogin
-from ottla.server.throttling import Throttling
+from ottla.server.core.security.authorizer import StandardAuthorizer
+from ottla.server.core.security.sasl.login import SaslLogin
+from ottla.server.requests.throttling import Throttling
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import SECURITY
 from tests.sim.planted.planting import Plant, PlantedBug, instead

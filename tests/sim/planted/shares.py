@@ -3,14 +3,14 @@
 from collections.abc import Iterable
 from typing import Any
 
-from ottla.machine.deferred import Deferred, settled
-from ottla.records.batch import BatchHeader
-from ottla.records.records import Record
-from ottla.runtime.coordinators.loading import Loading
-from ottla.runtime.shares import share_partition_leader
-from ottla.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
-from ottla.shares.record_state import RecordState, StateBatch
-from ottla.shares.share_partition import DeliverySettings, SharePartition, StateWrite
+from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.records import Record
+from ottla.server.core.shares.record_state import RecordState, StateBatch
+from ottla.server.core.shares.share_partition import DeliverySettings, SharePartition, StateWrite
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.runtime.coordinators.loading import Loading
+from ottla.server.runtime.shares import share_partition_leader
+from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import SHARES
 from tests.sim.planted.planting import Plant, PlantedBug, instead

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from ottla.client import Consumer, Producer
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
 from ottla.sim.streams.process import SESSION_S, ProcessFault, SimProcess

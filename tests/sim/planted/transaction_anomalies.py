@@ -3,21 +3,21 @@
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from ottla.log.origin import Origin
-from ottla.log.partition_log import PartitionLog
-from ottla.log.producer_entry import NO_OFFSET
-from ottla.log.producer_state import Staged
-from ottla.model.errors import ErrorCode
+from ottla.protocol.errors import ErrorCode
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producer_entry import NO_OFFSET
+from ottla.server.core.log.producer_state import Staged
+from ottla.server.core.transactions import timeouts
+from ottla.server.core.transactions.context import TransactionsContext
+from ottla.server.core.transactions.end_transaction import EndTransaction, _prepare
+from ottla.server.core.transactions.init_producer_id import InitializedProducer, InitProducerId
+from ottla.server.core.transactions.machine import TransactionMachine
+from ottla.server.core.transactions.records import decode_record
+from ottla.server.core.transactions.state import TransactionsState
+from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER, TRANSACTIONS
-from ottla.transactions import timeouts
-from ottla.transactions.context import TransactionsContext
-from ottla.transactions.end_transaction import EndTransaction, _prepare
-from ottla.transactions.init_producer_id import InitializedProducer, InitProducerId
-from ottla.transactions.machine import TransactionMachine
-from ottla.transactions.records import decode_record
-from ottla.transactions.state import TransactionsState
-from ottla.transactions.transaction_metadata import Status, TransactionMetadata
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 
 

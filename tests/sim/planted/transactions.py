@@ -3,26 +3,26 @@
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from ottla.groups import apply as groups_apply
-from ottla.groups.offsets.commit import CommitOffsets
-from ottla.groups.state import GroupsState
-from ottla.log import producer_rules, producer_state
-from ottla.log.producer_entry import ProducerEntry
-from ottla.log.readable_log import ReadableLog
-from ottla.log.transaction_index import TransactionIndex
-from ottla.machine.deferred import Deferred, settled
-from ottla.model.ids import TopicPartition
-from ottla.runtime.coordinators import marker_writer
-from ottla.runtime.coordinators.coordinator_log import CoordinatorLog
-from ottla.runtime.coordinators.marker_writer import MarkerWriter
-from ottla.runtime.peers.transaction_markers import EndingTransaction, TransactionMarkers
-from ottla.runtime.peers.transaction_verifier import Errors, TransactionVerifier
+from ottla.protocol.ids import TopicPartition
+from ottla.server.core.groups import apply as groups_apply
+from ottla.server.core.groups.offsets.commit import CommitOffsets
+from ottla.server.core.groups.state import GroupsState
+from ottla.server.core.log import producer_rules, producer_state
+from ottla.server.core.log.producer_entry import ProducerEntry
+from ottla.server.core.log.readable_log import ReadableLog
+from ottla.server.core.log.transaction_index import TransactionIndex
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.transactions import add_partitions, machine
+from ottla.server.core.transactions.context import TransactionsContext
+from ottla.server.core.transactions.end_transaction import MarkersWritten
+from ottla.server.core.transactions.transaction_metadata import TransactionMetadata
+from ottla.server.runtime.coordinators import marker_writer
+from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
+from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
+from ottla.server.runtime.peers.transaction_markers import EndingTransaction, TransactionMarkers
+from ottla.server.runtime.peers.transaction_verifier import Errors, TransactionVerifier
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER, TRANSACTIONS
-from ottla.transactions import add_partitions, machine
-from ottla.transactions.context import TransactionsContext
-from ottla.transactions.end_transaction import MarkersWritten
-from ottla.transactions.transaction_metadata import TransactionMetadata
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead, unannounced
 
 _markers = machine._markers

@@ -8,10 +8,10 @@ from collections.abc import Iterable
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.oracle.apache_kafka import KAFKA_LIB, jars
 from tests.streams.comparison.inputs import RECORDED_INPUTS, Input
 from tests.streams.comparison.outputs import RECORDED
 from tests.streams.comparison.topologies import TOPOLOGIES
+from tests.support.oracle.apache_kafka import KAFKA_LIB, jars
 
 _PROGRAM = Path(__file__).parent / "Topologies.java"
 _FLAGS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx400m")

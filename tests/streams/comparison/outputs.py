@@ -6,7 +6,7 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
-from ottla.link.consumer.record import RawRecord
+from ottla.client.core.consumer.record import RawRecord
 from ottla.streams import App, TopologyTestDriver
 from tests.streams.comparison.inputs import Input
 from tests.streams.comparison.topologies import LEFT, RIGHT, TOPOLOGIES

@@ -5,19 +5,19 @@ from collections.abc import Mapping, Sequence
 
 from ottla.cli.cluster_overview.lost_quorum import nodes_without_quorum
 from ottla.cli.cluster_overview.state import ClusterState, NodeState
-from ottla.cli.topic.describe import described_topics
+from ottla.cli.kafka.topics.describe import described_topics
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.link.admin.cluster import DescribedCluster, describe_cluster
-from ottla.link.admin.configs import describe_configs
-from ottla.link.admin.offsets import LATEST, list_offsets
-from ottla.link.admin.quorum import DescribedQuorum, describe_quorum
-from ottla.link.admin.reassignments import list_reassignments
-from ottla.link.admin.topics import DescribedPartition, list_topics
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.wire.messages.describe_quorum_response import ReplicaState
+from ottla.client.core.admin.cluster import DescribedCluster, describe_cluster
+from ottla.client.core.admin.configs import describe_configs
+from ottla.client.core.admin.offsets import LATEST, list_offsets
+from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
+from ottla.client.core.admin.reassignments import list_reassignments
+from ottla.client.core.admin.topics import DescribedPartition, list_topics
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.describe_quorum_response import ReplicaState
 
 _BROKER_TIMEOUT_MS = 2_000
 """Limit for the response of each broker, some of which may be down."""

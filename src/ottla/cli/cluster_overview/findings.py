@@ -5,7 +5,7 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from ottla.cli.cluster_overview.state import ClusterState, NodeState, shown
-from ottla.node.ottla_command import ottla_command
+from ottla.server.node.ottla_command import ottla_command
 
 _METADATA_LATE_MS = 10_000
 

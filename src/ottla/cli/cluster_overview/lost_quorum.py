@@ -6,19 +6,19 @@ from collections.abc import Iterable, Sequence
 from ottla.cli.cluster_overview.state import NodeState
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.dial.channel import Channel, Disconnected
-from ottla.link.admin.cluster import CONTROLLERS, describe_cluster
-from ottla.link.admin.configs import describe_configs
-from ottla.link.cluster_view import NodeAddress
-from ottla.model.config.addresses import (
+from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
+from ottla.client.core.admin.configs import describe_configs
+from ottla.client.core.cluster_view import NodeAddress
+from ottla.net.channel import Channel, Disconnected
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError
+from ottla.server.config.addresses import (
     QUORUM_BOOTSTRAP_SERVERS,
     QUORUM_VOTERS,
     HostPort,
     quorum_bootstrap_servers,
     quorum_voters,
 )
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError
 
 _TIMEOUT_S = 2.0
 

@@ -4,7 +4,7 @@ from typing import Any, Final
 
 from ottla.cli.cluster_overview.findings import Finding, Severity, findings
 from ottla.cli.cluster_overview.state import ClusterState, NodeState
-from ottla.cli.overview.table import Colour, Paint, table
+from ottla.cli.shared.overview.table import Colour, Paint, table
 
 _TITLES: Final = ("NODE", "ROLES", "ADDRESS", "STATE", "LEADS", "REPLICAS", "LAG", "METADATA LAG")
 _COLOURS: Final = {

@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ottla.link.admin.topics import DescribedPartition
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.topics import DescribedPartition
+from ottla.protocol.ids import TopicPartition
 
 
 class NodeState(NamedTuple):

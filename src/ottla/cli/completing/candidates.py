@@ -8,15 +8,15 @@ from collections.abc import Awaitable, Callable, Iterable
 from contextlib import redirect_stderr, redirect_stdout
 from typing import Final
 
-from ottla.cli.help import commands
+from ottla.cli.commands.help import commands
 from ottla.cli.main import run
-from ottla.cli.overview.options import ADDRESS
-from ottla.cli.tools.session import with_admin
+from ottla.cli.shared.overview.options import ADDRESS
+from ottla.cli.shared.session import with_admin
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.topics import list_topics
 from ottla.client.groups import NodesUnknown, all_groups
-from ottla.link.admin.topics import list_topics
-from ottla.model.errors import ApiError
+from ottla.protocol.errors import ApiError
 
 _OPTION: Final = re.compile(r"(?<![\w-])--[a-z][\w.-]*")
 _PATIENCE_S: Final = 1.0

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from ottla.node.config_files import environment_lines
-from ottla.node.storage.properties_file import parse_properties
+from ottla.server.node.config_files import environment_lines
+from ottla.server.node.storage.properties_file import parse_properties
 
 
 class PropertiesFiles(NamedTuple):

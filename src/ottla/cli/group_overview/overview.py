@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from ottla.cli.group_overview.progress import GroupProgress, Groups
-from ottla.cli.overview.table import Colour, Paint, duration_text, table
-from ottla.link.admin.groups import GroupState
+from ottla.cli.shared.overview.table import Colour, Paint, duration_text, table
+from ottla.client.core.admin.groups import GroupState
 
 
 def screen(state: Groups, paint: Paint) -> list[str]:

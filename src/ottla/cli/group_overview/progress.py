@@ -4,21 +4,21 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from ottla.cli.overview.command import NotFound
+from ottla.cli.shared.overview.command import NotFound
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.groups import GroupListing, GroupType, NotAConsumerGroup
+from ottla.client.core.admin.offsets import LATEST
+from ottla.client.core.admin.record_times import record_time
+from ottla.client.core.admin.share_groups import describe_share_group, fetch_share_offsets
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.groups import all_groups, described_group
 from ottla.client.offsets import find_offsets
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.link.admin.groups import GroupListing, GroupType, NotAConsumerGroup
-from ottla.link.admin.offsets import LATEST
-from ottla.link.admin.record_times import record_time
-from ottla.link.admin.share_groups import describe_share_group, fetch_share_offsets
-from ottla.link.admin.streams_groups import describe_streams_group
-from ottla.link.cluster_view import NO_LEADER
-from ottla.model.errors import ErrorCode, KafkaError
-from ottla.model.ids import TopicPartition
-from ottla.node.ottla_command import ottla_command
-from ottla.runtime.loop.clock import Clock
+from ottla.protocol.errors import ErrorCode, KafkaError
+from ottla.protocol.ids import TopicPartition
+from ottla.server.node.ottla_command import ottla_command
+from ottla.server.runtime.loop.clock import Clock
 
 
 class Reader(NamedTuple):

@@ -5,7 +5,7 @@ from typing import Self
 from ottla.client import admin
 from ottla.client.blocking.calling import Blocking, waiting
 from ottla.client.configured_by import configured_by
-from ottla.link.settings import ClientSettings
+from ottla.net.settings import ClientSettings
 
 
 class Admin(Blocking[admin.Admin]):

@@ -12,11 +12,11 @@ from ottla.client.blocking.producer import Producer
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consumer import Topics
 from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.core.consumer.settings import EARLIEST, LATEST, ConsumerSettings
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.topic import Key, Value
-from ottla.link.consumer.record import ConsumerRecord
-from ottla.link.consumer.settings import EARLIEST, LATEST, ConsumerSettings
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 
 
 class Consumer(Blocking[consumer.Consumer[Key, Value]], Generic[Key, Value]):

@@ -10,8 +10,8 @@ from typing import Any, Concatenate, ParamSpec, Self
 from ottla.client import producer
 from ottla.client.blocking.calling import Blocking, Caller, plain, waiting
 from ottla.client.configured_by import configured_by
+from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.producing.deliveries import EarlierRecordFailed
-from ottla.link.producer.settings import ProducerSettings
 
 P = ParamSpec("P")
 _CALLS_MAX = 10_000

@@ -6,12 +6,12 @@ from typing import Generic, Self
 from ottla.client import share_consumer
 from ottla.client.blocking.calling import Blocking, plain, waiting
 from ottla.client.configured_by import reading_configured_by
+from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.core.consumer.share_session import Acknowledgement
+from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.share_consumer import AcknowledgedOffsets, Topics
 from ottla.client.topic import Key, Value
-from ottla.link.consumer.record import ConsumerRecord
-from ottla.link.consumer.share_session import Acknowledgement
-from ottla.link.consumer.share_settings import ShareConsumerSettings
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 
 _OnAcknowledged = Callable[[Sequence[AcknowledgedOffsets]], None]
 

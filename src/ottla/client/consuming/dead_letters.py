@@ -3,8 +3,8 @@
 import logging
 from typing import Any
 
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.producer import Producer
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
 
 _log = logging.getLogger("ottla.client")
 

@@ -8,16 +8,16 @@ from typing import Any
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.record_stream import RecordStream
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.admin.offsets import list_offsets
+from ottla.client.core.call import Node, RetriableError
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.fetcher import Fetch, Fetcher
+from ottla.client.core.consumer.settings import LATEST, ConsumerSettings
 from ottla.client.ports import current_ports
-from ottla.dial.channel import Disconnected
-from ottla.link.admin.committed_offsets import CommittedOffset
-from ottla.link.admin.offsets import list_offsets
-from ottla.link.call import Node, RetriableError
-from ottla.link.cluster_view import NO_LEADER
-from ottla.link.consumer.fetcher import Fetch, Fetcher
-from ottla.link.consumer.settings import LATEST, ConsumerSettings
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 
 
 class Fetching:

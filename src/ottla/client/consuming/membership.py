@@ -10,13 +10,11 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.fetching import Fetching
 from ottla.client.consuming.record_stream import Positions, RecordStream
-from ottla.client.ports import current_ports
-from ottla.dial.channel import Disconnected
-from ottla.link.admin.committed_offsets import commit_offsets, fetch_offsets
-from ottla.link.call import Coordinator, RetriableError
-from ottla.link.consumer.classic_member import ClassicMember
-from ottla.link.consumer.consumer_member import ConsumerMember
-from ottla.link.consumer.membership_events import (
+from ottla.client.core.admin.committed_offsets import commit_offsets, fetch_offsets
+from ottla.client.core.call import Coordinator, RetriableError
+from ottla.client.core.consumer.classic_member import ClassicMember
+from ottla.client.core.consumer.consumer_member import ConsumerMember
+from ottla.client.core.consumer.membership_events import (
     Assigned,
     AssignmentDue,
     CoordinatorLost,
@@ -24,13 +22,15 @@ from ottla.link.consumer.membership_events import (
     MemberEvent,
     Revoked,
 )
-from ottla.link.consumer.settings import ConsumerSettings
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.model.uuid import uuid_text
-from ottla.wire.message import Message
-from ottla.wire.messages.join_group_request import JoinGroupRequest
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.client.ports import current_ports
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import uuid_text
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest
 
 _JOIN_EXTRA_MS = 5_000
 """Added to the rebalance timeout for JoinGroup requests, like in Kafka's clients."""

@@ -11,8 +11,8 @@ from typing import Generic, TypeVar
 
 from ottla.client.consuming.dead_letters import DeadLetters, described
 from ottla.client.consuming.record_stream import RawStream
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.topic import Deserialize, decode
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")

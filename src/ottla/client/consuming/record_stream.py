@@ -7,15 +7,15 @@ from itertools import islice
 from operator import itemgetter
 from typing import Any, Generic, Self, TypeVar, cast
 
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.client.core.consumer.fetcher import Fetcher
+from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.core.telemetry.metrics import ClientMetrics
 from ottla.client.topic import Deserialize, SchemaMissing, UndecodableRecord
-from ottla.link.admin.committed_offsets import CommittedOffset
-from ottla.link.consumer.fetched import FetchedPartition
-from ottla.link.consumer.fetcher import Fetcher
-from ottla.link.consumer.record import ConsumerRecord
-from ottla.link.telemetry.metrics import ClientMetrics
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.records.invalid_record import (
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.invalid_record import (
     CorruptBatch,
     InvalidRecord,
     UnsupportedBatchFormat,

@@ -10,11 +10,11 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.fetching import Fetching
 from ottla.client.consuming.membership import Membership
-from ottla.link.consumer.fetcher import Fetcher
-from ottla.link.consumer.settings import ConsumerSettings
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.model.topics import is_internal
+from ottla.client.core.consumer.fetcher import Fetcher
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import is_internal
 
 _log = logging.getLogger("ottla.client")
 _NO_ACCESS = {

@@ -9,11 +9,11 @@ from typing import Generic
 
 from ottla.client.consuming.dead_letters import DeadLetters, described
 from ottla.client.consuming.record_stream import RawStream
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.producer import Producer
 from ottla.client.topic import Deserialize, Key, UndecodableRecord, Value, decode
-from ottla.link.consumer.record import ConsumerRecord, RawRecord
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 
 _log = logging.getLogger("ottla.client")
 _TRANSACTION_S = 0.1

@@ -3,17 +3,17 @@
 import asyncio
 from collections.abc import Sequence
 
+from ottla.client.core.producer.batch import Batch, record_size
+from ottla.client.core.producer.partition_queue import PartitionQueue
+from ottla.client.core.producer.producer import ProducerCore
+from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.ports import current_ports
 from ottla.client.producing.deliveries import Deliveries
 from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.sending import Sending
-from ottla.link.producer.batch import Batch, record_size
-from ottla.link.producer.partition_queue import PartitionQueue
-from ottla.link.producer.producer import ProducerCore
-from ottla.link.producer.settings import ProducerSettings
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.records.batch import HEADER_SIZE
-from ottla.records.records import Header
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.records.batch import HEADER_SIZE
+from ottla.protocol.records.records import Header
 
 _RECORD_OVERHEAD = 34
 """Upper bound for a record's fields besides its content, with the sizes of key, value and headers."""

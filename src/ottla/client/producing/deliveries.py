@@ -5,8 +5,8 @@ import logging
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from ottla.link.producer.producer import Failed, Outcome
-from ottla.model.errors import ApiError
+from ottla.client.core.producer.producer import Failed, Outcome
+from ottla.protocol.errors import ApiError
 
 _log = logging.getLogger("ottla.client")
 

@@ -7,14 +7,14 @@ from collections.abc import Iterable, Sequence
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.producer.partition_queue import PartitionQueue
+from ottla.client.core.producer.partitioner import Partitioner
+from ottla.client.core.producer.producer import ProducerCore
+from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.ports import current_ports
-from ottla.link.cluster_view import NO_LEADER
-from ottla.link.producer.partition_queue import PartitionQueue
-from ottla.link.producer.partitioner import Partitioner
-from ottla.link.producer.producer import ProducerCore
-from ottla.link.producer.settings import ProducerSettings
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 
 _NO_SUCH_TOPIC = {
     ErrorCode.INVALID_TOPIC_EXCEPTION: "Invalid topics",

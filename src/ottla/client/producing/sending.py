@@ -5,18 +5,18 @@ from functools import partial
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.client.core.call import ANYONE, Call, Node, RetriableError, raise_error
+from ottla.client.core.producer.producer import ProducerCore, Send
+from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.producing.deliveries import Deliveries
 from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.transactions import TransactionCalls
-from ottla.dial.channel import Disconnected
-from ottla.link.call import ANYONE, Call, Node, RetriableError, raise_error
-from ottla.link.producer.producer import ProducerCore, Send
-from ottla.link.producer.settings import ProducerSettings
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.records.compression import Codec
-from ottla.wire.messages.init_producer_id_request import InitProducerIdRequest
-from ottla.wire.messages.init_producer_id_response import InitProducerIdResponse
-from ottla.wire.messages.produce_response import ProduceResponse
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.records.compression import Codec
+from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
+from ottla.protocol.wire.messages.init_producer_id_response import InitProducerIdResponse
+from ottla.protocol.wire.messages.produce_response import ProduceResponse
 
 _TRANSACTION_TIMEOUT_NONE = 2_147_483_647
 

@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Mapping
 
 from ottla.client.cluster import Cluster
-from ottla.link.admin.committed_offsets import CommittedOffset
-from ottla.link.call import ANYONE
-from ottla.link.producer.producer import ProducerCore
-from ottla.link.producer.transactions import ConsumerGroupMetadata, Transactions
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.call import ANYONE
+from ottla.client.core.producer.producer import ProducerCore
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
+from ottla.protocol.ids import TopicPartition
 
 
 class TransactionCalls:

@@ -9,7 +9,7 @@ from google.protobuf.message import DecodeError, Message
 from ottla.client.schemas.registered import RegisteredSerde
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.servers import Schema
-from ottla.wire.primitives import put_varint
+from ottla.protocol.wire.primitives import put_varint
 
 M = TypeVar("M", bound=Message)
 

@@ -6,7 +6,7 @@ Each topic is one level. The keys are 0, 1, 2 and so on, and key n is in partiti
 from typing import Any, Final
 
 from ottla.client import Consumer
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.polling import end_offset
 from ottla.sim.invariants import Invariant, Violation
 

@@ -7,10 +7,10 @@ from typing import Any, Final
 
 from ottla.client import Consumer, Producer
 from ottla.client.attempt import CallTimedOut
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.ports import PORTS, current_ports
-from ottla.dial.channel import Disconnected
-from ottla.link.consumer.record import RawRecord
-from ottla.model.errors import ApiError
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError
 from ottla.sim.chain.levels import LEVELS
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.loop import context_of

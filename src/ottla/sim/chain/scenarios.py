@@ -2,8 +2,8 @@
 
 from typing import Any, Final
 
-from ottla.link.admin.topics import create_topic
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.topics import create_topic
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.chain.levels import LEVELS, PARTITIONS
 from ottla.sim.chain.member import BROKER_SETTINGS
 from ottla.sim.chain.workload import Chain

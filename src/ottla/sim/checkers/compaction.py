@@ -1,7 +1,7 @@
 """Compacted logs: the newest record of every key is kept at its offset, tombstones for a while."""
 
-from ottla.log.partition_log import PartitionLog
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
+from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.checkers.durability import records_of
 from ottla.sim.history import PartitionHistory, short
 from ottla.sim.invariants import Invariant, Violation

@@ -1,9 +1,9 @@
 """Durability on one node: every acknowledged or read record is in the log at its offset."""
 
-from ottla.log.partition_log import PartitionLog
-from ottla.model.ids import TopicPartition
-from ottla.records.batch import batches
-from ottla.records.records import Record, records
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import batches
+from ottla.protocol.records.records import Record, records
+from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.checkers.logs import log_bytes
 from ottla.sim.history import PartitionHistory, short
 from ottla.sim.invariants import Invariant, Violation

@@ -8,7 +8,7 @@ records and offsets were not committed together.
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant, Violation
 
 

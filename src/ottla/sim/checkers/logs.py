@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from ottla.log.partition_log import PartitionLog
-from ottla.records.batch import BatchHeader, batches, validate
-from ottla.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.batch import BatchHeader, batches, validate
+from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.invariants import Invariant, Violation
 
 _SEQUENCES = 1 << 31

@@ -3,18 +3,18 @@
 from collections.abc import Generator
 from typing import Any
 
-from ottla.log.checkpoints import LOG_STARTS, RECOVERY_POINTS, read_offsets
-from ottla.log.config import LogConfig
-from ottla.log.folder_names import parse_folder_name
-from ottla.log.loading import open_log
-from ottla.log.partition_log import PartitionLog
-from ottla.log.segment_files import DELETED
-from ottla.model.ids import TopicPartition
-from ottla.model.topics import METADATA_TOPIC
-from ottla.node.config_settings import metadata_log_config
-from ottla.raft.snapshot_recovery import InconsistentSnapshots
-from ottla.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
-from ottla.runtime.quorum.metadata_log import MetadataLog
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.topics import METADATA_TOPIC
+from ottla.server.core.log.checkpoints import LOG_STARTS, RECOVERY_POINTS, read_offsets
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.folder_names import parse_folder_name
+from ottla.server.core.log.loading import open_log
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.segment_files import DELETED
+from ottla.server.core.raft.snapshot_recovery import InconsistentSnapshots
+from ottla.server.node.config_settings import metadata_log_config
+from ottla.server.runtime.quorum.metadata_log import MetadataLog
 from ottla.sim.disk import SimDisk
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine

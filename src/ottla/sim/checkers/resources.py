@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from ottla.groups.types.classic import ClassicGroup
-from ottla.model.topics import is_internal
-from ottla.server.broker import Broker
+from ottla.protocol.topics import is_internal
+from ottla.server.core.groups.types.classic import ClassicGroup
+from ottla.server.requests.broker import Broker
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import OPEN_FILES_MAX

@@ -1,8 +1,8 @@
 """Checks of a whole running node: its topics and all its logs."""
 
-from ottla.node.node import Node
-from ottla.runtime.partitions.partitions import Partitions
-from ottla.server.broker import Broker
+from ottla.server.node.node import Node
+from ottla.server.requests.broker import Broker
+from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.sim.checkers.compaction import check_compacted
 from ottla.sim.checkers.durability import check_survival
 from ottla.sim.checkers.logs import check_log

@@ -8,9 +8,9 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import NamedTuple
 
-from ottla.model.ids import TopicPartition
-from ottla.records.batch import HEADER_SIZE
-from ottla.runtime.partitions.partition import Partition
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import HEADER_SIZE
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.logs import check_log
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.isr_checker import newest_image

@@ -3,10 +3,10 @@
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from ottla.model.ids import TopicPartition
-from ottla.records.batch import BatchHeader
-from ottla.records.control import end_transaction
-from ottla.records.records import Record, records
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.control import end_transaction
+from ottla.protocol.records.records import Record, records
 from ottla.sim.invariants import Invariant, Violation
 
 

@@ -5,8 +5,8 @@ from functools import partial
 from typing import Any
 
 from ottla.client import Producer, RecordMetadata
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.delivery import DeliveryChecker, Sent
 from ottla.sim.world import SimWorld
 

@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from ottla.client.consumer import Consumer
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.polling import end_offset, next_record
 
 DEAD_LETTERS: Final = tuple(TopicPartition("dlq.orders", index) for index in range(2))

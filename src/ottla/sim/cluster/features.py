@@ -4,7 +4,7 @@ import asyncio
 from typing import Final
 
 from ottla.client.cluster import Cluster
-from ottla.link.admin.features import Direction, update_features
+from ottla.client.core.admin.features import Direction, update_features
 
 _PAUSE_S: Final = 0.2
 

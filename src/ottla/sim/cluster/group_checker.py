@@ -7,9 +7,9 @@ It still returns old offsets, as Apache Kafka's does. Such responses are not che
 from collections.abc import Callable, Iterable
 
 from ottla.client.cluster import Cluster
-from ottla.dial.channel import Disconnected
-from ottla.link.call import Coordinator, RetriableError
-from ottla.model.ids import TopicPartition
+from ottla.client.core.call import Coordinator, RetriableError
+from ottla.net.channel import Disconnected
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.register import Register
 from ottla.sim.invariants import Invariant, Violation
 

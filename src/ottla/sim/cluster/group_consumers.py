@@ -7,8 +7,8 @@ from typing import Any, Literal
 from ottla.client import RebalanceListener
 from ottla.client.attempt import CallTimedOut
 from ottla.client.consumer import Consumer
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.cluster.group_checker import GROUP, GroupChecker
 from ottla.sim.cluster.members import REQUEST_TIMEOUT_S

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ottla.metadata.image import MetadataImage
-from ottla.raft.roles.leader import Leader
-from ottla.replication.leader import LeaderReplica
-from ottla.runtime.partitions.partition import Partition
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.core.replication.leader import LeaderReplica
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.whole_node import broker_of
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine

@@ -3,7 +3,7 @@
 from typing import Any
 
 from ottla.client.consumer import Consumer
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.exactly_once import Ledger, Place
 from ottla.sim.cluster.polling import end_offset, next_record
 from ottla.sim.cluster.transferring import LEDGER

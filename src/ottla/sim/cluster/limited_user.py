@@ -4,20 +4,24 @@ import asyncio
 from random import Random
 from typing import Any, Final
 
-from ottla.dial.channel import Channel, Disconnected
-from ottla.dial.security import Security
-from ottla.link.sasl.plain import Plain
-from ottla.metadata.acls import AclsImage
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.records.batch_builder import build_batch
-from ottla.records.records import Record
+from ottla.net.channel import Channel, Disconnected
+from ottla.net.sasl.plain import Plain
+from ottla.net.security import Security
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from ottla.server.core.metadata.acls import AclsImage
 from ottla.sim.checkers.delivery import DeliveryChecker, Sent
 from ottla.sim.cluster.members import CLIENT_PORT, REQUEST_TIMEOUT_S
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine
-from ottla.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from ottla.wire.messages.produce_request import PartitionProduceData, ProduceRequest, TopicProduceData
 
 FAST, SLOW = "fast", "slow"
 """Users, whose passwords are their names. Only the fast one has a quota, so only the slow one takes the fast

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
-from ottla.model.ids import TopicPartition
-from ottla.runtime.partitions.partition import Partition
+from ottla.protocol.ids import TopicPartition
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine

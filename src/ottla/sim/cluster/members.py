@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ottla.client.cluster import Cluster
-from ottla.link.settings import ClientSettings
-from ottla.model.uuid import uuid_text
-from ottla.node.config import NodeConfig, node_config
+from ottla.net.settings import ClientSettings
+from ottla.protocol.uuid import uuid_text
+from ottla.server.node.config import NodeConfig, node_config
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 

@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ottla.metadata.snapshot import records_of
-from ottla.node.quorum_replica import QuorumReplica
-from ottla.raft.replica import State
-from ottla.raft.roles.leader import Leader
-from ottla.raft.roles.resigned import Resigned
+from ottla.server.core.metadata.snapshot import records_of
+from ottla.server.core.raft.replica import State
+from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.core.raft.roles.resigned import Resigned
+from ottla.server.node.quorum_replica import QuorumReplica
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine
 

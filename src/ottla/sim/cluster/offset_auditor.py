@@ -5,7 +5,7 @@ from random import Random
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.link.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.sim.cluster.group_checker import GROUP, GroupChecker
 
 

@@ -5,10 +5,10 @@ from collections.abc import Callable
 from typing import Any
 
 from ottla.client.consumer import Consumer
+from ottla.client.core.consumer.settings import LATEST
 from ottla.client.offsets import find_offsets
-from ottla.link.consumer.settings import LATEST
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.cluster.ledger_reader import LedgerReader
 from ottla.sim.cluster.polling import next_record

@@ -7,10 +7,10 @@ from typing import Final
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.link.admin.acls import create_acls, delete_acls
-from ottla.model.acls import ALL_OPERATIONS, Acl, AclFilter, PatternType, PermissionType
-from ottla.model.authorization import ResourceType
-from ottla.model.errors import ApiError
+from ottla.client.core.admin.acls import create_acls, delete_acls
+from ottla.protocol.acls import ALL_OPERATIONS, Acl, AclFilter, PatternType, PermissionType
+from ottla.protocol.authorization import ResourceType
+from ottla.protocol.errors import ApiError
 
 _MEAN_PAUSE_S: Final = 1.5
 

@@ -3,11 +3,11 @@
 import asyncio
 
 from ottla.client.consumer import Consumer
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.settings import LATEST
 from ottla.client.offsets import find_offsets
-from ottla.link.consumer.record import RawRecord
-from ottla.link.consumer.settings import LATEST
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.invariants import Invariant, Violation
 

@@ -5,11 +5,11 @@ from random import Random
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.link.admin.elections import elect_leaders
-from ottla.link.admin.reassignments import alter_reassignments
-from ottla.model.election_type import ElectionType
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.elections import elect_leaders
+from ottla.client.core.admin.reassignments import alter_reassignments
+from ottla.protocol.election_type import ElectionType
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 
 _MEAN_PAUSE_S, _ELECT_MS = 3.0, 10_000
 

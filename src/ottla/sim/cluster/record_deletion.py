@@ -4,12 +4,12 @@ import asyncio
 from typing import NamedTuple, TypeVar
 
 from ottla.client.attempt import CallTimedOut
-from ottla.link.admin.configs import alter_configs
-from ottla.link.admin.records import delete_records
-from ottla.link.call import Call
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.configs import alter_configs
+from ottla.client.core.admin.records import delete_records
+from ottla.client.core.call import Call
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.isr_checker import newest_image
 from ottla.sim.cluster.log_start_checker import LogStartChecker

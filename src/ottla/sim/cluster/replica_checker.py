@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ottla.log.partition_log import PartitionLog
-from ottla.log.segment import Segment
-from ottla.model.ids import Offset
-from ottla.records.batch import BatchHeader, batches
-from ottla.runtime.partitions.partition import Partition
+from ottla.protocol.ids import Offset
+from ottla.protocol.records.batch import BatchHeader, batches
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.segment import Segment
+from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.cluster.compacted_records import CompactedRecords
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine

@@ -6,9 +6,9 @@ from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from ottla.link.admin.topics import create_topic
-from ottla.model.ids import TopicPartition
-from ottla.model.topics import GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC
+from ottla.client.core.admin.topics import create_topic
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.checkers.exactly_once import Ledger
 from ottla.sim.checkers.resources import FETCH_SESSIONS_MAX

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import Any, Final
 
-from ottla.link.admin.quotas import alter_quotas
-from ottla.model.config.authorizer_keys import STANDARD_AUTHORIZER
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.quotas import alter_quotas
+from ottla.protocol.ids import TopicPartition
+from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.sim.cluster.limited_user import FAST, QUOTA, SESSION_MS, SLOW, LimitedUser
 from ottla.sim.cluster.members import Members
 from ottla.sim.cluster.permission_churn import PermissionChurn

@@ -2,12 +2,12 @@
 
 from typing import Final
 
-from ottla.link.admin.configs import alter_configs
-from ottla.link.admin.topics import create_topic
-from ottla.model.config_resource import ConfigResource, ConfigResourceType
-from ottla.model.ids import TopicPartition
-from ottla.model.topics import SHARE_GROUP_STATE_TOPIC
-from ottla.shares.dead_letter_queue import ENABLE
+from ottla.client.core.admin.configs import alter_configs
+from ottla.client.core.admin.topics import create_topic
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import SHARE_GROUP_STATE_TOPIC
+from ottla.server.core.shares.dead_letter_queue import ENABLE
 from ottla.sim.cluster.continuous_producer import ContinuousProducer
 from ottla.sim.cluster.dead_letters import DEAD_LETTERS, GROUP_CONFIGS, read_dead_letters
 from ottla.sim.cluster.features import enable_feature

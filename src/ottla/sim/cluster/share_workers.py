@@ -8,14 +8,14 @@ from typing import Any, Final
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.share_groups import fetch_share_offsets
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.ports import PORTS, current_ports
 from ottla.client.share_consumer import AcknowledgedOffsets, ShareConsumer
-from ottla.dial.channel import Disconnected
-from ottla.link.admin.share_groups import fetch_share_offsets
-from ottla.link.consumer.record import RawRecord
-from ottla.link.consumer.share_session import Acknowledgement
-from ottla.model.errors import ApiError
-from ottla.model.ids import TopicPartition
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.cluster.dead_letters import Place
 from ottla.sim.cluster.group_checker import GROUP

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ottla.raft.roles.leader import Leader
+from ottla.server.core.raft.roles.leader import Leader
 from ottla.sim.checkers.whole_node import broker_of
 from ottla.sim.cluster.plan import Fault
 from ottla.sim.cluster.roles import ORDERS

@@ -5,9 +5,9 @@ from random import Random
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.link.admin.topics import create_topic, delete_topics
-from ottla.metadata.image import MetadataImage
-from ottla.model.errors import ApiError
+from ottla.client.core.admin.topics import create_topic, delete_topics
+from ottla.protocol.errors import ApiError
+from ottla.server.core.metadata.image import MetadataImage
 from ottla.sim.cluster.members import REQUEST_TIMEOUT_S
 from ottla.sim.invariants import Invariant, Violation
 

@@ -3,7 +3,7 @@
 from itertools import permutations
 from typing import Final
 
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.plan import Fault, Kind
 from ottla.sim.cluster.roles import Role
 from ottla.sim.cluster.scenario import Client, ClusterRun

@@ -8,12 +8,12 @@ from typing import Any
 from ottla.client import Producer, RecordMetadata
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.dial.channel import Disconnected
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.link.call import Coordinator
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.call import Coordinator
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.exactly_once import Ledger, Transaction
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.world import SimWorld

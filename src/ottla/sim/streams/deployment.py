@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import Final
 
+from ottla.client.core.admin.topics import create_topic
 from ottla.client.producer import Producer
-from ottla.link.admin.topics import create_topic
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.cluster.fault_injector import FaultInjector
 from ottla.sim.cluster.features import enable_feature

@@ -5,11 +5,11 @@ from collections.abc import Mapping
 from typing import Final
 
 from ottla.client.consumer import Consumer
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.settings import LATEST
 from ottla.client.offsets import find_offsets
-from ottla.link.admin.committed_offsets import fetch_offsets
-from ottla.link.consumer.record import RawRecord
-from ottla.link.consumer.settings import LATEST
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.members import Members
 from ottla.streams.topology import Topology
 

@@ -9,7 +9,7 @@ from itertools import product
 from typing import Any, Final
 
 from ottla.client.ports import PORTS, Ports
-from ottla.model.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.sim.loop import context_of
 from ottla.sim.streams.state_directory import SimStateDirectory
 from ottla.sim.world import SimWorld

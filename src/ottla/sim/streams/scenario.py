@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from ottla.client import Producer, Topic
 from ottla.client.consumer import Consumer
-from ottla.link.admin.topics import create_topic
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.topics import create_topic
+from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.continuous_producer import ContinuousProducer
 from ottla.sim.cluster.features import enable_feature
 from ottla.sim.cluster.group_checker import GROUP

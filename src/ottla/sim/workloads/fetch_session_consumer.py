@@ -4,14 +4,14 @@ import asyncio
 from random import Random
 from typing import Any
 
-from ottla.dial.channel import Disconnected
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.sim.client import SimClient
 from ottla.sim.history import History
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.workloads.fetched_records import check_records
-from ottla.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 
 _FETCH_VERSION = 12
 _NO_SESSION, _FIRST_EPOCH = 0, 0

@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from ottla.model.ids import TopicPartition
-from ottla.records.batch import BatchHeader, batches, validate
-from ottla.records.invalid_record import CorruptBatch
-from ottla.records.records import records
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import BatchHeader, batches, validate
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.records.records import records
 from ottla.sim.history import History
 from ottla.sim.invariants import Invariant, Violation
 

@@ -5,21 +5,21 @@ import json
 from random import Random
 from typing import Any
 
-from ottla.dial.channel import Disconnected
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.sim.client import SimClient
-from ottla.sim.history import History
-from ottla.sim.invariants import Invariant, Violation
-from ottla.wire.messages.heartbeat_request import HeartbeatRequest
-from ottla.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
-from ottla.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
-from ottla.wire.messages.offset_commit_request import (
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.heartbeat_request import HeartbeatRequest
+from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
+from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
+from ottla.protocol.wire.messages.offset_commit_request import (
     OffsetCommitRequest,
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
-from ottla.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
+from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
+from ottla.sim.client import SimClient
+from ottla.sim.history import History
+from ottla.sim.invariants import Invariant, Violation
 
 _SESSION_MS, _REBALANCE_MS = 6_000, 5_000
 _COMMIT_VERSION = 9

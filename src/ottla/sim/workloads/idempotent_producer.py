@@ -5,18 +5,22 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from ottla.dial.channel import Disconnected
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.records.batch_builder import build_batch
-from ottla.records.compression import Codec
-from ottla.records.records import Record
-from ottla.runtime.loop.clock import Clock
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.compression import Codec
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.client import SimClient
 from ottla.sim.history import Acknowledged, History
 from ottla.sim.invariants import Invariant, Violation
-from ottla.wire.messages.init_producer_id_request import InitProducerIdRequest
-from ottla.wire.messages.produce_request import PartitionProduceData, ProduceRequest, TopicProduceData
 
 _BY_NAME_VERSION = 12
 _RETRIABLE = frozenset(

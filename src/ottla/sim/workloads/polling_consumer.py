@@ -3,24 +3,24 @@
 import asyncio
 from random import Random
 
-from ottla.dial.channel import Disconnected
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.sim.client import SimClient
-from ottla.sim.history import History
-from ottla.sim.invariants import Invariant, Violation
-from ottla.sim.workloads.fetched_records import check_records
-from ottla.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from ottla.wire.messages.offset_commit_request import (
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.offset_commit_request import (
     OffsetCommitRequest,
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
-from ottla.wire.messages.offset_fetch_request import (
+from ottla.protocol.wire.messages.offset_fetch_request import (
     OffsetFetchRequest,
     OffsetFetchRequestGroup,
     OffsetFetchRequestTopics,
 )
+from ottla.sim.client import SimClient
+from ottla.sim.history import History
+from ottla.sim.invariants import Invariant, Violation
+from ottla.sim.workloads.fetched_records import check_records
 
 _FETCH_VERSION, _COMMIT_VERSION, _COMMITTED_VERSION = 12, 9, 9
 _RETURNED_WITHIN_S = 1.0

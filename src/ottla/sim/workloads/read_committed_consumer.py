@@ -4,16 +4,16 @@ import asyncio
 from random import Random
 from typing import Any
 
-from ottla.dial.channel import Disconnected
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.records.batch import batches
-from ottla.records.control import end_transaction
-from ottla.records.records import records
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import batches
+from ottla.protocol.records.control import end_transaction
+from ottla.protocol.records.records import records
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.sim.client import SimClient
 from ottla.sim.history import History
 from ottla.sim.invariants import Invariant, Violation
-from ottla.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 
 _FETCH_VERSION, _READ_COMMITTED = 12, 1
 

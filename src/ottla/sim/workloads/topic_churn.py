@@ -3,13 +3,13 @@
 import asyncio
 from random import Random
 
-from ottla.dial.channel import Disconnected
-from ottla.model.errors import ErrorCode
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
+from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
 from ottla.sim.client import SimClient
 from ottla.sim.history import History
 from ottla.sim.invariants import Invariant, Violation
-from ottla.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
-from ottla.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
 
 _KEPT = 3
 

@@ -2,18 +2,18 @@
 
 import asyncio
 
-from ottla.model.errors import ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.sim.client import SimClient
-from ottla.sim.history import History
-from ottla.sim.invariants import Invariant, Violation
-from ottla.wire.messages.create_topics_request import (
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.create_topics_request import (
     CreatableTopic,
     CreatableTopicConfig,
     CreateTopicsRequest,
 )
-from ottla.wire.messages.find_coordinator_request import FindCoordinatorRequest
-from ottla.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.sim.client import SimClient
+from ottla.sim.history import History
+from ottla.sim.invariants import Invariant, Violation
 
 _SUCCESS = (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS)
 

@@ -5,15 +5,15 @@ from collections.abc import Callable
 from contextlib import suppress
 from random import Random
 
-from ottla.log.append_refused import AppendRefused
-from ottla.log.origin import Origin
-from ottla.log.producer_entry import NO_OFFSET
-from ottla.model.ids import TopicPartition
-from ottla.records.batch_builder import build_batch
-from ottla.records.control import build_end_transaction
-from ottla.records.records import Record
-from ottla.runtime.loop.clock import Clock
-from ottla.runtime.partitions.partition import ALL_IN_SYNC, Partition
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.control import build_end_transaction
+from ottla.protocol.records.records import Record
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.producer_entry import NO_OFFSET
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 from ottla.sim.history import History
 
 _FIRST_PRODUCER_ID = 1_000_000

@@ -7,27 +7,27 @@ stops it and confirms this with its next heartbeat. Only then does another membe
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ottla.link.call import COORDINATOR_RETRIABLE, error_code
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
-from ottla.streams.group.problems import Problem, read_problems
-from ottla.streams.group.progress_reports import ProgressReports
-from ottla.streams.group.tasks import NO_TASKS, Endpoint, Progress, TaskId, Tasks, read_tasks, write_tasks
-from ottla.wire.messages import streams_group_heartbeat_request as messages
-from ottla.wire.messages.streams_group_heartbeat_request import (
+from ottla.client.core.call import COORDINATOR_RETRIABLE, error_code
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages import streams_group_heartbeat_request as messages
+from ottla.protocol.wire.messages.streams_group_heartbeat_request import (
     StreamsGroupHeartbeatRequest,
     TaskOffset,
     Topology,
 )
-from ottla.wire.messages.streams_group_heartbeat_response import (
+from ottla.protocol.wire.messages.streams_group_heartbeat_response import (
     EndpointToPartitions,
     StreamsGroupHeartbeatResponse,
 )
-from ottla.wire.messages.streams_group_topology_description_update_request import (
+from ottla.protocol.wire.messages.streams_group_topology_description_update_request import (
     StreamsGroupTopologyDescriptionUpdateRequest,
     TopologyDescription,
 )
+from ottla.streams.group.problems import Problem, read_problems
+from ottla.streams.group.progress_reports import ProgressReports
+from ottla.streams.group.tasks import NO_TASKS, Endpoint, Progress, TaskId, Tasks, read_tasks, write_tasks
 
 _JOIN: Final = 0
 _LEAVE: Final = -1

@@ -6,17 +6,17 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from ottla.client.cluster import Cluster
-from ottla.dial.channel import Disconnected
-from ottla.link.admin.streams_groups import forget_topology
-from ottla.link.call import Coordinator, RetriableError, error_code
-from ottla.link.producer.transactions import ConsumerGroupMetadata
-from ottla.model.errors import ApiError, ErrorCode
-from ottla.model.ids import TopicPartition
+from ottla.client.core.admin.streams_groups import forget_topology
+from ottla.client.core.call import Coordinator, RetriableError, error_code
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.streams.group.member import MemberDescription, StreamsMember
 from ottla.streams.group.problems import PROBLEM_TIMEOUT_MS, Problem, Status
 from ottla.streams.group.tasks import Endpoint, Progress, TaskId, Tasks
 from ottla.streams.topology import TopologyError
-from ottla.wire.primitives import UnsupportedVersion
 
 _LEAVE_TIMEOUT_S = 5
 _UNSUPPORTED = (

@@ -5,7 +5,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
-from ottla.wire.messages.streams_group_heartbeat_request import TaskIds
+from ottla.protocol.wire.messages.streams_group_heartbeat_request import TaskIds
 
 
 class TaskId(NamedTuple):

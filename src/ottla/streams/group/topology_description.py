@@ -1,13 +1,13 @@
 """Describes the steps of a topology for tools, when the coordinator asks for it (KIP-1331)."""
 
-from ottla.model.topology_description import NodeType
-from ottla.streams.topology import ChoosingSink, Node, Sink, Source, Subtopology, Topology
-from ottla.wire.messages.streams_group_topology_description_update_request import (
+from ottla.protocol.topology_description import NodeType
+from ottla.protocol.wire.messages.streams_group_topology_description_update_request import (
     TopologyDescription,
     TopologyDescriptionGlobalStore,
     TopologyDescriptionNode,
     TopologyDescriptionSubtopology,
 )
+from ottla.streams.topology import ChoosingSink, Node, Sink, Source, Subtopology, Topology
 
 
 def describe_steps(topology: Topology) -> TopologyDescription:

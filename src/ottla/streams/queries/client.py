@@ -5,8 +5,8 @@ from contextlib import aclosing
 from typing import TYPE_CHECKING, Final
 
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.topic import Topic
-from ottla.link.admin.streams_groups import describe_streams_group
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.errors import QueryFailed, Unavailable
 from ottla.streams.queries.key_query import KeyQuery, Result

@@ -1,7 +1,7 @@
 """Finds the partitions of a table, and the processes that have them."""
 
 from ottla.client.cluster import Cluster
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.membership import Membership
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.errors import Unavailable

@@ -4,7 +4,7 @@ from collections.abc import Container, Mapping
 from typing import Any, NamedTuple
 
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.queries.positions import Position
 from ottla.streams.task import Task
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from contextlib import aclosing
 from typing import Final
 
-from ottla.link.producer.murmur2 import partition_for_key
+from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.client import QueryClient
 from ottla.streams.queries.errors import Unavailable

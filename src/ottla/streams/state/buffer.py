@@ -7,7 +7,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 from msgspec import msgpack
 
 from ottla.client.serde import Serde
-from ottla.records.records import Header
+from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import TIMESTAMP, Log
 from ottla.streams.state.logged import LoggedStore
 from ottla.streams.state.storage import Storage

@@ -6,7 +6,7 @@ from itertools import islice, takewhile
 from pathlib import Path
 from typing import Any, Final
 
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.scans import scan_in_blocks
 from ottla.streams.state.state_folder import StateFolder, decode_offset, encode_offset
 from ottla.streams.state.storage import MemoryStorage

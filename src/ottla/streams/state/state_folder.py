@@ -8,7 +8,7 @@ from itertools import count
 from pathlib import Path
 from typing import IO, Any, BinaryIO
 
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 
 
 class StateFolder:

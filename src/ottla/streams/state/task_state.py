@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Protocol
 
-from ottla.model.ids import TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.storage import MemoryStorage, Storage
 
 

@@ -1,0 +1,1 @@
+"""Ottla's own commands, one file each."""

@@ -1,1 +1,0 @@
-"""The actions of `kafka-consumer-groups`, one file each."""

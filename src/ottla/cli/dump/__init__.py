@@ -1,1 +1,0 @@
-"""The parts of `kafka-dump-log`, one file for each type of file."""

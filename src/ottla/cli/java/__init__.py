@@ -1,0 +1,1 @@
+"""Imitations of Java's parsers, formats and exceptions, which make the tools behave like Kafka's."""

@@ -1,0 +1,22 @@
+"""Parses integers like Java, with the range of `int` or `long`."""
+
+import re
+from typing import Final
+
+from ottla.cli.java.exceptions import Failure
+
+_DIGITS: Final = re.compile(r"[+-]?[0-9]+")
+INT, LONG = 32, 64
+"""Sizes in bits."""
+
+
+def is_number(text: str, bits: int) -> bool:
+    limit = 1 << (bits - 1)
+    return _DIGITS.fullmatch(text) is not None and -limit <= int(text) < limit
+
+
+def number(text: str, bits: int = INT) -> int:
+    """Parse an integer. Raises Failure with Java's message."""
+    if not is_number(text, bits):
+        raise Failure(f'For input string: "{text}"', "java.lang.NumberFormatException")
+    return int(text)

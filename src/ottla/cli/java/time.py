@@ -1,0 +1,45 @@
+"""Parses times and durations like Kafka's tools. Results are milliseconds."""
+
+import re
+from datetime import UTC, datetime, timedelta, timezone
+from typing import Final
+
+from ottla.cli.java.exceptions import Failure
+from ottla.protocol import durations
+
+_DATE_TIME: Final = re.compile(r"(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d{1,3})(Z|[+-]\d{2}(?::?\d{2})?)")
+_PARSE_EXCEPTION: Final = "java.text.ParseException"
+
+
+def date_time_ms(text: str) -> int:
+    """Parse `yyyy-MM-ddTHH:mm:ss.SSS` with an optional time zone (default UTC). Raises Failure."""
+    _, separator, time = text.partition("T")
+    if not separator:
+        message = "Error parsing timestamp. It does not contain a 'T' according to ISO8601 format"
+        raise Failure(message, _PARSE_EXCEPTION)
+    zoned = text if any(sign in time for sign in "+-Z") else f"{text}Z"
+    found = _DATE_TIME.fullmatch(zoned)
+    if found is None:
+        raise Failure(f'Unparseable date: "{zoned}"', _PARSE_EXCEPTION)
+    try:
+        year, month, day, hour, minute, second = (int(part) for part in found.groups()[:6])
+        at = datetime(year, month, day, hour, minute, second, tzinfo=_zone(found[8]))
+    except ValueError:
+        raise Failure(f'Unparseable date: "{zoned}"', _PARSE_EXCEPTION) from None
+    return int(at.timestamp()) * 1000 + int(found[7])
+
+
+def duration_ms(text: str) -> int:
+    """Parse `PnDTnHnMn.nS`. Raises Failure."""
+    try:
+        return durations.duration_ms(text)
+    except ValueError as error:
+        raise Failure(str(error), "java.time.format.DateTimeParseException") from None
+
+
+def _zone(text: str) -> timezone:
+    if text == "Z":
+        return UTC
+    digits = text[1:].replace(":", "").ljust(4, "0")
+    offset = timedelta(hours=int(digits[:2]), minutes=int(digits[2:]))
+    return timezone(-offset if text[0] == "-" else offset)

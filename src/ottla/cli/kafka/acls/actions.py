@@ -1,0 +1,86 @@
+"""Adds, removes and lists ACLs."""
+
+import sys
+from collections.abc import Sequence
+
+from ottla.cli.java.exceptions import execution_failure
+from ottla.cli.kafka.acls.rules import Pattern, Permission, Rules
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster, Result
+from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
+from ottla.client.core.call import Call
+from ottla.protocol.acls import ANY, Acl, AclFilter
+from ottla.protocol.authorization import ResourceType
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+_ANY_PERMISSION = (None, None, ANY, ANY)
+
+
+async def add(cluster: Cluster, rules: Rules) -> None:
+    for pattern, permissions in rules.items():
+        present = await _call(cluster, describe_acls(_any_of(pattern)))
+        added = []
+        for permission in sorted(permissions):
+            if Acl._make((*pattern, *permission)) in present:
+                sys.stdout.write(f"Acl (pattern={pattern}, entry={permission}) already exists.\n")
+            else:
+                added.append(permission)
+        if added:
+            sys.stdout.write(f"Adding ACLs for resource `{pattern}`: \n {_listed(added)}\n\n")
+            await _call(cluster, create_acls([Acl._make((*pattern, *permission)) for permission in added]))
+
+
+async def remove(cluster: Cluster, rules: Rules, *, confirmed: bool) -> None:
+    """Remove ACLs. Without permissions in the command line, remove all of the resources."""
+    for pattern, permissions in rules.items():
+        if permissions:
+            question = f"remove ACLs: \n {_listed(sorted(permissions))}\n from resource filter `{pattern}`"
+            filters = [AclFilter._make((*pattern, *permission)) for permission in permissions]
+        else:
+            question = f"delete all ACLs for resource filter `{pattern}`"
+            filters = [_any_of(pattern)]
+        if confirmed or _is_confirmed(f"Are you sure you want to {question}? (y/n)"):
+            await _call(cluster, delete_acls(filters))
+
+
+async def list_(cluster: Cluster, patterns: Sequence[Pattern], principals: Sequence[str]) -> None:
+    """Print the ACLs of the resources. No `patterns` or `principals` means all."""
+    filters = [_any_of(pattern) for pattern in patterns] or [AclFilter(ANY, None, ANY, *_ANY_PERMISSION)]
+    found = {acl for filter_ in filters for acl in await _call(cluster, describe_acls(filter_))}
+    if not principals:
+        _print(found)
+    for principal in dict.fromkeys(principals):
+        sys.stdout.write(f"ACLs for principal `{principal}`\n")
+        _print({acl for acl in found if acl.principal == principal})
+
+
+def _any_of(pattern: Pattern) -> AclFilter:
+    """Return the filter for all ACLs of some resources."""
+    return AclFilter._make((*pattern, *_ANY_PERMISSION))
+
+
+def _print(acls: set[Acl]) -> None:
+    by_pattern: dict[Pattern, list[Permission]] = {}
+    for acl in sorted(acls):
+        pattern = Pattern(ResourceType(acl.resource_type), acl.resource_name, acl.pattern_type)
+        by_pattern.setdefault(pattern, []).append(Permission(*acl[3:]))
+    for pattern, permissions in by_pattern.items():
+        sys.stdout.write(f"Current ACLs for resource `{pattern}`:\n{_listed(permissions)}\n\n")
+
+
+def _listed(permissions: Sequence[Permission]) -> str:
+    return "\n".join(f"\t{permission}" for permission in permissions)
+
+
+def _is_confirmed(question: str) -> bool:
+    sys.stdout.write(f"{question}\n")
+    sys.stdout.flush()
+    return sys.stdin.readline().rstrip("\n").lower() == "y"
+
+
+async def _call(cluster: Cluster, call: Call[Result]) -> Result:
+    try:
+        return await cluster.call(call)
+    except (ApiError, CallTimedOut, UnsupportedVersion) as error:
+        raise execution_failure(error) from error

@@ -1,0 +1,1 @@
+"""Kafka's tool `kafka-broker-api-versions.sh`."""

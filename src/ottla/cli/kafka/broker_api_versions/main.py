@@ -1,0 +1,70 @@
+"""`ottla broker-api-versions`: show the API versions that brokers support (kafka-broker-api-versions.sh)."""
+
+import asyncio
+import sys
+
+from ottla.cli.java.exceptions import Ended, Failure, print_error
+from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.shared.api_versions import api_versions_text
+from ottla.cli.shared.client_properties import Definition, read_properties
+from ottla.client.cluster import Cluster
+from ottla.client.core.call import ANYONE
+from ottla.client.core.cluster_view import NodeAddress
+from ottla.net.channel import Disconnected
+from ottla.protocol.config_exception import ConfigException
+
+_REQUEST_TIMEOUT: dict[str, Definition] = {"request.timeout.ms": ("INT", "5000", None)}
+_PAUSE_S = 0.05
+
+
+def run(arguments: list[str]) -> int:
+    try:
+        usage = Usage(__file__)
+        options = usage.parse(arguments)
+        usage.help_or_version(options, arguments, "This tool helps to retrieve broker version information.")
+        usage.require(options, "bootstrap-server")
+        return asyncio.run(_print_versions(_cluster(options)))
+    except Ended as ended:
+        return ended.code
+    except (ConfigException, Failure) as failure:
+        print_error(failure)
+        return 1
+
+
+def _cluster(options: Options) -> Cluster:
+    from ottla.cli.shared.client_properties import ClientProperties
+    from ottla.cli.shared.session import addresses_of, notice_logger
+
+    config = options.text("command-config")
+    properties = ClientProperties({} if config is None else read_properties(config), _REQUEST_TIMEOUT)
+    addresses = addresses_of(options.text("bootstrap-server") or "")
+    return Cluster(addresses, properties.settings("admin-1"), notice_logger("LegacyAdminClient", "admin-1"))
+
+
+async def _print_versions(cluster: Cluster) -> int:
+    try:
+        for node in await _nodes(cluster):
+            sys.stdout.write(await api_versions_text(cluster, node))
+    finally:
+        await cluster.close()
+    return 0
+
+
+async def _nodes(cluster: Cluster) -> list[NodeAddress]:
+    """Return all brokers. Retries until one responds."""
+    from ottla.client.core.cluster_view import metadata_request
+
+    while True:
+        try:
+            cluster.view.update(await cluster.request(ANYONE, metadata_request(None)))
+        except Disconnected:
+            raise Failure(f"Request METADATA failed on brokers [{_bootstrap(cluster)}]") from None
+        if cluster.view.nodes:
+            return list(cluster.view.nodes.values())
+        await asyncio.sleep(_PAUSE_S)
+
+
+def _bootstrap(cluster: Cluster) -> str:
+    return ", ".join(
+        f"{each.host}:{each.port} (id: {each.id} rack: null isFenced: false)" for each in cluster.bootstrap
+    )

@@ -1,0 +1,90 @@
+"""The actions of `kafka-cluster`."""
+
+import sys
+from operator import attrgetter
+
+from ottla.cli.java.exceptions import execution_failure
+from ottla.cli.shared.api_versions import api_versions_text
+from ottla.cli.shared.log_line import log
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.cluster import (
+    BROKERS,
+    CONTROLLERS,
+    DescribedCluster,
+    describe_cluster,
+    unregister_broker,
+    unregister_controller,
+)
+from ottla.client.core.cluster_view import NodeAddress
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+_HOST_WIDTH, _RACK_WIDTH = 100, 10
+"""Column widths of an empty table."""
+
+
+async def print_cluster_id(cluster: Cluster) -> None:
+    described = await _described(cluster)
+    sys.stdout.write(f"Cluster ID: {described.id}\n")
+
+
+async def unregister(cluster: Cluster, node: int, *, controller: bool = False) -> None:
+    """Remove the registration of a broker or controller that will not return."""
+    kind = "controller" if controller else "broker"
+    try:
+        await cluster.call(unregister_controller(node) if controller else unregister_broker(node))
+    except UnsupportedVersion:
+        sys.stdout.write(f"The target cluster does not support the {kind} unregistration API.\n")
+    except (ApiError, CallTimedOut) as error:
+        if isinstance(error, ApiError):
+            who = f"[AdminClient clientId={cluster.settings.client_id}]"
+            text = f"{who} Unregister {kind} request for {kind} ID {node} failed: {error}"
+            log("ERROR", text, "org.apache.kafka.clients.admin.KafkaAdminClient")
+        raise execution_failure(error) from error
+    else:
+        sys.stdout.write(f"{kind.capitalize()} {node} is no longer registered.\n")
+
+
+async def print_api_versions(cluster: Cluster) -> None:
+    """Print the API versions of each broker, or of each controller with `--bootstrap-controller`."""
+    described = await _described(cluster)
+    for node in sorted(described.nodes, key=attrgetter("id")):
+        sys.stdout.write(await api_versions_text(cluster, node))
+
+
+async def list_endpoints(cluster: Cluster, *, fenced: bool) -> None:
+    """Print the brokers, or the controllers with `--bootstrap-controller`.
+
+    `fenced` includes fenced brokers.
+    """
+    described = await _described(cluster, fenced=fenced)
+    hosts = max((len(node.host) for node in described.nodes), default=_HOST_WIDTH)
+    racks = max((len(node.rack) for node in described.nodes if node.rack is not None), default=_RACK_WIDTH)
+
+    def row(id_: object, host: str, port: object, rack: str, *rest: str) -> str:
+        last = "".join(f" {cell:10}" for cell in rest[:-1]) + f" {rest[-1]:15}"
+        return f"{id_!s:10} {host:{hosts}} {port!s:10} {rack:{racks}}{last}\n"
+
+    state = () if cluster.uses_controllers else ("STATE",)
+    sys.stdout.write(row("ID", "HOST", "PORT", "RACK", *state, "ENDPOINT_TYPE"))
+    for node in described.nodes:
+        sys.stdout.write(
+            row(node.id, node.host, node.port, node.rack or "null", *_kind(cluster, described, node))
+        )
+
+
+def _kind(cluster: Cluster, described: DescribedCluster, node: NodeAddress) -> tuple[str, ...]:
+    if cluster.uses_controllers:
+        return ("controller",)
+    return ("fenced" if node.id in described.fenced else "unfenced", "broker")
+
+
+async def _described(cluster: Cluster, *, fenced: bool = False) -> DescribedCluster:
+    call = describe_cluster(CONTROLLERS if cluster.uses_controllers else BROKERS, fenced=fenced)
+    try:
+        if not cluster.uses_controllers:
+            await cluster.refresh([], name=call.name)  # controllers do not support Metadata
+        return await cluster.call(call)
+    except (ApiError, CallTimedOut, UnsupportedVersion) as error:
+        raise execution_failure(error) from error

@@ -1,0 +1,102 @@
+"""`ottla console-producer`: write lines from standard input to a topic (kafka-console-producer.sh)."""
+
+import asyncio
+import sys
+from functools import partial
+
+from ottla.cli.java.exceptions import Ended, Failure, stack_trace
+from ottla.cli.java.joptsimple import OptionFailure
+from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
+from ottla.cli.kafka.console_producer.options import ProducerOptions, is_idempotent
+from ottla.cli.kafka.console_producer.standard_input import lines
+from ottla.cli.shared.clients import producer
+from ottla.cli.shared.log_line import log
+from ottla.client import Producer, RecordMetadata
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import ApiError
+
+_CALLBACK = "org.apache.kafka.clients.producer.internals.ErrorLoggingCallback"
+
+
+def run(arguments: list[str]) -> int:
+    try:
+        _produce(ProducerOptions(arguments))
+    except Ended as ended:
+        return ended.code
+    except OptionFailure as failure:
+        sys.stderr.write(f"{failure}\n")
+        return 1
+    except (Failure, ConfigException) as failure:
+        sys.stderr.write(stack_trace(failure))
+        return 1
+    return 0
+
+
+def _produce(options: ProducerOptions) -> None:
+    if not options.reads_lines:
+        raise Failure(options.reader_class, "java.lang.ClassNotFoundException")
+    reader = LineReader(options.reader_properties())
+    properties = options.properties()
+    if "transactional.id" in properties.given:
+        raise Failure(
+            "Cannot perform 'send' before completing a call to initTransactions when transactions are "
+            "enabled.",
+            "java.lang.IllegalStateException",
+        )
+    is_idempotent(properties)
+    asyncio.run(_Session(options, properties.given, reader).run())
+
+
+class _Session:
+    """Reads lines and sends them."""
+
+    def __init__(self, options: ProducerOptions, properties: dict[str, str], reader: LineReader) -> None:
+        self._options, self._reader = options, reader
+        self._properties = properties | {"bootstrap.servers": options.bootstrap}
+        self._prompt = sys.stdin.isatty() and sys.stdout.isatty()
+
+    async def run(self) -> None:
+        async with producer(self._properties, "console-producer") as client:
+            try:
+                async for line in lines(self._print_prompt):
+                    await self._send(client, self._reader.read(line))
+            except Failure as failure:
+                # An invalid line is reported before the records of earlier lines are flushed.
+                sys.stderr.write(stack_trace(failure))
+                raise Ended(1) from failure
+
+    def _print_prompt(self) -> None:
+        if self._prompt:
+            sys.stdout.write(">")
+            sys.stdout.flush()
+
+    async def _send(self, client: Producer, line: Line) -> None:
+        topic = self._options.topic
+        try:
+            if self._options.sync:
+                await client.send(topic, line.value, key=line.key, headers=line.headers)
+            else:
+                complain = partial(_complain_if_failed, topic, line)
+                await client.enqueue(
+                    topic, line.value, key=line.key, headers=line.headers, on_delivery=complain
+                )
+        except ApiError as error:
+            if self._options.sync:
+                trace = stack_trace(error)
+                raise Failure(trace.rstrip("\n"), "java.util.concurrent.ExecutionException") from error
+            _complain(topic, line, error)
+
+
+def _complain_if_failed(topic: str, line: Line, result: RecordMetadata | ApiError) -> None:
+    if isinstance(result, ApiError):
+        _complain(topic, line, result)
+
+
+def _complain(topic: str, line: Line, error: ApiError) -> None:
+    key, value = _size(line.key), _size(line.value)
+    message = f"Error when sending message to topic {topic} with key: {key}, value: {value} with error:"
+    log("ERROR", message, _CALLBACK, error)
+
+
+def _size(data: bytes | None) -> str:
+    return "null" if data is None else f"{len(data)} bytes"

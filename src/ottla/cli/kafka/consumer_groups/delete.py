@@ -1,0 +1,11 @@
+"""`kafka-consumer-groups --delete`."""
+
+from ottla.cli.java.joptsimple import Options
+from ottla.cli.kafka.consumer_groups.listing import chosen_groups
+from ottla.cli.shared.groups.deletion import delete_all
+from ottla.client.cluster import Cluster
+
+
+async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> None:
+    groups = await chosen_groups(cluster, options, timeout_ms)
+    await delete_all(cluster, "consumer", groups, {}, timeout_ms)

@@ -1,0 +1,66 @@
+"""`kafka-consumer-groups --describe`: chooses the reports, and prints notes about a group's state."""
+
+import sys
+
+from ottla.cli.java.exceptions import Failure, execution_failure
+from ottla.cli.java.joptsimple import Options
+from ottla.cli.kafka.consumer_groups.listing import chosen_groups
+from ottla.cli.kafka.consumer_groups.members_report import members_report
+from ottla.cli.kafka.consumer_groups.offsets_report import offsets_report
+from ottla.cli.kafka.consumer_groups.state_report import state_report
+from ottla.cli.shared.groups.errors import print_error
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.groups import DescribedGroup, GroupState, NotAConsumerGroup
+from ottla.client.groups import described_group
+from ottla.protocol.errors import ApiError
+
+_REBALANCING = frozenset(
+    {
+        GroupState.PREPARING_REBALANCE,
+        GroupState.COMPLETING_REBALANCE,
+        GroupState.ASSIGNING,
+        GroupState.RECONCILING,
+    }
+)
+
+
+async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -> None:
+    """Describe groups. Prints nothing if one of them cannot be described."""
+    ids = sorted(await chosen_groups(cluster, options, timeout_ms))
+    try:
+        groups = [await described_group(cluster, id_, timeout_ms) for id_ in dict.fromkeys(ids)]
+    except (ApiError, CallTimedOut, NotAConsumerGroup) as error:
+        raise execution_failure(error) from error
+    verbose = options.has("verbose")
+    for group in groups:
+        if options.has("members"):
+            shown = _print_state_note(group, rows=len(group.members))
+            text = members_report(group, verbose=verbose, widen=shown)
+        elif options.has("state"):
+            text = (
+                await state_report(cluster, group, verbose=verbose)
+                if _print_state_note(group, rows=1)
+                else ""
+            )
+        else:
+            rows, text = await offsets_report(cluster, group, timeout_ms, verbose=verbose)
+            text = text if _print_state_note(group, rows=rows) else ""
+        sys.stdout.write(text)
+        sys.stdout.flush()
+
+
+def _print_state_note(group: DescribedGroup, *, rows: int) -> bool:
+    """Print a note about the group's state, if needed. Return whether to print the report too."""
+    if group.state is GroupState.DEAD:
+        print_error(f"Consumer group '{group.id}' does not exist.")
+    elif group.state is GroupState.EMPTY:
+        sys.stderr.write(f"\nConsumer group '{group.id}' has no active members.\n")
+    elif group.state in _REBALANCING:
+        sys.stderr.write(f"\nWarning: Consumer group '{group.id}' is rebalancing.\n")
+    elif group.state is not GroupState.STABLE:
+        raise Failure(
+            f"Expected a valid consumer group state, but found '{group.state.value}'.",
+            "org.apache.kafka.common.KafkaException",
+        )
+    return group.state is not GroupState.DEAD and rows > 0

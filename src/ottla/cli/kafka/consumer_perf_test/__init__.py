@@ -1,0 +1,1 @@
+"""Kafka's tool `kafka-consumer-perf-test.sh`."""

@@ -1,0 +1,89 @@
+"""`ottla consumer-perf-test`: measure how fast a consumer reads records (kafka-consumer-perf-test.sh)."""
+
+import asyncio
+import sys
+from typing import Final
+
+from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, print_error
+from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.shared.client_properties import key_values, read_properties
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import ApiError
+
+_ABOUT: Final = "This tool is used to verify the consumer performance."
+_RATES: Final = (
+    "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, "
+    "rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec"
+)
+_INTERVAL_MS, _TIMEOUT_MS = 5_000, 10_000
+
+
+def run(arguments: list[str]) -> int:
+    try:
+        usage = Usage(__file__)
+        options = usage.parse_or_end(arguments)
+        _check(usage, options, arguments)
+        if not options.has("hide-header"):
+            first = "time, threadId" if options.has("show-detailed-stats") else "start.time, end.time"
+            sys.stdout.write(f"{first}, {_RATES}\n")
+        _measure(options)
+    except Ended as ended:
+        return ended.code
+    except (ApiError, ConfigException, Failure) as error:
+        sys.stdout.flush()
+        print_error(error)
+        return 1
+    return 0
+
+
+def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
+    usage.help_or_version(options, arguments, _ABOUT)
+    usage.require(options, "bootstrap-server")
+    usage.require_one(options, "include", "topic")
+    usage.require_one(options, "messages", "num-records")
+    usage.exclude(options, "consumer.config", "command-config")
+    for old, new in (("messages", "num-records"), ("consumer.config", "command-config")):
+        if options.has(old):
+            sys.stdout.write(f"Warning: --{old} is deprecated. Use --{new} instead.\n")
+    if options.has("print-metrics"):
+        sys.stderr.write("--print-metrics is not supported: its client sends metrics to brokers only.\n")
+        raise Ended(1)
+
+
+def _measure(options: Options) -> None:
+    from ottla.cli.java.regex import java_pattern
+    from ottla.cli.kafka.consumer_perf_test.reading import Test, measure
+
+    properties = _properties(options)
+    records = options.number("messages") if options.has("messages") else options.number("num-records")
+    timeout_ms, interval_ms = options.number("timeout"), options.number("reporting-interval")
+    if interval_ms is not None and interval_ms <= 0:
+        raise IllegalArgument("Reporting interval must be greater than 0.")
+    include = options.text("include")
+    test = Test(
+        topic=options.text("topic"),
+        pattern=None if include is None else java_pattern(include),
+        records=records or 0,
+        timeout_ms=_TIMEOUT_MS if timeout_ms is None else timeout_ms,
+        interval_ms=_INTERVAL_MS if interval_ms is None else interval_ms,
+        detailed=options.has("show-detailed-stats"),
+        date_format=options.text("date-format") or "yyyy-MM-dd HH:mm:ss:SSS",
+        properties=properties,
+    )
+    asyncio.run(measure(test))
+
+
+def _properties(options: Options) -> dict[str, str]:
+    from ottla.net.system_entropy import SystemEntropy
+
+    config = options.text("consumer.config") or options.text("command-config")
+    given = {} if config is None else read_properties(config)
+    given |= key_values(options.texts("command-property"))
+    fetch_size = options.number("fetch-size")
+    return given | {
+        "bootstrap.servers": options.text("bootstrap-server") or "",
+        "group.id": options.text("group") or f"perf-consumer-{SystemEntropy().below(100_000)}",
+        "max.partition.fetch.bytes": str(1_048_576 if fetch_size is None else fetch_size),
+        "auto.offset.reset": "latest" if options.has("from-latest") else "earliest",
+        "check.crcs": "false",
+    }

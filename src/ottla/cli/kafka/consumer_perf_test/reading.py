@@ -1,0 +1,121 @@
+"""Measures the throughput of a consumer."""
+
+import re
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from ottla.cli.java.date_format import formatted
+from ottla.cli.shared.clients import consumer
+from ottla.client import RebalanceListener
+from ottla.client.consumer import Consumer
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.ids import TopicPartition
+from ottla.server.runtime.loop.clock import Clock
+
+MIB = 1024 * 1024
+
+
+class Test(NamedTuple):
+    """Parameters of the test."""
+
+    topic: str | None
+    pattern: "re.Pattern[str] | None"
+    records: int
+    timeout_ms: int
+    interval_ms: int
+    detailed: bool
+    date_format: str
+    properties: dict[str, str]
+
+
+class _Joining(RebalanceListener):
+    """Time without partitions, which is spent on rebalances and not on reading."""
+
+    def __init__(self, clock: Clock) -> None:
+        self.clock, self._since_ms = clock, clock.mono_ms()
+        self.total_ms = self.recent_ms = 0
+        self._owned: set[TopicPartition] = set()
+
+    async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+        if not self._owned:
+            joining_ms = self.clock.mono_ms() - self._since_ms
+            self.total_ms += joining_ms
+            self.recent_ms += joining_ms
+        self._owned.update(partitions)
+
+    async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
+        self._owned.difference_update(partitions)
+        if not self._owned:
+            self._since_ms = self.clock.mono_ms()
+
+
+@dataclass(slots=True)
+class _Read:
+    """Totals of the records read so far."""
+
+    at_ms: int
+    records: int = 0
+    size: int = 0
+
+
+async def measure(test: Test) -> None:
+    clock = Clock()
+    joining, topics = _Joining(clock), test.pattern or test.topic or ()
+    async with consumer(test.properties, "perf-consumer-client", topics, joining) as client:
+        began_ms, began = clock.mono_ms(), clock.now().wall_ms
+        read = await _read_all(client, test, joining)
+        ended_ms, ended = clock.mono_ms(), clock.now().wall_ms
+        if read.records < test.records:
+            sys.stdout.write(
+                "WARNING: Exiting before consuming the expected number of records: timeout "
+                f"({test.timeout_ms} ms) exceeded. You can use the --timeout option to increase the "
+                "timeout.\n"
+            )
+        if not test.detailed:
+            times = f"{formatted(test.date_format, began)}, {formatted(test.date_format, ended)}"
+            sys.stdout.write(f"{times}, {_rates(read, _Read(0), ended_ms - began_ms, joining.total_ms)}\n")
+
+
+async def _read_all(client: Consumer, test: Test, joining: _Joining) -> _Read:
+    """Read until all records have arrived or the timeout expires."""
+    clock = joining.clock
+    read = _Read(clock.mono_ms())
+    reported = _Read(read.at_ms)
+    while read.records < test.records and (records := await client.poll(timeout_ms=test.timeout_ms)):
+        read.at_ms = clock.mono_ms()
+        read.records += len(records)
+        read.size += sum([size_of(record) for record in records])
+        if read.at_ms - reported.at_ms >= test.interval_ms:
+            if test.detailed:
+                _report(read, reported, joining, test.date_format)
+            joining.recent_ms = 0
+            reported = _Read(read.at_ms, read.records, read.size)
+    return read
+
+
+def _report(read: _Read, before: _Read, joining: _Joining, date_format: str) -> None:
+    at = formatted(date_format, joining.clock.now().wall_ms)
+    sys.stdout.write(f"{at}, 0, {_rates(read, before, read.at_ms - before.at_ms, joining.recent_ms)}\n")
+    sys.stdout.flush()
+
+
+def _rates(read: _Read, before: _Read, elapsed_ms: int, joining_ms: int) -> str:
+    """Return the totals, and the rates since `before` with and without the time for rebalances."""
+    mib, records = (read.size - before.size) / MIB, read.records - before.records
+    fetching_ms = elapsed_ms - joining_ms
+    return (
+        f"{read.size / MIB:.4f}, {per_s(mib, elapsed_ms)}, {read.records}, {per_s(records, elapsed_ms)}, "
+        f"{joining_ms}, {fetching_ms}, {per_s(mib, fetching_ms)}, {per_s(records, fetching_ms)}"
+    )
+
+
+def per_s(amount: float, within_ms: int) -> str:
+    """Format an amount per second."""
+    return f"{amount * 1000 / within_ms:.4f}" if within_ms > 0 else "0.0000"
+
+
+def size_of(record: RawRecord) -> int:
+    """Return the size of key and value in bytes."""
+    return len(record.key or b"") + len(record.value or b"")

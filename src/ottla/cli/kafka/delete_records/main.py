@@ -1,0 +1,62 @@
+"""`ottla delete-records`: delete the records below given offsets (kafka-delete-records.sh)."""
+
+import sys
+
+from ottla.cli.java.exceptions import Ended, Failure, execution_failure, message_of, print_error
+from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.shared.client_properties import read_properties
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_order import hash_order, partition_hash
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+
+def run(arguments: list[str]) -> int:
+    try:
+        usage = Usage(__file__)
+        options = usage.parse(arguments)
+        about = "This tool helps to delete records of the given partitions down to the specified offset."
+        usage.help_or_version(options, arguments, about)
+        usage.require(options, "bootstrap-server", "offset-json-file")
+        return _delete(options)
+    except Ended as ended:
+        return ended.code
+    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+        print_error(error)
+        return 1
+
+
+def _delete(options: Options) -> int:
+    from ottla.cli.kafka.delete_records.offsets_file import read_offsets
+    from ottla.cli.shared.session import with_admin
+
+    config, path = options.text("command-config"), options.text("offset-json-file")
+    assert path is not None, "required above"
+    properties = {} if config is None else read_properties(config)
+
+    async def run_action(cluster: Cluster) -> int:
+        await _report(cluster, read_offsets(path))
+        return 0
+
+    return with_admin(options.text("bootstrap-server") or "", properties, run_action)
+
+
+async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
+    from ottla.cli.shared.refusals import log_refusals
+    from ottla.client.offsets import delete_before
+
+    sys.stdout.write("Executing records delete operation\n")
+    deleted, missing = await delete_before(cluster, offsets)
+    log_refusals("DeleteRecords", cluster.settings.client_id, deleted)
+    sys.stdout.write("Records delete operation completed:\n")
+    for name in hash_order(offsets, partition_hash):
+        result = deleted.get(name)
+        if result is not None and result.error is ErrorCode.NONE:
+            sys.stdout.write(f"partition: {name}\tlow_watermark: {result.low_watermark}\n")
+            continue
+        error = missing[name] if result is None else ApiError(result.error)
+        reason = message_of(execution_failure(error))
+        sys.stdout.write(f"partition: {name}\terror: {reason}\n")

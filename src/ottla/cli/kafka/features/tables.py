@@ -1,0 +1,56 @@
+"""Default feature levels of releases, and their dependencies, as `kafka-features` prints them."""
+
+from collections.abc import Iterator
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.number import is_number
+from ottla.cli.kafka.storage.feature_tables import dependencies, version_mapping
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.features import SUPPORTED
+from ottla.server.node.storage.log_directories import StorageError
+
+_SHORT = 16
+_METADATA = metadata_version.FEATURE
+
+
+def mapping_lines(release: str | None) -> list[str]:
+    """Return the output of `version-mapping` for a release, or for the latest. Raises Failure."""
+    try:
+        return list(version_mapping(release))
+    except StorageError as error:
+        raise Failure(str(error)) from None
+
+
+def default_levels(release: str) -> dict[str, int]:
+    """Return the default level of every feature in a release. Raises Failure."""
+    pairs = (line.partition("=") for line in mapping_lines(release))
+    return {feature: int(level.split()[0]) for feature, _, level in pairs}
+
+
+def dependency_lines(argument: str) -> Iterator[str]:
+    """Yield the output of `feature-dependencies` for `feature=level`. Raises Failure."""
+    feature, level = name_and_level(argument)
+    if feature != _METADATA and feature in SUPPORTED and level not in SUPPORTED[feature]:
+        raise Failure(f"No feature:{feature} with feature level {level}")
+    try:
+        yield from dependencies(f"{feature}={level}")
+    except StorageError as error:
+        raise Failure(str(error)) from None
+
+
+def shown_level(feature: str, level: int) -> str:
+    if feature != _METADATA:
+        return str(level)
+    return metadata_version.NAMES.get(level, f"UNKNOWN {level}")
+
+
+def name_and_level(argument: str) -> tuple[str, int]:
+    """Parse `feature=level`. Raises Failure."""
+    name, equals, level = argument.partition("=")
+    if not equals:
+        raise Failure(f"Can't parse feature=level string {argument}: equals sign not found.")
+    if not is_number(level.strip(), _SHORT):
+        raise Failure(
+            f"Can't parse feature=level string {argument}: unable to parse {level.strip()} as a short."
+        )
+    return name.strip(), int(level)

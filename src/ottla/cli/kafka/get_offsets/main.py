@@ -1,0 +1,65 @@
+"""`ottla get-offsets`: show offsets of partitions, by time (kafka-get-offsets.sh)."""
+
+import sys
+
+from ottla.cli.java.exceptions import Ended, Failure, TerseFailure, message_of, stack_trace
+from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
+from ottla.cli.shared.bootstrap import bootstrap_fault
+from ottla.cli.shared.client_properties import read_properties
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+_ABOUT = "An interactive shell for getting topic-partition offsets."
+
+
+def run(arguments: list[str]) -> int:
+    try:
+        return _run(arguments)
+    except Ended as ended:
+        return ended.code
+    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+        trace = "" if isinstance(error, TerseFailure) else f"{stack_trace(error)}\n"
+        sys.stderr.write(f"Error occurred: {message_of(error)}\n{trace}")
+        return 1
+
+
+def _run(arguments: list[str]) -> int:
+    from ottla.cli.kafka.get_offsets.partition_filter import partition_filter
+    from ottla.cli.kafka.get_offsets.report import report_offsets
+    from ottla.cli.kafka.get_offsets.time_option import timestamp
+    from ottla.cli.shared.session import with_admin
+
+    options = _options(arguments)
+    at = timestamp(options.text("time") or "latest")
+    wanted = partition_filter(
+        options.text("topic-partitions"), options.text("topic"), options.text("partitions")
+    )
+    config = options.text("command-config")
+    properties = {**({} if config is None else read_properties(config)), "client.id": "GetOffsetShell"}
+
+    async def run_action(cluster: Cluster) -> int:
+        await report_offsets(cluster, wanted, at, exclude_internal=options.has("exclude-internal-topics"))
+        return 0
+
+    return with_admin(options.text("bootstrap-server") or "", properties, run_action)
+
+
+def _options(arguments: list[str]) -> Options:
+    usage = Usage(__file__)
+    if not arguments:
+        usage.end(_ABOUT)
+    try:
+        options = usage.parse(arguments)
+    except OptionFailure as failure:
+        raise TerseFailure(str(failure)) from None
+    usage.help_or_version(options, arguments, _ABOUT)
+    usage.require(options, "bootstrap-server")
+    fault = bootstrap_fault(options.text("bootstrap-server") or "")
+    if fault is not None:
+        usage.end(fault)
+    if options.has("topic-partitions") and (options.has("topic") or options.has("partitions")):
+        raise TerseFailure("--topic-partitions cannot be used with --topic or --partitions")
+    return options

@@ -1,0 +1,17 @@
+"""`ottla jmx`: not supported; lists the commands that show the same data (kafka-jmx.sh)."""
+
+import sys
+
+from ottla.server.node.ottla_command import with_runnable_commands
+
+_REFUSAL = """\
+Ottla does not run on a JVM and has no JMX. These commands show what Kafka's beans contain:
+  ottla cluster --bootstrap-server HOST:PORT  nodes, leaders, lag of replicas
+  ottla consumer-groups --bootstrap-server HOST:PORT --describe --all-groups  lag of groups
+  ottla log-dirs --bootstrap-server HOST:PORT --describe  sizes of logs
+"""
+
+
+def run(arguments: list[str]) -> int:
+    sys.stderr.write(with_runnable_commands(_REFUSAL))
+    return 1

@@ -1,0 +1,1 @@
+"""Kafka's tool `kafka-log-dirs.sh`."""

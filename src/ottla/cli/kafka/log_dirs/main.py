@@ -1,0 +1,107 @@
+"""`ottla log-dirs`: show the log directories of brokers and the sizes of their logs (kafka-log-dirs.sh)."""
+
+import sys
+from collections.abc import Iterable
+
+from ottla.cli.java.exceptions import Ended, Failure, execution_failure, print_error
+from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.java.number import number
+from ottla.cli.shared.client_properties import read_properties
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.log_dirs import LogDir
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+
+def run(arguments: list[str]) -> int:
+    try:
+        usage = Usage(__file__)
+        options = usage.parse(arguments)
+        about = "This tool helps to query log directory usage on the specified brokers."
+        usage.help_or_version(options, arguments, about)
+        usage.require(options, "bootstrap-server", "describe")
+        return _run_action(options)
+    except Ended as ended:
+        return ended.code
+    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+        print_error(error)
+        return 1
+
+
+def _run_action(options: Options) -> int:
+    from ottla.cli.shared.session import with_admin
+
+    config = options.text("command-config")
+    properties = {"client.id": "log-dirs-tool", **({} if config is None else read_properties(config))}
+
+    async def run_action(cluster: Cluster) -> int:
+        topics, brokers = _words(options, "topic-list"), _words(options, "broker-list")
+        try:
+            await _describe(cluster, topics, {number(word) for word in brokers})
+        except (ApiError, CallTimedOut, UnsupportedVersion) as error:
+            raise execution_failure(error) from error
+        return 0
+
+    return with_admin(options.text("bootstrap-server") or "", properties, run_action)
+
+
+def _words(options: Options, name: str) -> list[str]:
+    return [word for word in (options.text(name) or "").split(",") if word]
+
+
+async def _describe(cluster: Cluster, topics: list[str], wanted: set[int]) -> None:
+    from ottla.client.core.admin.cluster import describe_cluster
+    from ottla.client.core.admin.log_dirs import describe_log_dirs
+
+    known = {node.id for node in (await cluster.call(describe_cluster())).nodes}
+    if not wanted <= known:
+        sys.stderr.write(
+            f"ERROR: The given brokers do not exist from --broker-list: {_listed(wanted - known)}. "
+            f"Current existent brokers: {_listed(known)}\n"
+        )
+        raise Ended(1)
+    sys.stdout.write("Querying brokers for log directories information\n")
+    brokers = sorted(wanted or known)
+    described = await cluster.call_all(describe_log_dirs(broker) for broker in brokers)
+    found = dict(zip(brokers, described, strict=True))
+    sys.stdout.write(f"Received log directory information from brokers {_listed(found)}\n")
+    sys.stdout.write(_json(found, topics) + "\n")
+
+
+def _listed(brokers: Iterable[int]) -> str:
+    return ",".join(str(broker) for broker in sorted(brokers))
+
+
+def _json(found: dict[int, list[LogDir]], topics: list[str]) -> str:
+    """Return the JSON document, with keys in the order of a Java HashMap as in Kafka."""
+    import json
+
+    from ottla.cli.java.exception_names import exception_class
+    from ottla.protocol.java_order import hash_order, partition_hash
+
+    brokers = [
+        {
+            "broker": broker,
+            "logDirs": [
+                {
+                    "partitions": [
+                        {
+                            "partition": str(name),
+                            "size": each.replicas[name].size,
+                            "offsetLag": each.replicas[name].offset_lag,
+                            "isFuture": each.replicas[name].is_future,
+                        }
+                        for name in hash_order(each.replicas, partition_hash)
+                        if not topics or name.topic in topics
+                    ],
+                    "error": None if each.error is None else exception_class(each.error),
+                    "logDir": each.path,
+                }
+                for each in dirs
+            ],
+        }
+        for broker, dirs in found.items()
+    ]
+    return json.dumps({"brokers": brokers, "version": 1}, separators=(",", ":"), ensure_ascii=False)

@@ -1,0 +1,1 @@
+"""Kafka's tool `kafka-metadata-shell.sh`."""

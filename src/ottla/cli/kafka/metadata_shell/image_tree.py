@@ -1,0 +1,136 @@
+"""Presents the metadata image as directories and files, with the same names and contents as Kafka's shell.
+
+A file is a string. A directory is a function that returns its entries, so that they are created only when
+needed.
+"""
+
+from collections.abc import Callable, Iterable
+from datetime import UTC, datetime
+from functools import partial
+from typing import Final, Union
+
+from ottla import KAFKA_VERSION
+from ottla.cli.kafka.metadata_shell import registrations as texts
+from ottla.protocol.config_resource import ConfigResource
+from ottla.protocol.java_double import double_text
+from ottla.protocol.uuid import uuid_text
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.client_quotas import ClientQuotasImage, QuotaEntity
+from ottla.server.core.metadata.image import MetadataImage, Provenance
+from ottla.server.core.metadata.scram import ScramMechanism
+from ottla.server.core.metadata.topics import Topic
+
+Entries = dict[str, "Node"]
+Node = Union[str, Callable[[], Entries]]  # noqa: UP007  # the alias is recursive
+
+_LOCAL: Final = {"version": KAFKA_VERSION, "commitId": "unknown"}
+"""The version of Kafka that the shell corresponds to."""
+_QUOTA_NAMES: Final = (("client-id", "clientId"), ("ip", "ip"), ("user", "user"))
+
+
+def tree(image: MetadataImage) -> Node:
+    """Return the root directory."""
+    return lambda: {"local": lambda: dict(_LOCAL), "image": partial(_image, image)}
+
+
+def _image(image: MetadataImage) -> Entries:
+    return {
+        "acls": lambda: {
+            "byId": lambda: {uuid_text(id_): texts.acl(acl) for id_, acl in image.acls.sorted_items()}
+        },
+        "clientQuotas": lambda: _quotas(image.client_quotas),
+        "cluster": lambda: {"brokers": partial(_brokers, image), "controllers": partial(_controllers, image)},
+        "configs": lambda: {
+            _resource(resource): partial(_entries, overrides.sorted_items())
+            for resource, overrides in image.configs.resources.sorted_items()
+        },
+        "delegationToken": lambda: _entries(
+            (id_, texts.token(token)) for id_, token in image.delegation_tokens.sorted_items()
+        ),
+        "features": partial(_features, image),
+        "producerIds": lambda: {"nextProducerId": str(image.next_producer_id)},
+        "provenance": _provenance(image.provenance),
+        "scram": partial(_scram, image),
+        "topics": lambda: {
+            "byId": lambda: {
+                uuid_text(each.id): partial(_topic, each) for each in image.topics.sorted_by_name()
+            },
+            "byName": lambda: {each.name: partial(_topic, each) for each in image.topics.sorted_by_name()},
+        },
+    }
+
+
+def _entries(items: Iterable[tuple[str, str]]) -> Entries:
+    return dict(items)
+
+
+def _acls(image: MetadataImage) -> Entries:
+    return {uuid_text(id_): texts.acl(acl) for id_, acl in image.acls.sorted_items()}
+
+
+def _brokers(image: MetadataImage) -> Entries:
+    return {str(broker.id): texts.broker(broker) for broker in image.brokers.sorted()}
+
+
+def _controllers(image: MetadataImage) -> Entries:
+    return {str(id_): texts.controller(each) for id_, each in image.controllers.sorted_items()}
+
+
+def _features(image: MetadataImage) -> Entries:
+    level = image.features.metadata_version
+    name = "Optional.empty" if level is None else f"Optional[{metadata_version.NAMES[level]}]"
+    others = image.features.levels.sorted_items()
+    return {"metadataVersion": name, **{f"finalized_{each}": str(its) for each, its in others}}
+
+
+def _provenance(provenance: Provenance) -> str:
+    at = datetime.fromtimestamp(provenance.timestamp_ms // 1000, UTC)
+    fraction = f".{provenance.timestamp_ms % 1000:03}".rstrip("0").rstrip(".")
+    time = f"{at:%Y-%m-%dT%H:%M:%S}{fraction}Z[UTC]"
+    return f"offset {provenance.offset}, epoch {provenance.epoch}, time {time}"
+
+
+def _scram(image: MetadataImage) -> Entries:
+    credentials = image.scram.sorted_items()
+    return {
+        mechanism.title: partial(
+            _entries, [(key.user, texts.scram(its)) for key, its in credentials if key.mechanism is mechanism]
+        )
+        for mechanism in ScramMechanism
+    }
+
+
+def _topics(topics: list[Topic]) -> Entries:
+    return {
+        "byId": lambda: {uuid_text(topic.id): partial(_topic, topic) for topic in topics},
+        "byName": lambda: {topic.name: partial(_topic, topic) for topic in topics},
+    }
+
+
+def _topic(topic: Topic) -> Entries:
+    partitions = {str(index): texts.partition(each) for index, each in topic.sorted_partitions()}
+    return {"name": topic.name, "id": uuid_text(topic.id), **partitions}
+
+
+def _resource(resource: ConfigResource) -> str:
+    return f"{resource.type.name}:{resource.name}" if resource.name else resource.type.name
+
+
+def _quotas(quotas: ClientQuotasImage) -> Entries:
+    return {
+        _entity(entity): partial(
+            _entries, [(key, double_text(value)) for key, value in values.sorted_items()]
+        )
+        for entity, values in quotas.sorted_items()
+    }
+
+
+def _entity(entity: QuotaEntity) -> str:
+    """Return a name like `clientId(a)_user(b)`. Defaults of a type are left out."""
+    names = dict(entity)
+    found = [(shown, names[kind]) for kind, shown in _QUOTA_NAMES if names.get(kind) is not None]
+    return "_".join(f"{shown}({_escaped(name or '')})" for shown, name in found)
+
+
+def _escaped(name: str) -> str:
+    return name.replace("\\", "\\\\").replace("(", "\\(").replace(")", "\\)")

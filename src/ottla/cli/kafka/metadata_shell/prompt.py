@@ -1,0 +1,76 @@
+"""The interactive mode of the metadata shell, with editing, history and completion in a terminal."""
+
+import sys
+from collections.abc import Iterator
+from shutil import get_terminal_size
+
+from ottla.cli.kafka.metadata_shell.commands import COMMANDS, Exit, Session, execute
+from ottla.cli.kafka.metadata_shell.image_tree import Node
+from ottla.cli.kafka.metadata_shell.paths import find_entries
+
+_PROMPT = ">> "
+
+
+def run_prompt(root: Node) -> None:
+    """Read and run commands until the user leaves."""
+    lines: list[str] = []
+    width = get_terminal_size().columns if sys.stdout.isatty() else 0
+    session = Session(root, width, history=lines)
+    if sys.stdin.isatty():
+        _edit_lines(session)
+    sys.stdout.write("[ Kafka Metadata Shell ]\n")
+    while True:
+        try:
+            line = input(_PROMPT)
+            if line.strip():
+                lines.append(line)
+            for text in execute(session, split_words(line)):
+                sys.stdout.write(f"{text}\n")
+        except KeyboardInterrupt:
+            sys.stdout.write("^C\n")
+        except (EOFError, Exit):
+            return
+
+
+def split_words(line: str) -> list[str]:
+    """Split a line at blanks that are not quoted or escaped."""
+    words, quote, signs = [""], "", iter(line)
+    for sign in signs:
+        if sign == "\\":
+            words[-1] += next(signs, "")
+        elif quote:
+            quote, words[-1] = ("", words[-1]) if sign == quote else (quote, words[-1] + sign)
+        elif sign in "'\"":
+            quote = sign
+        elif sign.isspace():
+            words += [""] if words[-1] else []
+        else:
+            words[-1] += sign
+    return words
+
+
+def completions(session: Session, words: list[str]) -> Iterator[str]:
+    """Yield completions for the last of `words`."""
+    *before, begun = words
+    if not before or before[0] == "man":
+        yield from (name for name in COMMANDS if name.startswith(begun))
+        return
+    head, slash, last = begun.rpartition("/")
+    for place in find_entries(session.root, session.directory, head + slash or "."):
+        if not isinstance(place.node, str):
+            for name, child in sorted(place.node().items()):
+                if name.startswith(last):
+                    yield head + slash + name + ("" if isinstance(child, str) else "/")
+
+
+def _edit_lines(session: Session) -> None:
+    import readline
+
+    def complete(text: str, state: int) -> str | None:
+        begun = readline.get_line_buffer()[: readline.get_endidx()]
+        found = list(completions(session, split_words(begun)))
+        return found[state] if state < len(found) else None
+
+    readline.set_completer_delims(" ")
+    readline.set_completer(complete)
+    readline.parse_and_bind("tab: complete")

@@ -1,0 +1,1 @@
+"""Kafka's tool `kafka-producer-perf-test.sh`."""

@@ -1,0 +1,67 @@
+"""`--generate`: proposes an assignment for topics, by the same rules as the controller."""
+
+import sys
+from collections.abc import Sequence
+
+from ottla.cli.java.exceptions import Failure, thrown_class
+from ottla.cli.java.joptsimple import Options
+from ottla.cli.java.number import number
+from ottla.cli.kafka.reassign_partitions.current import (
+    Placement,
+    directories_of,
+    living_brokers,
+    replicas_of_topics,
+)
+from ottla.cli.kafka.reassign_partitions.plan_file import plan_text, read_topics
+from ottla.cli.shared.json_values import COMMAND, OPERATION
+from ottla.client.cluster import Cluster
+from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
+from ottla.server.core.controller.placement import UsableBroker, place_replicas
+
+
+async def generate(cluster: Cluster, options: Options) -> None:
+    brokers = [number(word) for word in (options.text("broker-list") or "").split(",")]
+    _check_distinct("Broker list", brokers)
+    topics = read_topics(options.text("topics-to-move-json-file") or "")
+    _check_distinct("List of topics to reassign", topics)
+    current = await replicas_of_topics(cluster, topics)
+    directories = await directories_of(cluster, current)
+    usable = await _usable_brokers(cluster, brokers, racks=not options.has("disable-rack-aware"))
+    try:
+        proposed = _proposal(current, usable)
+    except ApiError as refusal:
+        raise Failure(str(refusal), thrown_class(refusal)) from None
+    sys.stdout.write(f"Current partition replica assignment\n{plan_text(current, directories)}\n\n")
+    sys.stdout.write(f"Proposed partition reassignment configuration\n{plan_text(proposed, {})}\n")
+
+
+def _check_distinct(what: str, given: Sequence[object]) -> None:
+    twice = list(dict.fromkeys(str(each) for each in given if given.count(each) > 1))
+    if twice:
+        raise Failure(f"{what} contains duplicate entries: [{', '.join(twice)}]", COMMAND)
+
+
+async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -> list[UsableBroker]:
+    living = await living_brokers(cluster)
+    found = [UsableBroker(id_, living[id_].rack if racks else None, False) for id_ in wanted if id_ in living]
+    with_rack = sum(broker.rack is not None for broker in found)
+    if with_rack not in (0, len(found)):
+        raise Failure(
+            "Not all brokers have rack information. Add --disable-rack-aware in command line to make "
+            "replica assignment without rack information.",
+            OPERATION,
+        )
+    return found
+
+
+def _proposal(current: Placement, usable: list[UsableBroker]) -> Placement:
+    """Return a new assignment. Each topic keeps the replication factor of its first partition."""
+    factors = {name.topic: len(current[name]) for name in sorted(current, reverse=True)}
+    counts = {topic: sum(name.topic == topic for name in current) for topic in factors}
+    return {
+        TopicPartition(topic, index): replicas
+        for topic, factor in factors.items()
+        for index, replicas in enumerate(place_replicas(usable, counts[topic], factor, SystemEntropy()))
+    }

@@ -1,0 +1,14 @@
+"""Messages that several actions share."""
+
+from collections.abc import Iterable, Mapping
+
+from ottla.cli.java.exceptions import message_of
+from ottla.protocol.ids import TopicPartition
+
+
+def listed(names: Iterable[TopicPartition]) -> str:
+    return ",".join(str(name) for name in sorted(names))
+
+
+def reason_lines(errors: Mapping[TopicPartition, Exception]) -> str:
+    return "\n".join(f"{name}: {message_of(errors[name])}" for name in sorted(errors))

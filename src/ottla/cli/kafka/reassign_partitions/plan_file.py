@@ -1,0 +1,123 @@
+"""Reads and writes the JSON files of `kafka-reassign-partitions`."""
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.shared import json_values as values
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_order import hash_order, partition_hash
+
+ANY_DIRECTORY = "any"
+
+
+class TopicPartitionReplica(NamedTuple):
+    """A replica of a partition. Sorts in the same order as in Kafka."""
+
+    broker: int
+    partition: TopicPartition
+
+    def __str__(self) -> str:
+        return f"{self.partition}-{self.broker}"
+
+
+class Plan(NamedTuple):
+    """The new replicas of partitions, and the log directories that are given for some of them."""
+
+    targets: list[tuple[TopicPartition, list[int]]]
+    """In the order of the file, with duplicates."""
+    directories: dict[TopicPartitionReplica, str]
+
+    @property
+    def partitions(self) -> dict[TopicPartition, list[int]]:
+        return dict(self.targets)
+
+
+def read_plan(path: str) -> Plan:
+    """Read the plan in a JSON file. Raises Failure."""
+    text = values.file_text(path)
+    try:
+        whole = values.first_value(text)
+    except ValueError as error:
+        raise Failure(str(error), values.OPERATION) from None
+    top = values.part(dict, whole)
+    values.check_version(top)
+    plan = Plan([], {})
+    for entry in values.part(list, top.get("partitions", [])):
+        _add(values.part(dict, entry), plan)
+    return plan
+
+
+def _add(entry: dict[str, Any], plan: Plan) -> None:
+    name = values.topic_partition(entry)
+    replicas = [values.number(each) for each in values.part(list, values.field(entry, "replicas"))]
+    directories = [ANY_DIRECTORY] * len(replicas)
+    if "log_dirs" in entry:
+        directories = [values.text(each) for each in values.part(list, entry["log_dirs"])]
+    if len(replicas) != len(directories):
+        raise Failure(
+            f"Size of replicas list {replicas} is different from size of log dirs list "
+            f"[{', '.join(directories)}] for partition {name}",
+            values.COMMAND,
+        )
+    plan.targets.append((name, replicas))
+    for broker, directory in zip(replicas, directories, strict=True):
+        if directory != ANY_DIRECTORY:
+            plan.directories[TopicPartitionReplica(broker, name)] = directory
+
+
+def check_executable(plan: Plan) -> None:
+    """Raise Failure for an invalid plan."""
+    if not plan.targets:
+        raise Failure("Partition reassignment list cannot be empty", values.COMMAND)
+    if not all(replicas for _, replicas in plan.targets):
+        raise Failure("Partition replica list cannot be empty", values.COMMAND)
+    names = [name for name, _ in plan.targets]
+    twice = hash_order((name for name in names if names.count(name) > 1), partition_hash)
+    if twice:
+        raise Failure(
+            f"Partition reassignment contains duplicate topic partitions: {_joined(twice)}", values.COMMAND
+        )
+    repeated = [
+        f"{name} contains multiple entries for {_joined(brokers)}"
+        for name, replicas in plan.targets
+        if (brokers := sorted({each for each in replicas if replicas.count(each) > 1}))
+    ]
+    if repeated:
+        text = ". ".join(repeated)
+        raise Failure(f"Partition replica lists may not contain duplicate entries: {text}", values.COMMAND)
+
+
+def read_topics(path: str) -> list[str]:
+    """Return the topics in the file for `--generate`. Raises Failure."""
+    top = values.part(dict, values.value_of(values.file_text(path)))
+    values.check_version(top)
+    return [
+        values.text(values.field(values.part(dict, each), "topic"))
+        for each in values.part(list, top.get("topics", []))
+    ]
+
+
+def plan_text(
+    partitions: Mapping[TopicPartition, Sequence[int]], directories: Mapping[TopicPartitionReplica, str]
+) -> str:
+    """Return a plan as JSON."""
+    entries = [
+        {
+            "topic": name.topic,
+            "partition": name.partition,
+            "replicas": list(partitions[name]),
+            "log_dirs": [
+                directories.get(TopicPartitionReplica(broker, name), ANY_DIRECTORY)
+                for broker in partitions[name]
+            ],
+        }
+        for name in sorted(partitions)
+    ]
+    whole = {"version": 1, "partitions": entries}
+    return json.dumps(whole, separators=(",", ":"), ensure_ascii=False)
+
+
+def _joined(names: Iterable[object]) -> str:
+    return ",".join(str(name) for name in names)

@@ -1,0 +1,102 @@
+"""Sets and removes the replication throttles during reassignments (KIP-73)."""
+
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ottla.cli.kafka.reassign_partitions.current import living_brokers
+from ottla.cli.kafka.reassign_partitions.plan_file import TopicPartitionReplica
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.configs import alter_configs
+from ottla.client.core.admin.reassignments import Reassignment
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_order import hash_order
+
+_RATES: Final = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
+_DIRECTORY_RATE: Final = "replica.alter.log.dirs.io.max.bytes.per.second"
+_REPLICAS: Final = ("leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+
+
+class Move(NamedTuple):
+    """The brokers that have a partition, and those that it is copied to."""
+
+    sources: frozenset[int]
+    destinations: frozenset[int]
+
+
+Moves = dict[TopicPartition, Move]
+
+
+def moves(
+    under_way: Mapping[TopicPartition, Reassignment],
+    targets: Mapping[TopicPartition, Sequence[int]],
+    current: Mapping[TopicPartition, Sequence[int]],
+) -> Moves:
+    """Return all moves, those in progress and those of `targets`."""
+    found = {
+        name: Move(frozenset(each.replicas) - frozenset(each.adding), frozenset(each.adding))
+        for name, each in under_way.items()
+    }
+    for name, replicas in targets.items():
+        sources = found[name].sources if name in found else frozenset(current[name])
+        found[name] = Move(sources, frozenset(replicas) - sources)
+    return found
+
+
+async def throttle_moves(cluster: Cluster, moving: Moves, rate: int) -> None:
+    alterations = []
+    for topic in {name.topic: None for name in moving}:
+        of_topic = {name.partition: move for name, move in moving.items() if name.topic == topic}
+        lists = (
+            _words((index, broker) for index, move in of_topic.items() for broker in move.sources),
+            _words((index, broker) for index, move in of_topic.items() for broker in move.destinations),
+        )
+        throttled = dict(zip(_REPLICAS, lists, strict=True))
+        alterations.append(alter_configs(ConfigResource(ConfigResourceType.TOPIC, topic), throttled, ()))
+    brokers = sorted({each for move in moving.values() for each in move.sources | move.destinations})
+    rates = dict.fromkeys(_RATES, str(rate))
+    alterations += [alter_configs(_broker(broker), rates, ()) for broker in brokers]
+    await cluster.call_all(alterations)
+    sys.stdout.write(f"The inter-broker throttle limit was set to {rate} B/s\n")
+
+
+async def throttle_directory_moves(
+    cluster: Cluster, replicas: Iterable[TopicPartitionReplica], rate: int
+) -> None:
+    brokers = sorted({replica.broker for replica in replicas})
+    await cluster.call_all(
+        alter_configs(_broker(broker), {_DIRECTORY_RATE: str(rate)}, ()) for broker in brokers
+    )
+    sys.stdout.write(f"The replica-alter-dir throttle limit was set to {rate} B/s\n")
+
+
+async def clear_throttles(cluster: Cluster, targets: Sequence[tuple[TopicPartition, Sequence[int]]]) -> None:
+    """Remove the throttles of all brokers, because those of finished moves are unknown."""
+    named = {broker for _, replicas in targets for broker in replicas}
+    brokers = sorted(named | set(await living_brokers(cluster)))
+    sys.stdout.write(
+        f"Clearing broker-level throttles on broker{'' if len(brokers) == 1 else 's'} "
+        f"{','.join(str(broker) for broker in brokers)}\n"
+    )
+    topics = hash_order(name.topic for name, _ in targets)
+    plural = "" if len(topics) == 1 else "s"
+    sys.stdout.write(f"Clearing topic-level throttles on topic{plural} {','.join(topics)}\n")
+    await cluster.call_all(
+        [
+            *(alter_configs(_broker(broker), {}, [*_RATES, _DIRECTORY_RATE]) for broker in brokers),
+            *(
+                alter_configs(ConfigResource(ConfigResourceType.TOPIC, topic), {}, _REPLICAS)
+                for topic in topics
+            ),
+        ]
+    )
+
+
+def _words(replicas: Iterable[tuple[int, int]]) -> str:
+    """Return `PARTITION:BROKER,…`, sorted as text."""
+    return ",".join(sorted(f"{partition}:{broker}" for partition, broker in replicas))
+
+
+def _broker(broker: int) -> ConfigResource:
+    return ConfigResource(ConfigResourceType.BROKER, str(broker))

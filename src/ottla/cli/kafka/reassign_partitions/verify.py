@@ -1,0 +1,77 @@
+"""`--verify` and `--list`: print the progress of reassignments, and remove the throttles at the end."""
+
+import sys
+from collections.abc import Sequence
+
+from ottla.cli.java.joptsimple import Options
+from ottla.cli.kafka.reassign_partitions.directory_moves import find_directories, state_text
+from ottla.cli.kafka.reassign_partitions.plan_file import Plan, read_plan
+from ottla.cli.kafka.reassign_partitions.throttles import clear_throttles
+from ottla.cli.kafka.topics.describe import described_topics
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.reassignments import list_reassignments
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+
+
+async def verify(cluster: Cluster, options: Options) -> None:
+    plan = read_plan(options.text("reassignment-json-file") or "")
+    over = await _verify_partitions(cluster, plan)
+    directories = await find_directories(cluster, plan.directories)
+    lines = [
+        state_text(replica, plan.directories[replica], directories[replica])
+        for replica in sorted(plan.directories)
+    ]
+    sys.stdout.write("\n".join(lines) + "\n")
+    moving = any(each.future is not None for each in directories.values())
+    if over and not moving and not options.has("preserve-throttles"):
+        await clear_throttles(cluster, plan.targets)
+
+
+async def _verify_partitions(cluster: Cluster, plan: Plan) -> bool:
+    """Print the state of the partitions. Return whether the cluster has no reassignments in progress."""
+    under_way = await cluster.call(list_reassignments(None))
+    targets = plan.partitions
+    lines = ["Status of partition reassignment:"]
+    for name in sorted(targets):
+        if name in under_way:
+            lines.append(f"Reassignment of partition {name} is still in progress.")
+            continue
+        current = await _replicas(cluster, name)
+        if list(current) == targets[name]:
+            lines.append(f"Reassignment of partition {name} is completed.")
+        else:
+            lines.append(
+                f"There is no active reassignment of partition {name}, but replica set is {_ids(current)} "
+                f"rather than {_ids(targets[name])}."
+            )
+    sys.stdout.write("\n".join(lines) + "\n")
+    return not under_way
+
+
+async def _replicas(cluster: Cluster, name: TopicPartition) -> Sequence[int]:
+    """Return the replicas, or () if the partition does not exist."""
+    try:
+        described = await described_topics(cluster, [name.topic])
+    except ApiError as error:
+        if error.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            return ()
+        raise
+    return next((each.replicas for each in described[0].partitions if each.partition == name.partition), ())
+
+
+async def list_moves(cluster: Cluster) -> None:
+    under_way = await cluster.call(list_reassignments(None))
+    if not under_way:
+        sys.stdout.write("No partition reassignments found.\n")
+        return
+    sys.stdout.write("Current partition reassignments:\n")
+    for name in sorted(under_way):
+        each = under_way[name]
+        adding = f" adding: {_ids(each.adding)}." if each.adding else ""
+        removing = f" removing: {_ids(each.removing)}." if each.removing else ""
+        sys.stdout.write(f"{name}: replicas: {_ids(each.replicas)}.{adding}{removing}\n")
+
+
+def _ids(brokers: Sequence[int]) -> str:
+    return ",".join(str(broker) for broker in brokers)

@@ -1,0 +1,61 @@
+"""`ottla server-start`: run a node with formatted log directories (kafka-server-start.sh)."""
+
+import os
+import sys
+
+from ottla.protocol.config_exception import ConfigException
+
+USAGE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*\n"
+
+
+def run(arguments: list[str]) -> int:
+    """Return 0 after a clean stop, 1 if the node could not start."""
+    if not arguments or "--help" in arguments:
+        sys.stderr.write(USAGE)
+        return 1
+    if "--version" in arguments:
+        from ottla import KAFKA_VERSION, __version__
+
+        sys.stdout.write(f"{KAFKA_VERSION} (Ottla {__version__})\n")
+        return 0
+    from ottla.server.node.collector import frozen_objects
+
+    with frozen_objects():
+        from ottla.server.node.process import CannotStart
+
+    try:
+        _start(arguments[0], _overrides(arguments[1:]))
+    except ConfigException as error:
+        return _fail(error.sentence)
+    except CannotStart as error:
+        return _fail(str(error))
+    return 0
+
+
+def _fail(sentence: str) -> int:
+    sys.stderr.write(f"Exiting Kafka due to fatal exception: {sentence}\n")
+    return 1
+
+
+def _overrides(words: list[str]) -> list[str]:
+    """Return the values of all `--override` options. Raises ConfigException for other arguments."""
+    found, rest = [], iter(words)
+    for word in rest:
+        name, equals, value = word.partition("=")
+        if name != "--override":
+            wrong = "is not an option" if word.startswith("-") else "is one argument too many"
+            raise ConfigException(f"{name} {wrong}. {USAGE.strip()}")
+        found.append(value if equals else next(rest, ""))
+    return found
+
+
+def _start(path: str, overrides: list[str]) -> None:
+    from ottla.server.node.config import node_config, with_overrides
+    from ottla.server.node.config_files import file_properties
+    from ottla.server.node.jaas_file import with_jaas_file
+    from ottla.server.node.logging import configure_logging
+    from ottla.server.node.process import run_node
+
+    configure_logging()
+    properties = with_jaas_file(file_properties(path), os.environ)
+    run_node(node_config(with_overrides(properties, overrides)), properties_file=path)

@@ -1,0 +1,62 @@
+"""`kafka-share-groups --reset-offsets`."""
+
+import sys
+
+from ottla.cli.java.exceptions import Ended, message_of
+from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.kafka.consumer_groups.reset import plan_table
+from ottla.cli.shared.groups.csv_plan import Plan, plan_text
+from ottla.cli.shared.groups.partitions import check_partitions, chosen_partitions
+from ottla.cli.shared.groups.scenarios import Offsets, Scenarios
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.groups import GroupState
+from ottla.client.core.admin.share_groups import (
+    alter_share_offsets,
+    describe_share_group,
+    fetch_share_offsets,
+)
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.java_order import hash_order, partition_hash
+
+
+class _ShareScenarios(Scenarios):
+    async def committed_offsets(self, group: str) -> Offsets:
+        """Fetch the start offsets of partitions that the group has read."""
+        found = await self._cluster.call(fetch_share_offsets(group), self._timeout_ms)
+        return {name: each.start_offset for name, each in found.items() if each is not None}
+
+
+async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
+    group = options.text("group") or ""
+    await _check_empty(cluster, group, timeout_ms)
+    if options.has("topic"):
+        partitions = await chosen_partitions(cluster, options.texts("topic"))
+    else:
+        found = await cluster.call(fetch_share_offsets(group), timeout_ms)
+        partitions = list(found)
+    await check_partitions(cluster, partitions)
+    offsets = await _ShareScenarios(cluster, usage, options, timeout_ms).offsets(group, partitions)
+    if options.has("execute"):
+        await cluster.call(alter_share_offsets(group, offsets), timeout_ms)
+    ordered = {name: offsets[name] for name in hash_order(offsets, partition_hash)}
+    plan: Plan = {group: ordered} if offsets else {}
+    if options.has("export"):
+        sys.stdout.write(plan_text(plan, with_group=False) + "\n")
+    else:
+        sys.stdout.write(plan_table(plan))
+
+
+async def _check_empty(cluster: Cluster, group: str, timeout_ms: int) -> None:
+    """End the tool if the group has members or can't be described. It need not exist."""
+    try:
+        state = (await cluster.call(describe_share_group(group), timeout_ms)).state
+    except ApiError as error:
+        if error.code is ErrorCode.GROUP_ID_NOT_FOUND:
+            return
+        reason = message_of(error)
+    else:
+        if state in (GroupState.EMPTY, GroupState.DEAD):
+            return
+        reason = f"Share group '{group}' is not empty."
+    sys.stderr.write(f"{reason}\n")
+    raise Ended(1)

@@ -1,0 +1,37 @@
+"""Makes sure that no instance of the application runs."""
+
+import sys
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.joptsimple import Options
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.groups import remove_members
+from ottla.client.groups import described_group
+from ottla.protocol.errors import ApiError, ErrorCode
+
+_TIMEOUT_MS = 10_000
+
+
+async def require_no_members(cluster: Cluster, options: Options) -> None:
+    """Remove the members of the group with --force. Raises Failure if it has members otherwise."""
+    group = options.text("application-id") or ""
+    try:
+        members = (await described_group(cluster, group, _TIMEOUT_MS)).members
+    except ApiError as error:
+        if error.code is not ErrorCode.GROUP_ID_NOT_FOUND:
+            raise
+        return
+    if not members:
+        return
+    if not options.has("force"):
+        names = ", ".join(
+            f"(memberId={each.id}, clientId={each.client_id}, host={each.host})" for each in members
+        )
+        raise Failure(
+            f"Consumer group '{group}' is still active and has following members: [{names}]. Make sure to "
+            "stop all running application instances before running the reset tool. You can use option "
+            "'--force' to remove active members from the group.",
+            "java.lang.IllegalStateException",
+        )
+    sys.stdout.write(f"Force deleting all active members in the group: {group}\n")
+    await cluster.call(remove_members(group, members))

@@ -1,0 +1,168 @@
+"""`kafka-streams-groups --describe`."""
+
+import sys
+from collections.abc import Sequence
+
+from ottla.cli.java.joptsimple import Options
+from ottla.cli.kafka.streams_groups.topology_text import topology_text
+from ottla.cli.shared.groups.errors import print_error
+from ottla.cli.shared.groups.listing import chosen_groups
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.groups import GroupState, GroupType
+from ottla.client.core.admin.offsets import EARLIEST, LATEST
+from ottla.client.core.admin.streams_groups import (
+    DescribedStreamsGroup,
+    MemberTasks,
+    StreamsMember,
+    describe_streams_group,
+)
+from ottla.client.core.call import Coordinator
+from ottla.client.core.coordinators import find_coordinator
+from ottla.client.offsets import find_offsets
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topology_description import DescriptionStatus
+
+_MISSING = "-"
+_ROLES = ("ACTIVE", "STANDBY", "WARMUP")
+Table = list[list[str]]
+
+
+async def describe_groups(cluster: Cluster, options: Options, timeout_ms: int) -> int:
+    """Describe groups. Return the exit code."""
+    verbose, exit_code = options.has("verbose"), 0
+    for id_ in await chosen_groups(cluster, GroupType.STREAMS, options, timeout_ms):
+        with_topology = options.has("topology")
+        group = await cluster.call(describe_streams_group(id_, with_description=with_topology), timeout_ms)
+        if with_topology:
+            exit_code |= _print_topology(group)
+        elif options.has("state"):
+            _print_emptiness(group)
+            widths = [15, 25, 15, 25, 15, 25] if verbose else [15, 25, 15, 25]
+            _print(await _state(cluster, group, verbose=verbose), widths)
+        elif group.state is not GroupState.DEAD and group.members:
+            if options.has("members"):
+                _print(_members(group, verbose=verbose), _member_widths(verbose=verbose))
+            else:
+                widths = [15, 15, 10, 15, 15, 15, 15] if verbose else [15, 15, 10]
+                _print(await _offsets(cluster, group, timeout_ms, verbose=verbose), widths)
+    return exit_code
+
+
+def _print_topology(group: DescribedStreamsGroup) -> int:
+    """Print the steps of the application, or why they are unknown. Return the exit code."""
+    if group.description is not None:
+        sys.stdout.write(topology_text(group.description) + "\n")
+        return 0
+    if group.description_status is DescriptionStatus.ERROR:
+        print_error(
+            f"The broker failed to fetch the topology description for streams group '{group.id}'. See the "
+            "broker logs for details."
+        )
+    else:
+        print_error(f"No topology description is stored for streams group '{group.id}'.")
+    return 1
+
+
+def _print_emptiness(group: DescribedStreamsGroup) -> None:
+    if group.state is GroupState.DEAD:
+        print_error(f"Streams group '{group.id}' does not exist.")
+    elif group.state is GroupState.EMPTY:
+        print_error(f"Streams group '{group.id}' has no active members.")
+
+
+def _print(table: Table, widths: Sequence[int]) -> None:
+    """Print a table whose columns have at least these widths. Further columns are not padded."""
+    columns = len(table[0])
+    widest = [max(width, *(len(row[at]) for row in table)) for at, width in enumerate(widths[:columns])]
+    for row in table:
+        cells = [f"{cell:{width}}" for cell, width in zip(row, widest, strict=False)]
+        sys.stdout.write(" ".join([*cells, *row[len(cells) :]]) + "\n")
+
+
+async def _state(cluster: Cluster, group: DescribedStreamsGroup, *, verbose: bool) -> Table:
+    node = await cluster.call(find_coordinator(Coordinator(group.id)))
+    coordinator = f"{node.host}:{node.port} ({node.id})"
+    table = [
+        ["GROUP", "COORDINATOR (ID)", "ASSIGNOR", "STATE"],
+        [group.id, coordinator, group.assignor, group.state.value],
+    ]
+    if verbose:
+        table[0] += ["GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"]
+        table[1] += [str(group.epoch), str(group.target_epoch)]
+    table[0].append("#MEMBERS")
+    table[1].append(str(len(group.members)))
+    return table
+
+
+def _member_widths(*, verbose: bool) -> list[int]:
+    return [15, 25, 14, 15, 15, 15, 15, 15] if verbose else [15, 15, 15, 15]
+
+
+def _members(group: DescribedStreamsGroup, *, verbose: bool) -> Table:
+    if not verbose:
+        rows = [[group.id, each.id, each.process_id, each.client_id, _tasks(each)] for each in group.members]
+        return [["GROUP", "MEMBER", "PROCESS", "CLIENT-ID", "ASSIGNMENTS"], *rows]
+    titles = ["GROUP", "TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH", "MEMBER", "MEMBER-PROTOCOL"]
+    titles += ["MEMBER-EPOCH", "PROCESS", "CLIENT-ID", "ASSIGNMENTS"]
+    return [
+        titles,
+        *(
+            [
+                group.id,
+                str(group.target_epoch),
+                str(group.topology_epoch),
+                each.id,
+                "classic" if each.is_classic else "streams",
+                str(each.epoch),
+                each.process_id,
+                each.client_id,
+                _tasks(each) + _by_role(each.target, "TARGET-"),
+            ]
+            for each in group.members
+        ),
+    ]
+
+
+def _tasks(member: StreamsMember) -> str:
+    return _by_role(member.tasks, "")
+
+
+def _by_role(tasks: MemberTasks, prefix: str) -> str:
+    """Return texts such as `ACTIVE: 0:[1,2]; `."""
+    text = ""
+    for role, of_role in zip(_ROLES, tasks, strict=True):
+        if of_role:
+            text += f"{prefix}{role}: "
+            text += "".join(f"{each}:[{','.join(map(str, numbers))}]; " for each, numbers in of_role.items())
+    return text
+
+
+async def _offsets(
+    cluster: Cluster, group: DescribedStreamsGroup, timeout_ms: int, *, verbose: bool
+) -> Table:
+    sources = {each.id: [*each.source_topics, *each.repartition_topics] for each in group.subtopologies}
+    read = {
+        TopicPartition(topic, number)
+        for member in group.members
+        for subtopology, numbers in member.tasks.active.items()
+        for topic in sources.get(subtopology, ())
+        for number in numbers
+    }
+    starts, ends = [
+        (await find_offsets(cluster, dict.fromkeys(read, at), timeout_ms=timeout_ms)).complete()
+        for at in (EARLIEST, LATEST)
+    ]
+    committed = await cluster.call(fetch_offsets(group.id, None), timeout_ms)
+    table = [["GROUP", "TOPIC", "PARTITION", "OFFSET-LAG"]]
+    if verbose:
+        table = [[*table[0][:3], "CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET", "OFFSET-LAG"]]
+    for name in sorted(read):
+        current, end = committed.get(name), ends[name].offset
+        lag = str(end - (starts[name].offset if current is None else current.offset))
+        row = [group.id, name.topic, str(name.partition)]
+        if verbose:
+            offset, epoch = (-1, -1) if current is None else (current.offset, current.leader_epoch)
+            row += [_MISSING if number < 0 else str(number) for number in (offset, epoch)] + [str(end)]
+        table.append([*row, lag])
+    return table

@@ -1,0 +1,38 @@
+"""The internal topics of an application, which can be deleted together with its group."""
+
+import re
+from typing import Final
+
+from ottla.cli.shared.groups.errors import print_error
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.streams_groups import describe_streams_group
+
+_NAME: Final = re.compile(
+    r".+-(?:changelog|repartition|subscription-registration-topic|subscription-response-topic)"
+    r"|.+-KTABLE-FK-JOIN-SUBSCRIPTION-(?:REGISTRATION|RESPONSE)-\d+-topic"
+)
+
+
+def is_internal(topic: str) -> bool:
+    """Return whether the name is like those that Kafka Streams gives to internal topics."""
+    return _NAME.fullmatch(topic) is not None
+
+
+async def internal_topics(cluster: Cluster, group: str, timeout_ms: int) -> list[str]:
+    """Return the internal topics of a group. Print an error for each with another name. Raises ApiError."""
+    subtopologies = (await cluster.call(describe_streams_group(group), timeout_ms)).subtopologies
+    sources = {topic for each in subtopologies for topic in each.source_topics}
+    own = []
+    for topic in (
+        name for each in subtopologies for name in (*each.repartition_topics, *each.changelog_topics)
+    ):
+        if topic in sources:
+            continue
+        if topic.startswith(f"{group}-") and is_internal(topic):
+            own.append(topic)
+        else:
+            print_error(
+                f"The internal topic '{topic}' is not inferred as internal and thus will not be deleted with "
+                f"the group '{group}'."
+            )
+    return own

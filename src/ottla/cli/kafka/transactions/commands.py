@@ -1,0 +1,227 @@
+"""What each command of kafka-transactions.sh prints. Texts are Kafka's."""
+
+import time
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from typing import Final
+
+from ottla.cli.java.argparse4j.grammar import ParsedArguments
+from ottla.cli.java.exceptions import message_of
+from ottla.cli.kafka.transactions.hanging import find_hanging_transactions
+from ottla.cli.shared.pretty_table import pretty_table
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.transactions import (
+    abort_transaction,
+    describe_transaction,
+    fence_producer,
+)
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.transactions import all_transactions, producers_of
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+
+class Refused(Exception):
+    """The command was refused. The message says why."""
+
+
+def failed(what: str, error: Exception) -> Refused:
+    """Return the refusal for an error of the cluster."""
+    return Refused(f"{what}: {message_of(error)}. Enable debug logging for additional detail.")
+
+
+_Errors = (ApiError, CallTimedOut, UnsupportedVersion)
+
+
+async def _list(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+    duration = given.number("duration-filter")
+    try:
+        listed = await all_transactions(
+            cluster,
+            running_longer_than_ms=-1 if duration is None else duration,
+            id_pattern=given.text("transactional-id-pattern"),
+        )
+    except _Errors as error:
+        raise failed("Failed to list transactions", error) from error
+    rows = [(each.transactional_id, each.coordinator, each.producer_id, each.state) for each in listed]
+    return pretty_table(("TransactionalId", "Coordinator", "ProducerId", "TransactionState"), rows)
+
+
+async def _describe(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+    transactional_id = given.text("transactional-id") or ""
+    try:
+        found = await cluster.call(describe_transaction(transactional_id))
+        coordinators = {each.transactional_id: each.coordinator for each in await all_transactions(cluster)}
+    except _Errors as error:
+        what = f"Failed to describe transaction state of transactional-id `{transactional_id}`"
+        raise failed(what, error) from error
+    started = found.started_at_ms
+    row = (
+        coordinators.get(transactional_id, -1),
+        transactional_id,
+        *found.producer,
+        found.state,
+        found.timeout_ms,
+        started,
+        None if started is None else _now_ms() - started,
+        ",".join(map(str, found.partitions)),
+    )
+    headers = (
+        "CoordinatorId",
+        "TransactionalId",
+        "ProducerId",
+        "ProducerEpoch",
+        "TransactionState",
+        "TransactionTimeoutMs",
+        "CurrentTransactionStartTimeMs",
+        "TransactionDurationMs",
+        "TopicPartitions",
+    )
+    return pretty_table(headers, [row])
+
+
+async def _describe_producers(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+    partition, broker = _partition(given), given.number("broker-id")
+    try:
+        producers = (await producers_of(cluster, [partition], broker))[partition]
+    except _Errors as error:
+        replica = "leader" if broker is None else f"broker {broker}"
+        what = f"Failed to describe producers for partition {partition} on {replica}"
+        raise failed(what, error) from error
+    headers = (
+        "ProducerId",
+        "ProducerEpoch",
+        "LatestCoordinatorEpoch",
+        "LastSequence",
+        "LastTimestamp",
+        "CurrentTransactionStartOffset",
+    )
+    rows = [
+        (
+            *each.producer,
+            each.coordinator_epoch,
+            each.last_sequence,
+            each.last_timestamp,
+            each.transaction_start,
+        )
+        for each in producers
+    ]
+    return pretty_table(headers, rows)
+
+
+async def _abort(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+    partition, start = _partition(given), given.number("start-offset")
+    producer, epoch = _given_producer(given) if start is None else await _open(cluster, partition, start)
+    try:
+        view = await cluster.refresh([partition.topic])
+        leader = view.leader(partition)
+        if leader == NO_LEADER:
+            raise Refused(f"Partition {partition} has no leader")
+        await cluster.call(abort_transaction(leader, partition, producer, epoch))
+    except _Errors as error:
+        specification = (
+            f"AbortTransactionSpec(topicPartition={partition}, producerId={producer.id}, "
+            f"producerEpoch={producer.epoch}, coordinatorEpoch={epoch})"
+        )
+        raise failed(f"Failed to abort transaction {specification}", error) from error
+    return ()
+
+
+def _given_producer(given: ParsedArguments) -> tuple[ProducerIdAndEpoch, int]:
+    """Return the producer and its coordinator's epoch from the command line."""
+    producer_id = given.number("producer-id")
+    if producer_id is None:
+        raise Refused(
+            "The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or "
+            "above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)"
+        )
+    for name in ("producer-epoch", "coordinator-epoch"):
+        if not given.has(name):
+            raise Refused(f"Missing required argument --{name}")
+    producer = ProducerIdAndEpoch(producer_id, given.number("producer-epoch") or 0)
+    return producer, max(0, given.number("coordinator-epoch") or 0)
+
+
+async def _open(cluster: Cluster, partition: TopicPartition, start: int) -> tuple[ProducerIdAndEpoch, int]:
+    """Return the producer whose open transaction begins at `start`, and its coordinator's epoch."""
+    try:
+        producers = (await producers_of(cluster, [partition]))[partition]
+    except _Errors as error:
+        raise failed(f"Failed to validate producer state for partition {partition}", error) from error
+    for each in producers:
+        if each.transaction_start == start:
+            return each.producer, max(0, each.coordinator_epoch)
+    raise Refused(f"Could not find any open transactions starting at offset {start} on partition {partition}")
+
+
+async def _find_hanging(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+    topic, broker = given.text("topic"), given.number("broker-id")
+    if topic is None and broker is None:
+        raise Refused(
+            "The `find-hanging` command requires either --topic or --broker-id to limit the scope of the "
+            "search"
+        )
+    if given.has("partition") and topic is None:
+        raise Refused("The --partition argument requires --topic to be provided")
+    minutes = given.number("max-transaction-timeout")
+    try:
+        hanging = await find_hanging_transactions(
+            cluster,
+            topic,
+            given.number("partition"),
+            broker,
+            older_than_ms=_now_ms() - (15 if minutes is None else minutes) * 60_000,
+        )
+    except _Errors as error:
+        raise failed("Failed to find hanging transactions", error) from error
+    headers = (
+        "Topic",
+        "Partition",
+        "ProducerId",
+        "ProducerEpoch",
+        "CoordinatorEpoch",
+        "StartOffset",
+        "LastTimestamp",
+        "Duration(min)",
+    )
+    rows = [
+        (
+            *partition,
+            *each.producer,
+            each.coordinator_epoch,
+            each.transaction_start,
+            each.last_timestamp,
+            (_now_ms() - each.last_timestamp) // 60_000,
+        )
+        for partition, each in hanging
+    ]
+    return pretty_table(headers, rows)
+
+
+async def _force_terminate(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+    transactional_id = given.text("transactionalId") or ""
+    try:
+        await cluster.call(fence_producer(transactional_id))
+    except _Errors as error:
+        what = f"Failed to force terminate transactionalId `{transactional_id}`"
+        raise failed(what, error) from error
+    return ()
+
+
+COMMANDS: Final[Mapping[str, Callable[[Cluster, ParsedArguments], Awaitable[Iterable[str]]]]] = {
+    "list": _list,
+    "describe": _describe,
+    "describe-producers": _describe_producers,
+    "abort": _abort,
+    "find-hanging": _find_hanging,
+    "forceTerminateTransaction": _force_terminate,
+}
+
+
+def _partition(given: ParsedArguments) -> TopicPartition:
+    return TopicPartition(given.text("topic") or "", given.number("partition") or 0)
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000

@@ -1,0 +1,63 @@
+"""Transactions that are open in a partition, but unknown to any coordinator. Nothing ends them."""
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.transactions import ActiveProducer, describe_transaction
+from ottla.client.transactions import all_transactions, producers_of
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+
+_PARTITIONS_PER_REQUEST = 500
+
+
+async def find_hanging_transactions(
+    cluster: Cluster, topic: str | None, partition: int | None, broker: int | None, *, older_than_ms: int
+) -> list[tuple[TopicPartition, ActiveProducer]]:
+    """Search all partitions, or those of a topic or broker. Raises ApiError, CallTimedOut.
+
+    Find only transactions whose last record is older than the wall-clock time `older_than_ms`.
+    """
+    partitions = await _partitions(cluster, topic, partition, broker)
+    found: list[tuple[TopicPartition, ActiveProducer]] = []
+    for start in range(0, len(partitions), _PARTITIONS_PER_REQUEST):
+        producers = await producers_of(cluster, partitions[start : start + _PARTITIONS_PER_REQUEST], broker)
+        found += [
+            (name, producer)
+            for name, active in producers.items()
+            for producer in active
+            if producer.transaction_start is not None and producer.last_timestamp < older_than_ms
+        ]
+    if not found:
+        return []
+    known = await _known_partitions(cluster, {producer.producer.id for _, producer in found})
+    return [(name, each) for name, each in found if name not in known.get(each.producer.id, ())]
+
+
+async def _partitions(
+    cluster: Cluster, topic: str | None, partition: int | None, broker: int | None
+) -> list[TopicPartition]:
+    if topic is not None and partition is not None:
+        return [TopicPartition(topic, partition)]
+    view = await cluster.refresh(None if topic is None else [topic])
+    return [
+        TopicPartition(found.name, each.partition)
+        for found in view.topics.values()
+        if topic in (None, found.name)
+        for each in found.partitions.values()
+        if broker is None or broker in each.replicas
+    ]
+
+
+async def _known_partitions(
+    cluster: Cluster, producer_ids: set[int]
+) -> dict[int, tuple[TopicPartition, ...]]:
+    """Return the partitions that coordinators will still end, by producer id."""
+    known: dict[int, tuple[TopicPartition, ...]] = {}
+    for listed in await all_transactions(cluster, producer_ids=producer_ids):
+        try:
+            described = await cluster.call(describe_transaction(listed.transactional_id))
+        except ApiError as error:
+            if error.code is not ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
+                raise
+        else:
+            known[listed.producer_id] = described.partitions
+    return known

@@ -1,0 +1,115 @@
+"""Consumes a topic in a group, and prints records, commits and assignments."""
+
+import asyncio
+from collections.abc import Sequence
+from itertools import groupby
+from operator import attrgetter
+from typing import NamedTuple
+
+from ottla.cli.java.exceptions import message_of
+from ottla.cli.shared.clients import consumer
+from ottla.cli.shared.log_line import log
+from ottla.cli.shared.verifiable_events import emit, named, stop_event, text, until_stopped
+from ottla.client import RebalanceListener
+from ottla.client.attempt import CallTimedOut
+from ottla.client.consumer import Consumer
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+
+class Task(NamedTuple):
+    """Parameters of the consumer. Negative `records` means no limit."""
+
+    topic: str
+    records: int
+    commits: bool
+    """Whether to commit after each poll. Otherwise the consumer commits automatically."""
+    verbose: bool
+    close_timeout_s: float
+
+
+class _Partitions(RebalanceListener):
+    """The assigned partitions."""
+
+    def __init__(self) -> None:
+        self.owned: list[TopicPartition] = []
+
+    async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+        self.owned += partitions
+        emit("partitions_assigned", partitions=named(partitions))
+
+    async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
+        self.owned = [each for each in self.owned if each not in partitions]
+        emit("partitions_revoked", partitions=named(partitions))
+
+    async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
+        await self.on_partitions_revoked(partitions)
+
+
+async def consume(task: Task, properties: dict[str, str]) -> None:
+    """Read until all records have arrived or the process gets a stop signal. Raises Failure."""
+    partitions, stop = _Partitions(), stop_event()
+    async with consumer(
+        properties, "consumer-1", task.topic, partitions, close_timeout_s=task.close_timeout_s
+    ) as client:
+        emit("startup_complete")
+        try:
+            await _read(client, task, stop)
+        except (ApiError, CallTimedOut, UnsupportedVersion) as error:
+            text = "Error during processing, terminating consumer process: "
+            log("ERROR", text, "org.apache.kafka.tools.VerifiableConsumer", error)
+        if stop.is_set():
+            emit("shutdown_requested")
+        if partitions.owned:
+            emit("partitions_revoked", partitions=named(partitions.owned))
+    emit("shutdown_complete")
+    if not stop.is_set():
+        emit("shutdown_requested")
+
+
+async def _read(client: Consumer, task: Task, stop: asyncio.Event) -> None:
+    left = task.records
+    while left and not stop.is_set():
+        polled = await until_stopped(client.poll(), stop)
+        if polled:
+            left -= await _print_and_commit(client, task, polled, left)
+
+
+async def _print_and_commit(client: Consumer, task: Task, polled: list[RawRecord], left: int) -> int:
+    """Print and commit records, and return how many were needed."""
+    wanted = polled if left < 0 else polled[:left]
+    found, offsets = [], {}
+    for names, group in groupby(wanted, attrgetter("topic", "partition")):
+        partition = TopicPartition(*names)
+        records = list(group)
+        first, last = records[0].offset, records[-1].offset
+        place = {"topic": partition.topic, "partition": partition.partition}
+        found.append({**place, "count": len(records), "minOffset": first, "maxOffset": last})
+        offsets[partition] = last + 1
+        if task.verbose:
+            for record in records:
+                emit(
+                    "record_data",
+                    key=text(record.key),
+                    value=text(record.value),
+                    **place,
+                    offset=record.offset,
+                )
+    emit("records_consumed", count=len(polled), partitions=found)
+    if task.commits:
+        await _commit(client, offsets)
+    return len(wanted)
+
+
+async def _commit(client: Consumer, offsets: dict[TopicPartition, int]) -> None:
+    shown = [
+        {**place, "offset": offset} for place, offset in zip(named(offsets), offsets.values(), strict=True)
+    ]
+    try:
+        await client.commit(offsets)
+    except (ApiError, CallTimedOut) as error:
+        emit("offsets_committed", offsets=shown, error=message_of(error), success=False)
+    else:
+        emit("offsets_committed", offsets=shown, success=True)

@@ -1,0 +1,98 @@
+"""Sends increasing numbers, and prints the result of each."""
+
+import asyncio
+import itertools
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import partial
+from typing import NamedTuple
+
+from ottla.cli.java.exceptions import message_of, thrown_class
+from ottla.cli.shared.clients import producer
+from ottla.cli.shared.throttle import Throttle
+from ottla.cli.shared.verifiable_events import emit, stop_event
+from ottla.client import Producer, RecordMetadata
+from ottla.protocol.errors import ApiError
+from ottla.server.runtime.loop.clock import Clock
+
+
+class Task(NamedTuple):
+    """Parameters of the producer. Negative `records` or `rate` means no limit."""
+
+    topic: str
+    records: int
+    rate: int
+    first_stamp_ms: int | None
+    value_prefix: int | None
+    repeating_keys: int | None
+
+
+@dataclass(slots=True)
+class _Tally:
+    sent: int = 0
+    acknowledged: int = 0
+
+
+async def send_numbers(task: Task, properties: dict[str, str]) -> None:
+    """Send until all records are sent or the process gets a stop signal. Raises Failure."""
+    clock, tally = Clock(), _Tally()
+    began_ms = clock.mono_ms()
+    async with producer(properties, "producer-1") as client:
+        emit("startup_complete")
+        await _send_all(client, task, tally)
+    emit("shutdown_complete")
+    elapsed_ms = max(1, clock.mono_ms() - began_ms)
+    emit(
+        "tool_data",
+        sent=tally.sent,
+        acked=tally.acknowledged,
+        target_throughput=task.rate,
+        avg_throughput=1000 * tally.acknowledged / elapsed_ms,
+    )
+
+
+async def _send_all(client: Producer, task: Task, tally: _Tally) -> None:
+    clock, stop = Clock(), stop_event()
+    began_ms, stamp_ms = clock.mono_ms(), task.first_stamp_ms
+    throttle = Throttle(task.rate, asyncio.get_running_loop().time)
+    keys = _keys(task.repeating_keys)
+    while tally.sent != task.records and not stop.is_set():
+        value = str(tally.sent) if task.value_prefix is None else f"{task.value_prefix}.{tally.sent}"
+        await _send(client, task.topic, next(keys), value, stamp_ms, tally)
+        if stamp_ms is not None:
+            stamp_ms += clock.mono_ms() - began_ms
+        await throttle.sent(tally.sent)
+
+
+def _keys(count: int | None) -> Iterator[str | None]:
+    return itertools.repeat(None) if count is None else (str(each) for each in itertools.cycle(range(count)))
+
+
+async def _send(
+    client: Producer, topic: str, key: str | None, value: str, stamp_ms: int | None, tally: _Tally
+) -> None:
+    tally.sent += 1
+    key_bytes = None if key is None else key.encode()
+    report = partial(_report, key, value, topic, tally)
+    try:
+        await client.enqueue(topic, value.encode(), key=key_bytes, timestamp_ms=stamp_ms, on_delivery=report)
+    except ApiError as error:
+        report(error)
+
+
+def _report(
+    key: str | None, value: str, topic: str, tally: _Tally, result: RecordMetadata | ApiError
+) -> None:
+    if isinstance(result, ApiError):
+        exception, message = f"class {thrown_class(result)}", message_of(result)
+        emit("producer_send_error", topic=topic, key=key, value=value, exception=exception, message=message)
+    else:
+        tally.acknowledged += 1
+        emit(
+            "producer_send_success",
+            key=key,
+            value=value,
+            offset=result.offset,
+            topic=topic,
+            partition=result.partition,
+        )

@@ -1,0 +1,143 @@
+"""Consumes a topic in a share group, and prints records and acknowledgements."""
+
+from collections import Counter
+from collections.abc import Sequence
+from itertools import groupby
+from operator import attrgetter
+from typing import NamedTuple
+
+from ottla.cli.java.exceptions import message_of
+from ottla.cli.shared.clients import administrator, share_consumer
+from ottla.cli.shared.log_line import log
+from ottla.cli.shared.verifiable_events import emit, stop_event, text, until_stopped
+from ottla.client.attempt import CallTimedOut
+from ottla.client.core.admin.configs import alter_configs
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.share_session import Acknowledgement
+from ottla.client.share_consumer import AcknowledgedOffsets, ShareConsumer
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+_LOGGER = "org.apache.kafka.tools.VerifiableShareConsumer"
+_POLL_MS = 5_000
+
+
+class Task(NamedTuple):
+    """Parameters of the consumer. Negative `records` means no limit."""
+
+    topic: str
+    records: int
+    commits: bool
+    """Whether to send acknowledgements after each poll. Otherwise they are sent with the next one."""
+    verbose: bool
+    offset_reset: str
+    """`earliest` or `latest`, or an empty text to leave the configuration of the group as it is."""
+    pattern: Sequence[Acknowledgement]
+    """What to do with records, by offset. If it is empty, all are accepted."""
+
+
+async def consume(task: Task, properties: dict[str, str]) -> None:
+    """Read until enough records are acknowledged or the process gets a stop signal. Raises Failure."""
+    stop = stop_event()
+    async with share_consumer(properties, "consumer-1", task.topic) as client:
+        emit("startup_complete")
+        try:
+            if task.offset_reset:
+                await _set_offset_reset(task.offset_reset, properties)
+            reading = _Reading(client, task)
+            while (task.records < 0 or reading.acknowledged < task.records) and not stop.is_set():
+                records = await until_stopped(client.poll(timeout_ms=_POLL_MS), stop)
+                if records:
+                    await reading.process(records)
+        except (ApiError, CallTimedOut, UnsupportedVersion) as error:
+            message = "Error during processing, terminating share consumer process: "
+            log("ERROR", message, _LOGGER, error)
+        if stop.is_set():
+            emit("shutdown_requested")
+    emit("shutdown_complete")
+    if not stop.is_set():
+        emit("shutdown_requested")
+
+
+async def _set_offset_reset(policy: str, properties: dict[str, str]) -> None:
+    group = ConfigResource(ConfigResourceType.GROUP, properties["group.id"])
+    async with administrator(properties) as cluster:
+        await cluster.call(alter_configs(group, {"share.auto.offset.reset": policy}, []))
+    emit("offset_reset_strategy_set", offsetResetStrategy=policy)
+
+
+class _Reading:
+    """Acknowledges records by the pattern, and prints what becomes of them."""
+
+    def __init__(self, client: ShareConsumer[bytes | None, bytes | None], task: Task) -> None:
+        self._client, self._task = client, task
+        self._renewals: Counter[tuple[TopicPartition, int]] = Counter()
+        """How often a record was renewed, so that its next delivery uses the next entry of the pattern."""
+        self._kinds: dict[tuple[TopicPartition, int], Acknowledgement] = {}
+        """Acknowledgements whose outcome is not known yet."""
+        self.acknowledged = 0
+        client.on_acknowledged = self._on_acknowledged
+
+    async def process(self, records: list[RawRecord]) -> None:
+        """Print and acknowledge records."""
+        found = []
+        for names, group in groupby(records, attrgetter("topic", "partition")):
+            partition, of_partition = TopicPartition(*names), list(group)
+            place = {"topic": partition.topic, "partition": partition.partition}
+            offsets = sorted({record.offset for record in of_partition})
+            found.append({**place, "count": len(offsets), "offsets": offsets})
+            for record in of_partition:
+                if self._task.pattern:
+                    self._acknowledge(partition, record)
+                if self._task.verbose:
+                    fields = {"key": text(record.key), "value": text(record.value)}
+                    emit("record_data", **fields, **place, offset=record.offset)
+        emit("records_consumed", count=len(records), partitions=found)
+        if self._task.commits:
+            try:
+                await self._client.commit()
+            except ApiError as error:
+                log("ERROR", "Failed to commit offset synchronously", _LOGGER, error)
+
+    def _acknowledge(self, partition: TopicPartition, record: RawRecord) -> None:
+        key, pattern = (partition, record.offset), self._task.pattern
+        kind = pattern[(record.offset + self._renewals[key]) % len(pattern)]
+        self._client.acknowledge(record, kind)
+        self._kinds[key] = kind
+        if kind is Acknowledgement.RENEW:
+            self._renewals[key] += 1
+        else:
+            del self._renewals[key]
+
+    def _on_acknowledged(self, outcomes: Sequence[AcknowledgedOffsets]) -> None:
+        accepted = [each for each in outcomes if each.error is None]
+        if accepted:
+            self.acknowledged += self._emit(accepted, success=True)
+        for each in outcomes:
+            if each.error is not None:
+                self._emit([each], success=False, error=message_of(each.error))
+
+    def _emit(self, outcomes: Sequence[AcknowledgedOffsets], **result: object) -> int:
+        """Print the event for some partitions. Return the number of records."""
+        count = sum(len(each.offsets) for each in outcomes)
+        kinds = Counter(
+            self._kinds.pop((each.partition, offset)).name
+            for each in outcomes
+            for offset in each.offsets
+            if (each.partition, offset) in self._kinds
+        )
+        if kinds and "error" not in result:
+            result["ackTypeCounts"] = dict(sorted(kinds.items()))
+        partitions = [
+            {
+                "topic": each.partition.topic,
+                "partition": each.partition.partition,
+                "count": len(each.offsets),
+                "offsets": each.offsets,
+            }
+            for each in outcomes
+        ]
+        emit("offsets_acknowledged", count=count, partitions=partitions, **result)
+        return count

@@ -1,1 +1,0 @@
-"""The actions of `kafka-reassign-partitions`, one file each."""

@@ -1,0 +1,112 @@
+"""Context managers for clients that are configured by Kafka's properties."""
+
+import asyncio
+import re
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager, suppress
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.kafka.console_consumer.options import consumer_arguments, consumer_properties
+from ottla.cli.kafka.console_producer.options import is_idempotent, producer_arguments, producer_properties
+from ottla.cli.kafka.console_share_consumer.options import share_consumer_arguments
+from ottla.cli.shared.client_properties import ClientProperties
+from ottla.cli.shared.session import addresses_of, advice_if_silent, notice_logger
+from ottla.client import RebalanceListener
+from ottla.client.cluster import Cluster
+from ottla.client.consumer import Consumer
+from ottla.client.producer import Producer
+from ottla.client.share_consumer import ShareConsumer
+from ottla.protocol.config_exception import ConfigException
+
+_KAFKA_EXCEPTION = "org.apache.kafka.common.KafkaException"
+
+
+@asynccontextmanager
+async def producer(given: Mapping[str, str], client_id: str) -> AsyncIterator[Producer]:
+    """Start a producer, and flush and close it at the end. Raises Failure, ConfigException."""
+    properties = producer_properties(given)
+    try:
+        arguments = producer_arguments(properties, client_id, idempotent=is_idempotent(properties))
+        servers = bootstrap_servers(given.get("bootstrap.servers", ""))
+    except ConfigException as error:
+        raise Failure("Failed to construct kafka producer", _KAFKA_EXCEPTION) from error
+    client = Producer(bootstrap_servers=servers, **arguments)
+    client.cluster.notify = notice_logger("Producer", arguments["client_id"])
+    await client.start(wait=False)
+    try:
+        with advice_if_silent(client.cluster):
+            yield client
+    finally:
+        await client.close()
+
+
+@asynccontextmanager
+async def consumer(
+    given: Mapping[str, str],
+    client_id: str,
+    topics: str | re.Pattern[str] | tuple[str, ...],
+    listener: RebalanceListener | None = None,
+    close_timeout_s: float = 30,
+) -> AsyncIterator[Consumer]:
+    """Start a consumer, and close it at the end. Raises Failure, ConfigException."""
+    properties = consumer_properties(dict(given))
+    try:
+        arguments = consumer_arguments(properties, client_id)
+        servers = bootstrap_servers(given.get("bootstrap.servers", ""))
+    except (ConfigException, Failure) as error:
+        raise Failure("Failed to construct kafka consumer", _KAFKA_EXCEPTION) from error
+    client = Consumer(topics, bootstrap_servers=servers, **arguments)
+    client.cluster.notify = notice_logger(
+        "Consumer", f"{arguments['client_id']}, groupId={arguments['group_id']}"
+    )
+    if listener is not None:
+        client.rebalance_listener = listener
+    await client.start(wait=False)
+    try:
+        with advice_if_silent(client.cluster):
+            yield client
+    finally:
+        with suppress(TimeoutError):
+            await asyncio.wait_for(client.close(), close_timeout_s)
+
+
+@asynccontextmanager
+async def share_consumer(
+    given: Mapping[str, str], client_id: str, topic: str
+) -> AsyncIterator[ShareConsumer[bytes | None, bytes | None]]:
+    """Start a consumer of a share group, and close it at the end. Raises Failure, ConfigException."""
+    arguments = share_consumer_arguments(dict(given), client_id)
+    try:
+        servers = bootstrap_servers(given.get("bootstrap.servers", ""))
+    except ConfigException as error:
+        raise Failure("Failed to construct Kafka share consumer", _KAFKA_EXCEPTION) from error
+    client: ShareConsumer[bytes | None, bytes | None] = ShareConsumer(
+        topic, bootstrap_servers=servers, **arguments
+    )
+    client.cluster.notify = notice_logger(
+        "ShareConsumer", f"{arguments['client_id']}, groupId={arguments['group_id']}"
+    )
+    async with client:
+        with advice_if_silent(client.cluster):
+            yield client
+
+
+def bootstrap_servers(given: str) -> list[str]:
+    """Return the servers whose names can be resolved. Raises ConfigException."""
+    return [f"{host}:{port}" for host, port in addresses_of(given)]
+
+
+@asynccontextmanager
+async def administrator(given: Mapping[str, str]) -> AsyncIterator[Cluster]:
+    """Create a client, and close it at the end. Raises Failure, ConfigException."""
+    of_client = ClientProperties(given).settings("adminclient-1")
+    cluster = Cluster(
+        addresses_of(given.get("bootstrap.servers", "")),
+        of_client,
+        notice_logger("AdminClient", of_client.client_id),
+    )
+    try:
+        with advice_if_silent(cluster):
+            yield cluster
+    finally:
+        await cluster.close()

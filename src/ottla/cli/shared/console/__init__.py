@@ -1,0 +1,1 @@
+"""Options and formatters that the two console consumers share."""

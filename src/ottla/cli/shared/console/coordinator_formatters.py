@@ -1,0 +1,52 @@
+"""Formats records of the coordinators' topics as JSON (`CoordinatorRecordMessageFormatter`)."""
+
+from collections.abc import Container
+from dataclasses import dataclass
+from typing import Final
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record, value_json
+from ottla.cli.shared.record_json.message_json import json_text, message_json
+from ottla.client.core.consumer.record import RawRecord
+
+_OFFSET_COMMITS, _GROUP_METADATA = (0, 1), (2,)
+_SHARE_GROUPS = (10, 11, 12, 13, 14, 15)
+
+
+def coordinator_formatter(name: str) -> "CoordinatorFormatter | None":
+    """Return the formatter for a Java class name, or None if Ottla does not have it."""
+    return _BY_NAME.get(name)
+
+
+@dataclass(frozen=True, slots=True)
+class CoordinatorFormatter:
+    """Formats the records of a coordinator with the given `types`, or all."""
+
+    family: str
+    types: Container[int] | None = None
+
+    def __call__(self, record: RawRecord) -> bytes:
+        """Format a record without a line end, as Kafka does. Return b"" for records of other types."""
+        if record.key is None:
+            return b""
+        try:
+            key, value, version = read_record(self.family, record.key, record.value)
+        except UnknownType:
+            return b""
+        except Unreadable as error:
+            raise Failure(f"Could not read record at offset {record.offset} due to: {error}") from error
+        if self.types is not None and key.KEY not in self.types:
+            return b""
+        shown = {"key": {"type": key.KEY, "data": message_json(key, 0)}, "value": None}
+        if value is not None:
+            shown["value"] = {"version": version, "data": value_json(value, version)}
+        return json_text(shown).encode()
+
+
+_BY_NAME: Final = {
+    "OffsetsMessageFormatter": CoordinatorFormatter("group", _OFFSET_COMMITS),
+    "GroupMetadataMessageFormatter": CoordinatorFormatter("group", _GROUP_METADATA),
+    "ShareGroupMessageFormatter": CoordinatorFormatter("group", _SHARE_GROUPS),
+    "TransactionLogMessageFormatter": CoordinatorFormatter("transaction"),
+    "group.share.ShareGroupStateMessageFormatter": CoordinatorFormatter("share"),
+}

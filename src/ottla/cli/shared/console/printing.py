@@ -1,0 +1,78 @@
+"""Prints records for both console consumers."""
+
+import asyncio
+import os
+import signal
+import sys
+from collections.abc import Coroutine
+from contextlib import suppress
+from typing import Final
+
+from ottla.cli.java.exceptions import Ended
+from ottla.cli.shared.console.formatters import Formatter
+from ottla.client.core.consumer.record import RawRecord
+
+_POLL_RECORDS: Final = 500
+"""The default of max.poll.records."""
+_TERMINATED: Final = 128 + signal.SIGTERM
+
+
+class Printer:
+    """Prints and counts records on standard output."""
+
+    def __init__(self, formatter: Formatter) -> None:
+        sys.stdout.flush()
+        self._formatter, self._out = formatter, sys.stdout.buffer
+        self._count = 0
+
+    def wanted(self, max_messages: int) -> int:
+        """Return how many records to read next, to print `max_messages` in total, or -1 for all."""
+        return _POLL_RECORDS if max_messages == -1 else min(_POLL_RECORDS, max(max_messages - self._count, 0))
+
+    def print(self, record: RawRecord) -> bool:
+        """Print a record. Return False if standard output was closed. Raises Failure of the formatter."""
+        self._count += 1
+        try:
+            self._out.write(self._formatter(record))
+        except BrokenPipeError:
+            _handle_closed_output()
+            return False
+        return True
+
+    def flush(self) -> None:
+        """Show everything that was printed. Ends the tool if standard output was closed."""
+        try:
+            self._out.flush()
+        except BrokenPipeError:
+            _handle_closed_output()
+            raise Ended(0) from None
+
+    def report(self, *, with_event: bool) -> None:
+        """Print the number of records at the end. `with_event` adds the event for system tests."""
+        sys.stdout.flush()
+        sys.stderr.write(f"Processed a total of {self._count} messages\n")
+        if with_event:
+            sys.stdout.write("shutdown_complete\n")
+
+
+def _handle_closed_output() -> None:
+    sys.stderr.write("Unable to write to standard out, closing consumer.\n")
+    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+
+
+def run_until_terminated(work: Coroutine[None, None, None]) -> int:
+    """Run `work` until it ends or the process gets SIGTERM. Returns the exit code."""
+
+    async def run() -> int:
+        task, terminated = asyncio.ensure_future(work), asyncio.Event()
+
+        def terminate() -> None:
+            terminated.set()
+            task.cancel()
+
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, terminate)
+        with suppress(asyncio.CancelledError):
+            await task
+        return _TERMINATED if terminated.is_set() else 0
+
+    return asyncio.run(run())

@@ -1,0 +1,46 @@
+"""Deletes groups, and prints the outcome as Apache Kafka's tools for groups do."""
+
+import sys
+from collections.abc import Iterable, Mapping
+
+from ottla.cli.java.exceptions import thrown_text
+from ottla.cli.shared.groups.errors import print_error
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.groups import delete_group
+from ottla.protocol.errors import ApiError
+from ottla.protocol.java_order import hash_order
+
+
+async def delete_all(
+    cluster: Cluster, kind: str, groups: Iterable[str], refused: Mapping[str, Exception], timeout_ms: int
+) -> list[str]:
+    """Delete groups and print the outcome. Returns the deleted ones.
+
+    `kind` is the kind of the groups in the output. `refused` has the errors of groups that can't be deleted.
+    """
+    deleted, failed = list[str](), dict(refused)
+    for group in dict.fromkeys(groups):
+        if group in refused:
+            continue
+        try:
+            await cluster.call(delete_group(group), timeout_ms)
+        except (ApiError, CallTimedOut) as error:
+            failed[group] = error
+        else:
+            deleted.append(group)
+    if not failed:
+        sys.stdout.write(f"Deletion of requested {kind} groups ({quoted(deleted)}) was successful.\n")
+        return deleted
+    print_error(f"Deletion of some {kind} groups failed:")
+    for group in hash_order(failed):
+        sys.stdout.write(f"* Group '{group}' could not be deleted due to: {thrown_text(failed[group])}\n")
+    if deleted:
+        end = "." if kind == "streams" else ""
+        sys.stdout.write(f"\nThese {kind} groups were deleted successfully: {quoted(deleted)}{end}\n")
+    return deleted
+
+
+def quoted(groups: Iterable[str]) -> str:
+    """Return the names in quotes, in the order of Java's hash maps."""
+    return ", ".join(f"'{group}'" for group in hash_order(groups))

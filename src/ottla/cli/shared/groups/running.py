@@ -1,0 +1,49 @@
+"""Runs the action of a tool for groups, and prints its errors as Apache Kafka's tools do."""
+
+import sys
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from ottla.cli.java.exceptions import Failure, IllegalArgument, message_of, runtime_failure, stack_trace
+from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.shared.client_properties import read_properties
+from ottla.cli.shared.files import UnreadableFile
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.groups import NotAConsumerGroup
+from ottla.client.groups import NodesUnknown
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+Result = TypeVar("Result")
+_TIMEOUT_MS = 30_000
+
+
+def run_group_command(
+    kind: str, usage: Usage, options: Options, action: Callable[[Cluster, int], Awaitable[Result]]
+) -> Result | None:
+    """Call `action` with the cluster and the timeout in milliseconds. Return its result, None if it failed.
+
+    `kind` is the kind of group in error messages.
+    """
+    from ottla.cli.shared.session import with_admin
+
+    async def act(cluster: Cluster) -> Result:
+        timeout_ms = options.number("timeout")
+        return await action(cluster, _TIMEOUT_MS if timeout_ms is None else timeout_ms)
+
+    try:
+        config = options.text("command-config")
+        try:
+            properties = {} if config is None else read_properties(config)
+        except UnreadableFile as error:
+            raise runtime_failure(error) from error
+        return with_admin(options.text("bootstrap-server") or "", properties, act)
+    except (IllegalArgument, NotAConsumerGroup) as error:
+        usage.end(message_of(error))
+    except (ApiError, CallTimedOut, ConfigException, Failure, NodesUnknown, UnsupportedVersion) as error:
+        sys.stdout.write(f"\nError: Executing {kind} group command failed due to {message_of(error)}\n")
+        sys.stdout.flush()
+        sys.stderr.write(stack_trace(error))
+        return None

@@ -1,0 +1,134 @@
+"""Computes the new offsets for `--reset-offsets`."""
+
+import sys
+from collections.abc import Mapping, Sequence
+
+from ottla.cli.java.exceptions import Failure, IllegalArgument, execution_failure, runtime_failure
+from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.java.time import date_time_ms, duration_ms
+from ottla.cli.shared.groups.csv_plan import Plan, read_plan
+from ottla.cli.shared.groups.errors import print_error
+from ottla.cli.shared.log_line import log
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.offsets import EARLIEST, LATEST
+from ottla.client.offsets import find_offsets
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_order import hash_order, partition_hash
+from ottla.server.runtime.loop.clock import Clock
+
+_NAMES = (
+    "[[to-offset], [to-earliest], [to-current], [to-latest], [by-duration], [to-datetime], [from-file], "
+    "[shift-by]]"
+)
+Offsets = dict[TopicPartition, int]
+
+
+class Scenarios:
+    """The scenario in the command line, such as `--to-earliest`. Raises Failure, IllegalArgument."""
+
+    def __init__(self, cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
+        self._cluster, self._usage, self._options = cluster, usage, options
+        self._timeout_ms = timeout_ms
+        self._plan: Plan | None = None
+
+    async def offsets(self, group: str, partitions: Sequence[TopicPartition]) -> Offsets:
+        options = self._options
+        if options.has("to-offset"):
+            offset = options.number("to-offset") or 0
+            return await self._in_range(dict.fromkeys(partitions, offset))
+        if options.has("from-file"):
+            return await self._from_file(group)
+        if options.has("to-current"):
+            return await self._current(group, partitions)
+        if options.has("to-earliest"):
+            return await self._at(partitions, EARLIEST)
+        if options.has("to-latest"):
+            return await self._at(partitions, LATEST)
+        if options.has("to-datetime"):
+            return await self._at_time(partitions, self._date_time())
+        if options.has("shift-by"):
+            return await self._shifted(group, partitions, options.number("shift-by") or 0)
+        return await self._by_duration(partitions)
+
+    async def committed_offsets(self, group: str) -> Offsets:
+        """Fetch the offsets that the group has committed."""
+        committed = await self._cluster.call(fetch_offsets(group, None), self._timeout_ms)
+        return {name: each.offset for name, each in committed.items()}
+
+    async def _by_duration(self, partitions: Sequence[TopicPartition]) -> Offsets:
+        if not self._options.has("by-duration"):
+            self._usage.end(f"Option '[reset-offsets]' requires one of the following scenarios: {_NAMES}")
+        duration = duration_ms(self._options.text("by-duration") or "")
+        return await self._at_time(partitions, Clock().now().wall_ms - duration)
+
+    def _date_time(self) -> int:
+        try:
+            return date_time_ms(self._options.text("to-datetime") or "")
+        except Failure as failure:
+            raise runtime_failure(failure) from failure
+
+    async def _shifted(self, group: str, partitions: Sequence[TopicPartition], shift: int) -> Offsets:
+        committed = await self.committed_offsets(group)
+        for name in partitions:
+            if name not in committed:
+                raise IllegalArgument(
+                    f"Cannot shift offset for partition {name} since there is no current committed offset"
+                )
+        return await self._in_range({name: committed[name] + shift for name in partitions})
+
+    async def _current(self, group: str, partitions: Sequence[TopicPartition]) -> Offsets:
+        """Return the committed offsets, or the log end offset of partitions without one."""
+        committed = await self.committed_offsets(group)
+        ends = await self._at([name for name in partitions if name not in committed], LATEST)
+        return {name: committed[name] for name in partitions if name in committed} | ends
+
+    async def _from_file(self, group: str) -> Offsets:
+        if self._plan is None:
+            path, groups = self._options.text("from-file") or "", self._options.texts("group")
+            self._plan = read_plan(path, groups[0] if len(groups) == 1 else None)
+        if group not in self._plan:
+            print_error(f"No reset plan for group {group} found")
+            return {}
+        return await self._in_range(self._plan[group])
+
+    async def _at_time(self, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
+        """Return the offset of the first record at or after `timestamp`, or the end with a warning."""
+        found = await self._find(dict.fromkeys(partitions, timestamp))
+        late = [name for name in hash_order(found, partition_hash) if found[name] < 0]
+        for name in late:
+            sys.stdout.write(
+                f"\nWarn: Partition {name.partition} from topic {name.topic} is empty. "
+                "Falling back to latest known offset.\n"
+            )
+        return found | await self._at(late, LATEST)
+
+    async def _at(self, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
+        return await self._find(dict.fromkeys(partitions, timestamp))
+
+    async def _in_range(self, wanted: Mapping[TopicPartition, int]) -> Offsets:
+        """Return the offsets, limited to the range of each log."""
+        starts = await self._at(list(wanted), EARLIEST)
+        ends = await self._at(list(wanted), LATEST)
+        found = {}
+        for name in hash_order(wanted, partition_hash):
+            offset, start, end = wanted[name], starts[name], ends[name]
+            found[name] = end if offset > end else max(offset, start)
+            if found[name] != offset:
+                above = "higher than latest" if offset > end else "lower than earliest"
+                text = f"New offset ({offset}) is {above} offset for topic partition {name}. "
+                text += f"Value will be set to {found[name]}."
+                log("WARN", text, "org.apache.kafka.tools.GroupOffsetsResetter")
+        return found
+
+    async def _find(self, timestamps: dict[TopicPartition, int]) -> Offsets:
+        try:
+            found = (await find_offsets(self._cluster, timestamps, timeout_ms=self._timeout_ms)).complete()
+            for result in found.values():
+                if result.error is not ErrorCode.NONE:
+                    raise ApiError(result.error)
+        except (ApiError, CallTimedOut) as error:
+            raise runtime_failure(execution_failure(error)) from error
+        return {name: result.offset for name, result in found.items()}

@@ -1,0 +1,109 @@
+"""Runs overview commands: gets the state of a cluster and prints it, once or repeatedly."""
+
+import asyncio
+import json
+import sys
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from typing import Any, Final, Generic, TypeVar
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.shared.files import UnreadableFile
+from ottla.cli.shared.overview.options import OverviewOptions, UsageError, parse
+from ottla.cli.shared.overview.table import Paint
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.call import ANYONE
+from ottla.net.channel import Disconnected
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.server.node.ottla_command import ottla_command, with_runnable_commands
+
+State = TypeVar("State")
+_TIMEOUTS: Final = {"default.api.timeout.ms": "10000", "request.timeout.ms": "5000"}
+_CLEAR: Final = "\x1b[H\x1b[J"
+
+
+class NotFound(Exception):
+    """The topic or group does not exist. The message suggests what to do."""
+
+
+@dataclass(frozen=True, slots=True)
+class Overview(Generic[State]):
+    """An overview command."""
+
+    command: str
+    help: str
+    fetch_state: Callable[[Cluster, str | None], Awaitable[State]]
+    """Returns the state of all or of the named object. Raises ApiError, CallTimedOut, NotFound."""
+    screen: Callable[[State, Paint], list[str]]
+    as_json: Callable[[State], Any]
+    named: bool = False
+    """Whether the command accepts a name."""
+
+
+def show(overview: Overview[State], arguments: list[str]) -> int:
+    """Run the command and return its exit code."""
+    if "-h" in arguments or "--help" in arguments:
+        sys.stdout.write(with_runnable_commands(overview.help))
+        return 0
+    try:
+        options = parse(arguments, named=overview.named)
+        asyncio.run(_watch(overview, options))
+    except UsageError as error:
+        sys.stderr.write(
+            f"ottla {overview.command}: {error} See {ottla_command(overview.command, '--help')}\n"
+        )
+        return 2
+    except (CallTimedOut, Disconnected):
+        sys.stderr.write(
+            f"No broker answers at {options.bootstrap}. "
+            f"To name another: {ottla_command(overview.command, 'HOST:PORT')}\n"
+            f"To find out why: {ottla_command('doctor', options.bootstrap.partition(',')[0])}\n"
+        )
+        return 1
+    except NotFound as error:
+        sys.stderr.write(f"{error}\n")
+        return 1
+    except UnreadableFile as error:
+        sys.stderr.write(f"ottla {overview.command}: {error.sentence}\n")
+        return 1
+    except (ApiError, ConfigException, Failure, UnsupportedVersion) as error:
+        sys.stderr.write(f"ottla {overview.command}: {error}\n")
+        return 1
+    except KeyboardInterrupt:
+        return 0 if options.interval_s is not None else 130
+    return 0
+
+
+async def _watch(overview: Overview[State], options: OverviewOptions) -> None:
+    from ottla.cli.shared.client_properties import ClientProperties, read_properties
+    from ottla.cli.shared.session import addresses_of
+
+    properties = _TIMEOUTS | ({} if options.config is None else read_properties(options.config))
+    cluster = Cluster(
+        addresses_of(options.bootstrap), ClientProperties(properties).settings(f"ottla-{overview.command}")
+    )
+    try:
+        await cluster.channel(ANYONE)  # fails immediately if no broker listens, while a call would retry
+        while True:
+            state = await overview.fetch_state(cluster, options.name)
+            sys.stdout.write(_text(overview, state, options))
+            sys.stdout.flush()
+            if options.interval_s is None:
+                return
+            await asyncio.sleep(options.interval_s)
+    finally:
+        await cluster.close()
+
+
+def _text(overview: Overview[State], state: State, options: OverviewOptions) -> str:
+    watched = options.interval_s is not None
+    if options.json:
+        return json.dumps(overview.as_json(state), indent=None if watched else 2) + "\n"
+    on_a_terminal = sys.stdout.isatty()
+    text = "\n".join(overview.screen(state, Paint(on=on_a_terminal))) + "\n"
+    if not watched:
+        return text
+    return _CLEAR + text if on_a_terminal else text + "\n"

@@ -1,0 +1,15 @@
+"""Parses principals in command lines (`SecurityUtils.parseKafkaPrincipal`)."""
+
+from collections.abc import Iterable
+
+from ottla.cli.java.exceptions import IllegalArgument
+from ottla.protocol.authorization import Principal
+
+
+def parse_principals(texts: Iterable[str]) -> list[Principal]:
+    """Parse texts such as `User:alice`. Raises IllegalArgument."""
+    names = [text.strip() for text in texts]
+    for name in names:
+        if ":" not in name:
+            raise IllegalArgument(f"expected a string in format principalType:principalName but got {name}")
+    return [Principal.parse(name) for name in names]

@@ -1,0 +1,22 @@
+"""Logs the errors of single partitions like Kafka's admin client."""
+
+from collections.abc import Mapping
+
+from ottla.cli.shared.log_line import log
+from ottla.client.leaders import PartitionResponse
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_order import hash_order, partition_hash
+
+
+def log_refusals(api: str, client_id: str, responses: Mapping[TopicPartition, PartitionResponse]) -> None:
+    """Log the partitions with errors. `api` is the name of the request."""
+    for name in hash_order(responses, partition_hash):
+        error = responses[name].error
+        if error is not ErrorCode.NONE:
+            log(
+                "ERROR",
+                f"[AdminClient clientId={client_id}] {api} request for topic partition {name} failed due to "
+                f"an unexpected error {error.name}",
+                f"org.apache.kafka.clients.admin.internals.{api}Handler",
+            )

@@ -1,0 +1,138 @@
+"""Connects a tool to a cluster, and runs its coroutine."""
+
+import asyncio
+import re
+import socket
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import TypeVar
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.shared.client_properties import ClientProperties
+from ottla.cli.shared.log_line import log
+from ottla.client.cluster import Address, Cluster
+from ottla.client.notices import Notice, TopicErrors, Unreachable
+from ottla.protocol.config_exception import ConfigException
+
+Result = TypeVar("Result")
+_HOST_PORT = re.compile(r"(?:[0-9a-zA-Z\-]+://)?\[?([0-9a-zA-Z\-%._:]*)\]?:([0-9]+)")
+_PORT_MAX = 65_535
+_SILENCE_S = 5
+_CLIENT_LOGGER = "org.apache.kafka.clients.NetworkClient"
+
+
+def with_admin(
+    bootstrap: str,
+    properties: Mapping[str, str],
+    run_action: Callable[[Cluster], Awaitable[Result]],
+    *,
+    uses_controllers: bool = False,
+) -> Result:
+    """Call `run_action` with an admin client, which is closed at the end."""
+    known = ClientProperties({**properties})
+    settings = known.settings("adminclient-1")
+    try:
+        addresses = addresses_of(bootstrap)
+    except ConfigException as error:
+        raise Failure(
+            "Failed to create new KafkaAdminClient", "org.apache.kafka.common.KafkaException"
+        ) from error
+    notify = notice_logger("AdminClient", settings.client_id)
+    cluster = Cluster(addresses, settings, notify, uses_controllers=uses_controllers)
+    return asyncio.run(_run_action(cluster, run_action))
+
+
+async def _run_action(cluster: Cluster, run_action: Callable[[Cluster], Awaitable[Result]]) -> Result:
+    try:
+        with advice_if_silent(cluster):
+            return await run_action(cluster)
+    finally:
+        await cluster.close()
+
+
+@contextmanager
+def advice_if_silent(cluster: Cluster) -> Iterator[None]:
+    """Log how to find the reason if the cluster sends no metadata for some seconds.
+
+    Kafka's tools say nothing for a minute, for example if a client has the wrong `security.protocol`.
+    """
+
+    def advise() -> None:
+        if not cluster.view.nodes:
+            from ottla.server.node.ottla_command import ottla_command
+
+            command = ottla_command("doctor", cluster.address.partition(",")[0], "--command-config", "FILE")
+            text = f"No metadata from {cluster.address} for {_SILENCE_S} s. To find out why: {command}"
+            log("WARN", text, _CLIENT_LOGGER)
+
+    timer = asyncio.get_running_loop().call_later(_SILENCE_S, advise)
+    try:
+        yield
+    finally:
+        timer.cancel()
+
+
+def notice_logger(kind: str, client_id: str) -> Callable[[Notice], None]:
+    """Return a function that logs notices like Kafka's clients. `kind` is `AdminClient`, for example."""
+    who, logger = f"[{kind} clientId={client_id}]", _CLIENT_LOGGER
+
+    def log_notice(notice: Notice) -> None:
+        match notice:
+            case Unreachable(node):
+                address = f"{node.host}/{_ip(node.host)}:{node.port}"
+                log(
+                    "WARN",
+                    f"{who} Connection to node {node.id} ({address}) could not be established. "
+                    "Node may not be available.",
+                    logger,
+                )
+                if node.id < 0 and kind != "AdminClient":
+                    name = f"{node.host}:{node.port} (id: {node.id} rack: null isFenced: false)"
+                    log("WARN", f"{who} Bootstrap broker {name} disconnected", logger)
+            case TopicErrors(errors) if kind != "AdminClient":
+                listed = ", ".join(f"{topic}={error}" for topic, error in errors.items())
+                log(
+                    "WARN",
+                    f"{who} The metadata response from the cluster reported a recoverable issue with "
+                    f"correlation id 1 : {{{listed}}}",
+                    logger,
+                )
+                invalid = [topic for topic, error in errors.items() if error == "INVALID_TOPIC_EXCEPTION"]
+                if invalid:
+                    text = f"{who} Metadata response reported invalid topics [{', '.join(invalid)}]"
+                    log("ERROR", text, "org.apache.kafka.clients.Metadata")
+
+    return log_notice
+
+
+def addresses_of(bootstrap: str) -> list[Address]:
+    """Return the resolvable addresses in a bootstrap list. Raises ConfigException."""
+    found = []
+    for url in bootstrap.split(","):
+        word = url.strip()
+        if not word:
+            continue
+        parts = _HOST_PORT.fullmatch(word)
+        if parts is None:
+            raise ConfigException(f"Invalid url in bootstrap.servers: {word}")
+        if int(parts[2]) > _PORT_MAX:
+            raise ConfigException(f"Invalid port in bootstrap.servers: {word}")
+        if _ip(parts[1]) is None:
+            log(
+                "WARN",
+                f"Couldn't resolve server {word} from bootstrap.servers as DNS resolution failed for "
+                f"{parts[1]}",
+                "org.apache.kafka.clients.ClientUtils",
+            )
+        else:
+            found.append((parts[1], int(parts[2])))
+    if not found:
+        raise ConfigException("No resolvable bootstrap urls given in bootstrap.servers")
+    return found
+
+
+def _ip(host: str) -> str | None:
+    try:
+        return socket.gethostbyname(host)
+    except OSError:
+        return None

@@ -1,0 +1,21 @@
+"""Lists of topics that are regular expressions (`TopicFilter.IncludeList`)."""
+
+import re
+
+from ottla.cli.java.exceptions import Failure
+from ottla.protocol.topics import is_internal
+
+
+class IncludeList:
+    """A topic pattern. Commas separate alternatives, and quotes around the text are removed."""
+
+    def __init__(self, raw: str) -> None:
+        text = raw.strip().replace(",", "|").replace(" ", "")
+        self.regex = re.sub(r"[\"']+$", "", re.sub(r"^[\"']+", "", text))
+        try:
+            self._pattern = re.compile(self.regex)
+        except re.error:
+            raise Failure(f"{self.regex} is an invalid regex.") from None
+
+    def allows(self, topic: str, *, exclude_internal: bool) -> bool:
+        return self._pattern.fullmatch(topic) is not None and not (exclude_internal and is_internal(topic))

@@ -1,1 +1,0 @@
-"""Parts of `kafka-streams-groups`."""

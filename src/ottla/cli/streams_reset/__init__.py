@@ -1,1 +1,0 @@
-"""The actions of `kafka-streams-application-reset`, one file each."""

@@ -1,1 +1,0 @@
-"""Shared parts of Kafka's tools."""

@@ -1,1 +1,0 @@
-"""The actions of `kafka-topics`, one file each."""

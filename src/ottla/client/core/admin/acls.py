@@ -1,0 +1,88 @@
+"""Describes, creates and deletes access control lists (KIP-140)."""
+
+from collections.abc import Sequence
+
+from ottla.client.core.call import ANYONE, Call, raise_error
+from ottla.protocol.acls import Acl, AclFilter
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.create_acls_request import AclCreation, CreateAclsRequest
+from ottla.protocol.wire.messages.create_acls_response import CreateAclsResponse
+from ottla.protocol.wire.messages.delete_acls_request import DeleteAclsFilter, DeleteAclsRequest
+from ottla.protocol.wire.messages.delete_acls_response import DeleteAclsResponse
+from ottla.protocol.wire.messages.describe_acls_request import DescribeAclsRequest
+from ottla.protocol.wire.messages.describe_acls_response import DescribeAclsResponse
+
+
+def describe_acls(wanted: AclFilter) -> Call[list[Acl]]:
+    """List the ACLs that match a filter."""
+    request = DescribeAclsRequest(
+        resource_type_filter=wanted.resource_type,
+        resource_name_filter=wanted.resource_name,
+        pattern_type_filter=wanted.pattern_type,
+        principal_filter=wanted.principal,
+        host_filter=wanted.host,
+        operation=wanted.operation,
+        permission_type=wanted.permission_type,
+    )
+    return Call("describeAcls", ANYONE, request, _described)
+
+
+def _described(response: DescribeAclsResponse) -> list[Acl]:
+    raise_error(response.error_code, response.error_message)
+    return [
+        Acl(
+            resource.resource_type,
+            resource.resource_name,
+            resource.pattern_type,
+            acl.principal,
+            acl.host,
+            acl.operation,
+            acl.permission_type,
+        )
+        for resource in response.resources
+        for acl in resource.acls
+    ]
+
+
+def create_acls(acls: Sequence[Acl]) -> Call[None]:
+    """Create ACLs. Fails with the first error, but creates the other ACLs."""
+    creations = [
+        AclCreation(
+            resource_type=acl.resource_type,
+            resource_name=acl.resource_name,
+            resource_pattern_type=acl.pattern_type,
+            principal=acl.principal,
+            host=acl.host,
+            operation=acl.operation,
+            permission_type=acl.permission_type,
+        )
+        for acl in acls
+    ]
+    return Call("createAcls", ANYONE, CreateAclsRequest(creations=creations), _created)
+
+
+def _created(response: CreateAclsResponse) -> None:
+    for result in response.results:
+        raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
+
+
+def delete_acls(filters: Sequence[AclFilter]) -> Call[None]:
+    """Delete all ACLs that match one of the filters."""
+    requested = [
+        DeleteAclsFilter(
+            resource_type_filter=each.resource_type,
+            resource_name_filter=each.resource_name,
+            pattern_type_filter=each.pattern_type,
+            principal_filter=each.principal,
+            host_filter=each.host,
+            operation=each.operation,
+            permission_type=each.permission_type,
+        )
+        for each in filters
+    ]
+    return Call("deleteAcls", ANYONE, DeleteAclsRequest(filters=requested), _deleted)
+
+
+def _deleted(response: DeleteAclsResponse) -> None:
+    for result in response.filter_results:
+        raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))

@@ -1,0 +1,59 @@
+"""Describes a cluster and unregisters nodes."""
+
+from typing import NamedTuple
+
+from ottla.client.core.call import ANYONE, CONTROLLER, Call, raise_error
+from ottla.client.core.cluster_view import NodeAddress
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.describe_cluster_request import DescribeClusterRequest
+from ottla.protocol.wire.messages.describe_cluster_response import DescribeClusterResponse
+from ottla.protocol.wire.messages.unregister_broker_request import UnregisterBrokerRequest
+from ottla.protocol.wire.messages.unregister_broker_response import UnregisterBrokerResponse
+from ottla.protocol.wire.messages.unregister_controller_request import UnregisterControllerRequest
+from ottla.protocol.wire.messages.unregister_controller_response import UnregisterControllerResponse
+
+BROKERS, CONTROLLERS = 1, 2
+"""Endpoint types of DescribeCluster (KIP-919)."""
+
+
+class DescribedCluster(NamedTuple):
+    """A cluster with its nodes."""
+
+    id: str
+    controller_id: int
+    nodes: list[NodeAddress]
+    fenced: frozenset[int]
+    """Ids of fenced brokers among `nodes`."""
+
+
+def describe_cluster(endpoints: int = BROKERS, *, fenced: bool = False) -> Call[DescribedCluster]:
+    """Describe the cluster with its brokers or controllers. `fenced` includes fenced brokers."""
+    request = DescribeClusterRequest(endpoint_type=endpoints, include_fenced_brokers=fenced)
+    return Call("listNodes", ANYONE, request, _described)
+
+
+def _described(response: DescribeClusterResponse) -> DescribedCluster:
+    raise_error(response.error_code, response.error_message)
+    nodes = [NodeAddress(each.broker_id, each.host, each.port, each.rack) for each in response.brokers]
+    fenced = frozenset(each.broker_id for each in response.brokers if each.is_fenced)
+    return DescribedCluster(response.cluster_id, response.controller_id, nodes, fenced)
+
+
+def unregister_broker(broker: int) -> Call[None]:
+    """Remove the registration of a broker that will not return."""
+
+    def read(response: UnregisterBrokerResponse) -> None:
+        raise_error(response.error_code, response.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
+
+    return Call("unregisterBroker", CONTROLLER, UnregisterBrokerRequest(broker_id=broker), read)
+
+
+def unregister_controller(controller: int) -> Call[None]:
+    """Remove the registration of a controller that will not return."""
+
+    def read(response: UnregisterControllerResponse) -> None:
+        raise_error(response.error_code, response.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
+
+    return Call(
+        "unregisterController", CONTROLLER, UnregisterControllerRequest(controller_id=controller), read
+    )

@@ -1,0 +1,147 @@
+"""Describes and alters configurations of topics, brokers, groups and other resources."""
+
+from collections.abc import Mapping, Sequence
+from enum import IntEnum
+from typing import NamedTuple
+
+from ottla.client.core.call import ANYONE, Call, Node, Target, raise_error
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.wire.messages.describe_configs_request import (
+    DescribeConfigsRequest,
+    DescribeConfigsResource,
+)
+from ottla.protocol.wire.messages.describe_configs_response import (
+    DescribeConfigsResponse,
+    DescribeConfigsResult,
+)
+from ottla.protocol.wire.messages.incremental_alter_configs_request import (
+    AlterableConfig,
+    AlterConfigsResource,
+    IncrementalAlterConfigsRequest,
+)
+from ottla.protocol.wire.messages.incremental_alter_configs_response import IncrementalAlterConfigsResponse
+from ottla.protocol.wire.messages.list_config_resources_request import ListConfigResourcesRequest
+from ottla.protocol.wire.messages.list_config_resources_response import ListConfigResourcesResponse
+
+
+class ConfigSource(IntEnum):
+    """The origin of a configuration value."""
+
+    UNKNOWN = 0
+    DYNAMIC_TOPIC_CONFIG = 1
+    DYNAMIC_BROKER_CONFIG = 2
+    DYNAMIC_DEFAULT_BROKER_CONFIG = 3
+    STATIC_BROKER_CONFIG = 4
+    DEFAULT_CONFIG = 5
+    DYNAMIC_BROKER_LOGGER_CONFIG = 6
+    DYNAMIC_CLIENT_METRICS_CONFIG = 7
+    DYNAMIC_GROUP_CONFIG = 8
+
+
+class Synonym(NamedTuple):
+    """A place that sets a configuration. If it is removed, the next synonym applies."""
+
+    name: str
+    value: str | None
+    source: ConfigSource
+
+
+class ConfigEntry(NamedTuple):
+    """A configuration value of a resource. Sensitive values are None."""
+
+    name: str
+    value: str | None
+    source: ConfigSource
+    sensitive: bool
+    read_only: bool
+    synonyms: tuple[Synonym, ...]
+
+    @property
+    def is_default(self) -> bool:
+        """Whether nothing sets the configuration."""
+        return self.source == ConfigSource.DEFAULT_CONFIG
+
+
+def node_of(resource: ConfigResource) -> Target:
+    """Return the node to call about a resource. Only a broker itself knows its full configuration."""
+    if resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER) and resource.name:
+        return Node(int(resource.name))
+    return ANYONE
+
+
+def describe_configs(
+    resources: Sequence[ConfigResource], *, synonyms: bool = False
+) -> Call[dict[ConfigResource, list[ConfigEntry]]]:
+    """Describe the configurations of topics, groups and other resources.
+
+    A broker describes only itself and its loggers, so each broker needs a separate call.
+    """
+    targets = {node_of(resource) for resource in resources}
+    assert len(targets) == 1, "the resources need calls to different nodes"
+    request = DescribeConfigsRequest(
+        resources=[
+            DescribeConfigsResource(
+                resource_type=resource.type, resource_name=resource.name, configuration_keys=None
+            )
+            for resource in resources
+        ],
+        include_synonyms=synonyms,
+    )
+    return Call("describeConfigs", targets.pop(), request, _described)
+
+
+def _described(response: DescribeConfigsResponse) -> dict[ConfigResource, list[ConfigEntry]]:
+    found = {}
+    for result in response.results:
+        raise_error(result.error_code, result.error_message)
+        found[ConfigResource(ConfigResourceType(result.resource_type), result.resource_name)] = _entries(
+            result
+        )
+    return found
+
+
+def _entries(result: DescribeConfigsResult) -> list[ConfigEntry]:
+    return [
+        ConfigEntry(
+            each.name,
+            each.value,
+            ConfigSource(each.config_source),
+            each.is_sensitive,
+            each.read_only,
+            tuple(Synonym(one.name, one.value, ConfigSource(one.source)) for one in each.synonyms),
+        )
+        for each in result.configs
+    ]
+
+
+_SET, _DELETE = 0, 1
+
+
+def alter_configs(resource: ConfigResource, added: Mapping[str, str], deleted: Sequence[str]) -> Call[None]:
+    """Set and delete single configurations of a resource (KIP-339)."""
+    changes = [AlterableConfig(name=name, config_operation=_DELETE, value="") for name in deleted]
+    changes += [
+        AlterableConfig(name=name, config_operation=_SET, value=value) for name, value in added.items()
+    ]
+    request = IncrementalAlterConfigsRequest(
+        resources=[
+            AlterConfigsResource(resource_type=resource.type, resource_name=resource.name, configs=changes)
+        ]
+    )
+    return Call("incrementalAlterConfigs", node_of(resource), request, _altered)
+
+
+def _altered(response: IncrementalAlterConfigsResponse) -> None:
+    for result in response.responses:
+        raise_error(result.error_code, result.error_message)
+
+
+def list_config_resources(kind: ConfigResourceType) -> Call[list[str]]:
+    """List the names of all resources of this type that have configurations (KIP-1142)."""
+    request = ListConfigResourcesRequest(resource_types=[kind])
+    return Call("listConfigResources", ANYONE, request, _listed)
+
+
+def _listed(response: ListConfigResourcesResponse) -> list[str]:
+    raise_error(response.error_code)
+    return [resource.resource_name for resource in response.config_resources]

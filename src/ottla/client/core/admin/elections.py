@@ -1,0 +1,37 @@
+"""Elections of partition leaders (KIP-460)."""
+
+from collections.abc import Sequence
+
+from ottla.client.core.call import CONTROLLER, Call, error_of, raise_error
+from ottla.client.core.consumer.protocol import by_topic
+from ottla.protocol.election_type import ElectionType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.elect_leaders_request import ElectLeadersRequest, TopicPartitions
+from ottla.protocol.wire.messages.elect_leaders_response import ElectLeadersResponse
+
+
+def elect_leaders(
+    kind: ElectionType, partitions: Sequence[TopicPartition] | None, timeout_ms: int
+) -> Call[dict[TopicPartition, ApiError | None]]:
+    """Elect leaders for `partitions`, or for all that need it. Returns each partition's error, or None."""
+    request = ElectLeadersRequest(
+        election_type=kind,
+        topic_partitions=None
+        if partitions is None
+        else [
+            TopicPartitions(topic=topic, partitions=indexes)
+            for topic, indexes in by_topic(partitions).items()
+        ],
+        timeout_ms=timeout_ms,
+    )
+    return Call("electLeaders", CONTROLLER, request, _elected)
+
+
+def _elected(response: ElectLeadersResponse) -> dict[TopicPartition, ApiError | None]:
+    raise_error(response.error_code, retriable=(ErrorCode.NOT_CONTROLLER,))
+    return {
+        TopicPartition(topic.topic, each.partition_id): error_of(each.error_code, each.error_message)
+        for topic in response.replica_election_results
+        for each in topic.partition_result
+    }

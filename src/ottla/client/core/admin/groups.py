@@ -1,0 +1,229 @@
+"""Lists, describes and deletes groups."""
+
+from collections.abc import Iterable
+from enum import Enum
+from typing import NamedTuple
+
+from ottla.client.core.call import COORDINATOR_RETRIABLE, Call, Coordinator, Node, raise_error
+from ottla.client.core.consumer.protocol import decode_assignment
+from ottla.protocol.errors import ErrorCode, KafkaError
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages import consumer_group_describe_response, describe_groups_response
+from ottla.protocol.wire.messages.consumer_group_describe_request import ConsumerGroupDescribeRequest
+from ottla.protocol.wire.messages.delete_groups_request import DeleteGroupsRequest
+from ottla.protocol.wire.messages.delete_groups_response import DeleteGroupsResponse
+from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
+from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
+from ottla.protocol.wire.messages.leave_group_response import LeaveGroupResponse
+from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
+from ottla.protocol.wire.messages.list_groups_response import ListGroupsResponse
+
+_LOADING = (ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+
+
+class GroupType(Enum):
+    """The protocol of a group. The value is Kafka's name."""
+
+    UNKNOWN = "Unknown"
+    CONSUMER = "Consumer"
+    CLASSIC = "Classic"
+    SHARE = "Share"
+    STREAMS = "Streams"
+
+    @classmethod
+    def parse(cls, name: str) -> "GroupType":
+        return next((each for each in cls if each.value.lower() == name.lower()), cls.UNKNOWN)
+
+
+class GroupState(Enum):
+    """The state of a group. The value is Kafka's name."""
+
+    UNKNOWN = "Unknown"
+    PREPARING_REBALANCE = "PreparingRebalance"
+    COMPLETING_REBALANCE = "CompletingRebalance"
+    STABLE = "Stable"
+    DEAD = "Dead"
+    EMPTY = "Empty"
+    ASSIGNING = "Assigning"
+    RECONCILING = "Reconciling"
+    NOT_READY = "NotReady"
+
+    @classmethod
+    def parse(cls, name: str) -> "GroupState":
+        return next((each for each in cls if each.value.lower() == name.lower()), cls.UNKNOWN)
+
+
+class LastRebalance(NamedTuple):
+    """Why the members of a group got their partitions. `since_ms` is in milliseconds since 1970."""
+
+    since_ms: int
+    reason: str
+
+
+class GroupListing(NamedTuple):
+    """A group in the list of its coordinator."""
+
+    id: str
+    protocol_type: str
+    type: GroupType
+    state: GroupState
+    last_rebalance: LastRebalance | None = None
+    """None if unknown: Apache Kafka does not say it, and a new coordinator does not know it."""
+
+
+class DescribedMember(NamedTuple):
+    """A member. Fields with a default exist only in the new protocol (KIP-848)."""
+
+    id: str
+    instance_id: str | None
+    client_id: str
+    host: str
+    assignment: tuple[TopicPartition, ...]
+    target: tuple[TopicPartition, ...] | None = None
+    """Partitions that the member will have after the current rebalance."""
+    epoch: int | None = None
+    upgraded: bool | None = None
+    """Whether the member uses the new protocol."""
+
+
+class DescribedGroup(NamedTuple):
+    """A consumer group of either protocol."""
+
+    id: str
+    type: GroupType
+    state: GroupState
+    assignor: str
+    members: tuple[DescribedMember, ...]
+    epoch: int | None = None
+    target_epoch: int | None = None
+
+
+def list_groups(
+    node: int, states: Iterable[GroupState] = (), types: Iterable[GroupType] = ()
+) -> Call[list[GroupListing]]:
+    """List the groups that `node` coordinates. Empty filters match all groups."""
+    request = ListGroupsRequest(
+        states_filter=[state.value for state in states],
+        types_filter=[each.value for each in types],
+        include_last_rebalance=True,
+    )
+    return Call("listGroups", Node(node), request, _listed)
+
+
+def _listed(response: ListGroupsResponse) -> list[GroupListing]:
+    raise_error(response.error_code, retriable=_LOADING)
+    return [
+        GroupListing(
+            each.group_id,
+            each.protocol_type,
+            GroupType.parse(each.group_type),
+            GroupState.parse(each.group_state),
+            LastRebalance(each.last_rebalance_ms, each.last_rebalance_reason)
+            if each.last_rebalance_reason
+            else None,
+        )
+        for each in response.groups
+    ]
+
+
+def describe_consumer_group(group: str) -> Call[DescribedGroup]:
+    """Describe a group of the new protocol. Raises GROUP_ID_NOT_FOUND for a classic group."""
+    request = ConsumerGroupDescribeRequest(group_ids=[group])
+    return Call("describeConsumerGroups", Coordinator(group), request, _described_consumer_group)
+
+
+def _described_consumer_group(
+    response: consumer_group_describe_response.ConsumerGroupDescribeResponse,
+) -> DescribedGroup:
+    group = response.groups[0]
+    raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+    members = tuple(
+        DescribedMember(
+            each.member_id,
+            each.instance_id,
+            each.client_id,
+            each.client_host,
+            _partitions(each.assignment),
+            _partitions(each.target_assignment),
+            each.member_epoch,
+            None if each.member_type == -1 else each.member_type == 1,
+        )
+        for each in group.members
+    )
+    return DescribedGroup(
+        group.group_id,
+        GroupType.CONSUMER,
+        GroupState.parse(group.group_state),
+        group.assignor_name,
+        members,
+        group.group_epoch,
+        group.assignment_epoch,
+    )
+
+
+def _partitions(assignment: consumer_group_describe_response.Assignment) -> tuple[TopicPartition, ...]:
+    return tuple(
+        TopicPartition(topic.topic_name, index)
+        for topic in assignment.topic_partitions
+        for index in topic.partitions
+    )
+
+
+def describe_classic_group(group: str) -> Call[DescribedGroup]:
+    """Describe a classic consumer group, or a group that has only offsets. Raises NotAConsumerGroup."""
+    request = DescribeGroupsRequest(groups=[group])
+    return Call("describeConsumerGroups", Coordinator(group), request, _described_classic_group)
+
+
+class NotAConsumerGroup(KafkaError):
+    """The group has another protocol type, such as that of Connect workers."""
+
+
+def _described_classic_group(response: describe_groups_response.DescribeGroupsResponse) -> DescribedGroup:
+    group = response.groups[0]
+    raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+    if group.protocol_type not in ("", "consumer"):
+        raise NotAConsumerGroup(f"GroupId {group.group_id} is not a consumer group ({group.protocol_type}).")
+    members = tuple(
+        DescribedMember(
+            each.member_id,
+            each.group_instance_id,
+            each.client_id,
+            each.client_host,
+            tuple(decode_assignment(each.member_assignment)),
+        )
+        for each in group.members
+    )
+    return DescribedGroup(
+        group.group_id, GroupType.CLASSIC, GroupState.parse(group.group_state), group.protocol_data, members
+    )
+
+
+def remove_members(group: str, members: Iterable[DescribedMember]) -> Call[None]:
+    """Remove members from a classic group. They can join again. Raises ApiError."""
+    reason = "member was removed by an admin"
+    identities = [
+        MemberIdentity(
+            member_id="" if each.instance_id else each.id, group_instance_id=each.instance_id, reason=reason
+        )
+        for each in members
+    ]
+    request = LeaveGroupRequest(group_id=group, members=identities)
+    return Call("leaveGroup", Coordinator(group), request, _removed)
+
+
+def _removed(response: LeaveGroupResponse) -> None:
+    raise_error(response.error_code, retriable=COORDINATOR_RETRIABLE)
+    for member in response.members:
+        raise_error(member.error_code)
+
+
+def delete_group(group: str) -> Call[None]:
+    """Delete a group without members, and its offsets."""
+    return Call(
+        "deleteConsumerGroups", Coordinator(group), DeleteGroupsRequest(groups_names=[group]), _deleted
+    )
+
+
+def _deleted(response: DeleteGroupsResponse) -> None:
+    raise_error(response.results[0].error_code, retriable=COORDINATOR_RETRIABLE)

@@ -1,0 +1,62 @@
+"""Describes the log directories of a broker (KIP-113)."""
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from ottla.client.core.call import Call, Node, error_of, raise_error
+from ottla.client.core.consumer.protocol import by_topic
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.describe_log_dirs_request import (
+    DescribableLogDirTopic,
+    DescribeLogDirsRequest,
+)
+from ottla.protocol.wire.messages.describe_log_dirs_response import DescribeLogDirsResponse
+
+
+class ReplicaInfo(NamedTuple):
+    """A replica in a log directory. `size` in bytes, `offset_lag` in records.
+
+    A future replica is a copy that will replace the current one in another directory.
+    """
+
+    size: int
+    offset_lag: int
+    is_future: bool
+
+
+class LogDir(NamedTuple):
+    """A log directory, or the error that makes it unavailable."""
+
+    path: str
+    error: ApiError | None
+    replicas: dict[TopicPartition, ReplicaInfo]
+
+
+def describe_log_dirs(broker: int, partitions: Iterable[TopicPartition] | None = None) -> Call[list[LogDir]]:
+    """Describe the log directories of `broker`, with `partitions` or with all."""
+    topics = None
+    if partitions is not None:
+        topics = [
+            DescribableLogDirTopic(topic=topic, partitions=indexes)
+            for topic, indexes in by_topic(partitions).items()
+        ]
+    return Call("describeLogDirs", Node(broker), DescribeLogDirsRequest(topics=topics), _described)
+
+
+def _described(response: DescribeLogDirsResponse) -> list[LogDir]:
+    raise_error(response.error_code)
+    return [
+        LogDir(
+            each.log_dir,
+            error_of(each.error_code),
+            {
+                TopicPartition(topic.name, one.partition_index): ReplicaInfo(
+                    one.partition_size, one.offset_lag, one.is_future_key
+                )
+                for topic in each.topics
+                for one in topic.partitions
+            },
+        )
+        for each in response.results
+    ]

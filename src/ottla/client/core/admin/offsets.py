@@ -1,0 +1,77 @@
+"""Finds offsets by timestamp."""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ottla.client.core.call import Call, Node, error_code
+from ottla.client.core.consumer.protocol import by_topic
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.list_offsets_request import (
+    ListOffsetsPartition,
+    ListOffsetsRequest,
+    ListOffsetsTopic,
+)
+from ottla.protocol.wire.messages.list_offsets_response import ListOffsetsResponse
+
+LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = (
+    -1,
+    -2,
+    -3,
+    -4,
+    -5,
+    -6,
+)
+"""Special timestamps of ListOffsets."""
+_CONSUMER, _DEBUGGING_CONSUMER = -1, -2
+
+
+class FoundOffset(NamedTuple):
+    """The first record with the requested timestamp or a later one. `offset` is -1 if there is none."""
+
+    offset: int
+    timestamp: int
+    leader_epoch: int
+    error: ErrorCode
+
+
+def list_offsets(
+    node: int,
+    timestamps: Mapping[TopicPartition, int],
+    *,
+    read_committed: bool = False,
+    of_any_replica: bool = False,
+    timeout_ms: int = 0,
+) -> Call[dict[TopicPartition, FoundOffset]]:
+    """Find the offsets of partitions that `node` leads.
+
+    With `of_any_replica`, `node` may also be a follower, and LATEST is its log end offset.
+    """
+    request = ListOffsetsRequest(
+        replica_id=_DEBUGGING_CONSUMER if of_any_replica else _CONSUMER,
+        isolation_level=int(read_committed),
+        timeout_ms=timeout_ms,
+        topics=[
+            ListOffsetsTopic(
+                name=topic,
+                partitions=[
+                    ListOffsetsPartition(
+                        partition_index=index, timestamp=timestamps[TopicPartition(topic, index)]
+                    )
+                    for index in indexes
+                ],
+            )
+            for topic, indexes in by_topic(timestamps).items()
+        ],
+    )
+    return Call("listOffsets", Node(node), request, _found)
+
+
+def _found(response: ListOffsetsResponse) -> dict[TopicPartition, FoundOffset]:
+    return {
+        TopicPartition(topic.name, each.partition_index): FoundOffset(
+            each.offset, each.timestamp, each.leader_epoch, error_code(each.error_code)
+        )
+        for topic in response.topics
+        for each in topic.partitions
+    }

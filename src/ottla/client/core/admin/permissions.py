@@ -1,0 +1,42 @@
+"""Asks what a client may do (KIP-430)."""
+
+from ottla.client.core.call import ANYONE, COORDINATOR_RETRIABLE, Call, Coordinator, raise_error
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.heartbeat_request import HeartbeatRequest
+from ottla.protocol.wire.messages.heartbeat_response import HeartbeatResponse
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.protocol.wire.messages.metadata_response import MetadataResponse
+
+
+def topic_permissions(topic: str) -> Call[frozenset[Operation]]:
+    """Return which operations this client may perform on a topic."""
+    request = MetadataRequest(
+        topics=[MetadataRequestTopic(name=topic)],
+        allow_auto_topic_creation=False,
+        include_topic_authorized_operations=True,
+    )
+    return Call("describeTopics", ANYONE, request, _permitted)
+
+
+def _permitted(response: MetadataResponse) -> frozenset[Operation]:
+    (topic,) = response.topics
+    if topic.error_code not in (ErrorCode.NONE, ErrorCode.TOPIC_AUTHORIZATION_FAILED):
+        raise ApiError(ErrorCode(topic.error_code))
+    if topic.error_code:
+        return frozenset()
+    return frozenset([each for each in Operation if topic.topic_authorized_operations >> each & 1])
+
+
+def check_group_permission(group: str) -> Call[None]:
+    """Raise GROUP_AUTHORIZATION_FAILED if this client may not consume with a group.
+
+    The request is a heartbeat without a member, which has no effect.
+    """
+    request = HeartbeatRequest(group_id=group, generation_id=-1)
+    return Call("heartbeat", Coordinator(group), request, _check_heartbeat)
+
+
+def _check_heartbeat(response: HeartbeatResponse) -> None:
+    if response.error_code in (ErrorCode.GROUP_AUTHORIZATION_FAILED, *COORDINATOR_RETRIABLE):
+        raise_error(response.error_code, retriable=COORDINATOR_RETRIABLE)

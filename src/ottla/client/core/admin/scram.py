@@ -1,0 +1,90 @@
+"""Describes and alters SCRAM credentials (KIP-554). The client sends a salted hash, never the password."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from ottla.client.core.call import ANYONE, CONTROLLER, Call, error_code, raise_error
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.scram import SCRAM_HASHES, scram_salt
+from ottla.protocol.wire.messages.alter_user_scram_credentials_request import (
+    AlterUserScramCredentialsRequest,
+    ScramCredentialDeletion,
+    ScramCredentialUpsertion,
+)
+from ottla.protocol.wire.messages.alter_user_scram_credentials_response import (
+    AlterUserScramCredentialsResponse,
+)
+from ottla.protocol.wire.messages.describe_user_scram_credentials_request import (
+    DescribeUserScramCredentialsRequest,
+    UserName,
+)
+from ottla.protocol.wire.messages.describe_user_scram_credentials_response import (
+    DescribeUserScramCredentialsResponse,
+)
+
+MECHANISMS = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
+"""Numbers of the mechanisms in requests and responses."""
+
+
+class Credential(NamedTuple):
+    """A new credential."""
+
+    mechanism: str
+    iterations: int
+    salt: bytes
+    salted_password: bytes
+
+
+def salted_credential(mechanism: str, password: str, random: bytes, iterations: int) -> Credential:
+    """Return a credential for `password` (RFC 5802 §3). Raises ApiError if this is empty.
+
+    The salt is made from `random`, which has at least 17 bytes.
+    """
+    if not password:
+        raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Password must not be empty")
+    salt = scram_salt(random)
+    salted_password = SCRAM_HASHES[mechanism].salted_password(password, salt, iterations)
+    return Credential(mechanism, iterations, salt, salted_password)
+
+
+def describe_credentials(users: Sequence[str]) -> Call[dict[str, dict[str, int] | ErrorCode]]:
+    """Get the iterations of each user's mechanisms, or the user's error. No `users` means all."""
+    request = DescribeUserScramCredentialsRequest(users=[UserName(name=user) for user in users])
+    return Call("describeUserScramCredentials", ANYONE, request, _described)
+
+
+def _described(response: DescribeUserScramCredentialsResponse) -> dict[str, dict[str, int] | ErrorCode]:
+    raise_error(response.error_code, response.error_message)
+    names = {number: name for name, number in MECHANISMS.items()}
+    found: dict[str, dict[str, int] | ErrorCode] = {}
+    for result in response.results:
+        code = error_code(result.error_code)
+        if code is ErrorCode.NONE:
+            infos = result.credential_infos
+            found[result.user] = {names.get(each.mechanism, "UNKNOWN"): each.iterations for each in infos}
+        elif code is not ErrorCode.RESOURCE_NOT_FOUND:
+            found[result.user] = code
+    return found
+
+
+def alter_credentials(user: str, added: Sequence[Credential], deleted: Sequence[str]) -> Call[None]:
+    """Add credentials to `user`, and delete those of the mechanisms in `deleted`."""
+    request = AlterUserScramCredentialsRequest(
+        deletions=[ScramCredentialDeletion(name=user, mechanism=MECHANISMS[each]) for each in deleted],
+        upsertions=[
+            ScramCredentialUpsertion(
+                name=user,
+                mechanism=MECHANISMS[each.mechanism],
+                iterations=each.iterations,
+                salt=each.salt,
+                salted_password=each.salted_password,
+            )
+            for each in added
+        ],
+    )
+    return Call("alterUserScramCredentials", CONTROLLER, request, _altered)
+
+
+def _altered(response: AlterUserScramCredentialsResponse) -> None:
+    for result in response.results:
+        raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))

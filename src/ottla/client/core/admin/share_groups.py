@@ -1,0 +1,152 @@
+"""Describes share groups, and describes, alters and deletes their offsets (KIP-932)."""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
+
+from ottla.client.core.admin.groups import GroupState
+from ottla.client.core.call import COORDINATOR_RETRIABLE, Call, Coordinator, raise_error
+from ottla.client.core.consumer.protocol import by_topic
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.alter_share_group_offsets_request import (
+    AlterShareGroupOffsetsRequest,
+    AlterShareGroupOffsetsRequestPartition,
+    AlterShareGroupOffsetsRequestTopic,
+)
+from ottla.protocol.wire.messages.alter_share_group_offsets_response import AlterShareGroupOffsetsResponse
+from ottla.protocol.wire.messages.delete_share_group_offsets_request import (
+    DeleteShareGroupOffsetsRequest,
+    DeleteShareGroupOffsetsRequestTopic,
+)
+from ottla.protocol.wire.messages.delete_share_group_offsets_response import DeleteShareGroupOffsetsResponse
+from ottla.protocol.wire.messages.describe_share_group_offsets_request import (
+    DescribeShareGroupOffsetsRequest,
+    DescribeShareGroupOffsetsRequestGroup,
+)
+from ottla.protocol.wire.messages.describe_share_group_offsets_response import (
+    DescribeShareGroupOffsetsResponse,
+)
+from ottla.protocol.wire.messages.share_group_describe_request import ShareGroupDescribeRequest
+from ottla.protocol.wire.messages.share_group_describe_response import ShareGroupDescribeResponse
+
+_RETRIABLE = COORDINATOR_RETRIABLE | {ErrorCode.REBALANCE_IN_PROGRESS}
+
+
+class ShareMember(NamedTuple):
+    """A member of a share group."""
+
+    id: str
+    epoch: int
+    client_id: str
+    host: str
+    assignment: Sequence[TopicPartition]
+
+
+class DescribedShareGroup(NamedTuple):
+    """A share group with its members."""
+
+    id: str
+    state: GroupState
+    epoch: int
+    target_epoch: int
+    members: Sequence[ShareMember]
+
+
+class ShareOffset(NamedTuple):
+    """Progress of a group in a partition. Records below `start_offset` are not delivered any more."""
+
+    start_offset: int
+    leader_epoch: int | None
+    lag: int | None
+    """Number of records that the group has not completed."""
+
+
+def describe_share_group(group: str) -> Call[DescribedShareGroup]:
+    """Describe a share group. Raises ApiError, such as GROUP_ID_NOT_FOUND."""
+    request = ShareGroupDescribeRequest(group_ids=[group])
+    return Call("describeShareGroups", Coordinator(group), request, _described)
+
+
+def _described(response: ShareGroupDescribeResponse) -> DescribedShareGroup:
+    (group,) = response.groups
+    raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+    members = [
+        ShareMember(
+            each.member_id,
+            each.member_epoch,
+            each.client_id,
+            each.client_host,
+            [
+                TopicPartition(topic.topic_name, index)
+                for topic in each.assignment.topic_partitions
+                for index in topic.partitions
+            ],
+        )
+        for each in group.members
+    ]
+    state = GroupState.parse(group.group_state)
+    return DescribedShareGroup(group.group_id, state, group.group_epoch, group.assignment_epoch, members)
+
+
+def fetch_share_offsets(group: str) -> Call[dict[TopicPartition, ShareOffset | None]]:
+    """Fetch the offsets of all partitions. None means that the group has not read the partition yet."""
+    described = DescribeShareGroupOffsetsRequestGroup(group_id=group, topics=None)
+    request = DescribeShareGroupOffsetsRequest(groups=[described])
+    return Call("describeShareGroupOffsets", Coordinator(group), request, _offsets)
+
+
+def _offsets(response: DescribeShareGroupOffsetsResponse) -> dict[TopicPartition, ShareOffset | None]:
+    (group,) = response.groups
+    raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+    return {
+        TopicPartition(topic.topic_name, each.partition_index): None
+        if each.start_offset < 0
+        else ShareOffset(each.start_offset, _known(each.leader_epoch), _known(each.lag))
+        for topic in group.topics
+        for each in topic.partitions
+        if each.error_code == ErrorCode.NONE
+    }
+
+
+def _known(value: int) -> int | None:
+    return None if value < 0 else value
+
+
+def alter_share_offsets(group: str, offsets: Mapping[TopicPartition, int]) -> Call[None]:
+    """Set the start offsets of partitions. Raises ApiError, such as NON_EMPTY_GROUP."""
+    topics = [
+        AlterShareGroupOffsetsRequestTopic(
+            topic_name=topic,
+            partitions=[
+                AlterShareGroupOffsetsRequestPartition(
+                    partition_index=index, start_offset=offsets[TopicPartition(topic, index)]
+                )
+                for index in indexes
+            ],
+        )
+        for topic, indexes in by_topic(offsets).items()
+    ]
+    request = AlterShareGroupOffsetsRequest(group_id=group, topics=topics)
+    return Call("alterShareGroupOffsets", Coordinator(group), request, _altered)
+
+
+def _altered(response: AlterShareGroupOffsetsResponse) -> None:
+    raise_error(response.error_code, response.error_message, retriable=_RETRIABLE)
+    for topic in response.responses:
+        for each in topic.partitions:
+            raise_error(each.error_code, each.error_message)
+
+
+def delete_share_offsets(group: str, topics: Collection[str]) -> Call[dict[str, ApiError | None]]:
+    """Delete the offsets of topics. Returns the error of each topic, raises ApiError for the group."""
+    named = [DeleteShareGroupOffsetsRequestTopic(topic_name=topic) for topic in topics]
+    request = DeleteShareGroupOffsetsRequest(group_id=group, topics=named)
+    return Call("deleteShareGroupOffsets", Coordinator(group), request, _deleted)
+
+
+def _deleted(response: DeleteShareGroupOffsetsResponse) -> dict[str, ApiError | None]:
+    raise_error(response.error_code, response.error_message, retriable=_RETRIABLE)
+    return {
+        each.topic_name: ApiError(ErrorCode(each.error_code), each.error_message) if each.error_code else None
+        for each in response.responses
+    }

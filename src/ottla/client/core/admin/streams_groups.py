@@ -1,0 +1,160 @@
+"""Calls for the groups of Kafka Streams applications (KIP-1071)."""
+
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ottla.client.core.admin.groups import GroupState
+from ottla.client.core.call import COORDINATOR_RETRIABLE, Call, Coordinator, error_code, raise_error
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topology_description import DescriptionStatus
+from ottla.protocol.wire.messages import streams_group_describe_response
+from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
+from ottla.protocol.wire.messages.join_group_response import JoinGroupResponse
+from ottla.protocol.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
+from ottla.protocol.wire.messages.streams_group_describe_response import (
+    StreamsGroupDescribeResponse,
+    TopologyDescription,
+)
+
+_SESSION_TIMEOUT_MS: Final = 45_000
+"""The default of Kafka's consumers, which brokers accept."""
+Tasks = Mapping[str, Sequence[int]]
+"""Partitions by subtopology id."""
+
+
+class MemberTasks(NamedTuple):
+    """The tasks of a member, by role."""
+
+    active: Tasks
+    standby: Tasks
+    warmup: Tasks
+
+
+class StreamsMember(NamedTuple):
+    """A member of a streams group."""
+
+    id: str
+    epoch: int
+    process_id: str
+    client_id: str
+    host: str
+    is_classic: bool
+    endpoint: tuple[str, int] | None
+    """Host and port at which the member answers queries."""
+    tasks: MemberTasks
+    target: MemberTasks
+    lags: Mapping[tuple[str, int], int]
+    """By subtopology id and partition: how many records of changelogs are missing in the member's copy."""
+
+
+class DescribedSubtopology(NamedTuple):
+    """The topics of one part of a topology."""
+
+    id: str
+    source_topics: Sequence[str]
+    repartition_topics: Sequence[str]
+    """Internal topics that the subtopology reads."""
+    changelog_topics: Sequence[str]
+
+
+class DescribedStreamsGroup(NamedTuple):
+    """A streams group with its members."""
+
+    id: str
+    state: GroupState
+    epoch: int
+    target_epoch: int
+    topology_epoch: int
+    assignor: str
+    subtopologies: Sequence[DescribedSubtopology]
+    members: Sequence[StreamsMember]
+    description_status: DescriptionStatus
+    description: TopologyDescription | None
+    """The steps of the application. None unless the status is AVAILABLE."""
+
+
+def describe_streams_group(group: str, *, with_description: bool = False) -> Call[DescribedStreamsGroup]:
+    """Describe a streams group. Raises ApiError, such as GROUP_ID_NOT_FOUND.
+
+    Brokers before Apache Kafka 4.4 have no description of the topology, which raises UnsupportedVersion.
+    """
+    request = StreamsGroupDescribeRequest(group_ids=[group], include_topology_description=with_description)
+    return Call("describeStreamsGroups", Coordinator(group), request, _described)
+
+
+def _described(response: StreamsGroupDescribeResponse) -> DescribedStreamsGroup:
+    (group,) = response.groups
+    raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+    topology = group.topology
+    return DescribedStreamsGroup(
+        group.group_id,
+        GroupState.parse(group.group_state),
+        group.group_epoch,
+        group.assignment_epoch,
+        -1 if topology is None else topology.epoch,
+        group.assignor_name or "",
+        [] if topology is None else [_subtopology(each) for each in topology.subtopologies or []],
+        [_member(each) for each in group.members],
+        DescriptionStatus(group.topology_description_status),
+        group.topology_description,
+    )
+
+
+def _subtopology(each: streams_group_describe_response.Subtopology) -> DescribedSubtopology:
+    return DescribedSubtopology(
+        each.subtopology_id,
+        each.source_topics,
+        [topic.name for topic in each.repartition_source_topics],
+        [topic.name for topic in each.state_changelog_topics],
+    )
+
+
+def _member(member: streams_group_describe_response.Member) -> StreamsMember:
+    read = {(each.subtopology_id, each.partition): each.offset for each in member.task_offsets}
+    ends = {(each.subtopology_id, each.partition): each.offset for each in member.task_end_offsets}
+    return StreamsMember(
+        member.member_id,
+        member.member_epoch,
+        member.process_id,
+        member.client_id,
+        member.client_host,
+        member.is_classic,
+        None if member.user_endpoint is None else (member.user_endpoint.host, member.user_endpoint.port),
+        _tasks(member.assignment),
+        _tasks(member.target_assignment),
+        {task: ends.get(task, offset) - offset for task, offset in read.items()},
+    )
+
+
+def _tasks(assignment: streams_group_describe_response.Assignment) -> MemberTasks:
+    return MemberTasks(
+        *(
+            {each.subtopology_id: each.partitions for each in tasks}
+            for tasks in (assignment.active_tasks, assignment.standby_tasks, assignment.warmup_tasks)
+        )
+    )
+
+
+def forget_topology(group: str) -> Call[bool]:
+    """Make the coordinator forget the topology of a group, and keep its committed offsets.
+
+    Returns False, without an effect, if the group has members. Brokers can't replace a topology. But when a
+    classic consumer asks for a member id (KIP-394), they convert an empty group to a classic one without a
+    topology, in one atomic step. The next member with tasks converts it back.
+    """
+    request = JoinGroupRequest(
+        group_id=group,
+        session_timeout_ms=_SESSION_TIMEOUT_MS,
+        rebalance_timeout_ms=_SESSION_TIMEOUT_MS,
+        protocol_type="consumer",
+        protocols=[JoinGroupRequestProtocol(name="range", metadata=b"")],
+        reason="the topology of the application has changed",
+    )
+    return Call("forgetTopology", Coordinator(group), request, _forgotten)
+
+
+def _forgotten(response: JoinGroupResponse) -> bool:
+    code = error_code(response.error_code)
+    if code is not ErrorCode.MEMBER_ID_REQUIRED and code is not ErrorCode.INCONSISTENT_GROUP_PROTOCOL:
+        raise_error(code, retriable=COORDINATOR_RETRIABLE)
+    return code is ErrorCode.MEMBER_ID_REQUIRED

@@ -1,0 +1,23 @@
+"""The `range` assignor: each member gets consecutive partitions of each topic."""
+
+from collections.abc import Mapping
+
+from ottla.client.core.consumer.assignors.member import Assignment, Member
+from ottla.protocol.ids import TopicPartition
+
+
+def assign_range(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
+    """Divide each topic evenly. The first members get one partition more if there is a remainder."""
+    assignment: Assignment = {member.id: [] for member in members}
+    for topic in sorted({topic for member in members for topic in member.subscription.topics}):
+        readers = sorted(
+            (member for member in members if topic in member.subscription.topics),
+            key=lambda each: each.sort_key,
+        )
+        share, more = divmod(partitions.get(topic, 0), len(readers))
+        start = 0
+        for index, member in enumerate(readers):
+            end = start + share + (index < more)
+            assignment[member.id] += [TopicPartition(topic, each) for each in range(start, end)]
+            start = end
+    return assignment

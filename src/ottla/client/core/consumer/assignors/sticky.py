@@ -1,0 +1,101 @@
+"""The `sticky` and `cooperative-sticky` assignors: balanced, with few moved partitions (KIP-54, KIP-429).
+
+Members report their partitions and the generation in which they owned them. The latest generation wins. If
+two members claim a partition in the same generation, neither owns it.
+"""
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from ottla.client.core.consumer.assignors.member import Assignment, Member
+from ottla.client.core.consumer.assignors.sticky_user_data import with_owned
+from ottla.protocol.ids import TopicPartition
+
+
+def assign_sticky(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
+    """Balance the partitions, and move as few as possible."""
+    remembering = [replace(member, subscription=with_owned(member.subscription)) for member in members]
+    return _assign(remembering, partitions)
+
+
+def assign_cooperatively(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
+    """Like `assign_sticky`, but leave out partitions that their current owners must first revoke."""
+    owners = _claims(members, partitions)
+    return {
+        id_: [name for name in names if owners.get(name, id_) == id_]
+        for id_, names in _assign(members, partitions).items()
+    }
+
+
+def _assign(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
+    owners = _claims(members, partitions)
+    readers = _readers(members)
+    shares = {member.id: _Share() for member in sorted(members, key=lambda each: each.sort_key)}
+    for name, owner in owners.items():
+        shares[owner].add(name)
+    for topic, ids in readers.items():
+        for index in range(partitions.get(topic, 0)):
+            name = TopicPartition(topic, index)
+            if name not in owners:
+                shares[min(ids, key=lambda id_: shares[id_].size)].add(name)
+    while _balance(shares, readers):
+        continue
+    return {id_: share.partitions for id_, share in shares.items()}
+
+
+class _Share:
+    """The partitions of one member, by topic."""
+
+    def __init__(self) -> None:
+        self.topics: dict[str, list[int]] = {}
+        self.size = 0
+
+    @property
+    def partitions(self) -> list[TopicPartition]:
+        return sorted(
+            TopicPartition(topic, index) for topic, indexes in self.topics.items() for index in indexes
+        )
+
+    def add(self, name: TopicPartition) -> None:
+        self.topics.setdefault(name.topic, []).append(name.partition)
+        self.size += 1
+
+    def take(self, topic: str) -> TopicPartition:
+        self.size -= 1
+        return TopicPartition(topic, self.topics[topic].pop())
+
+
+def _readers(members: list[Member]) -> dict[str, list[str]]:
+    """Return the ids of the members that subscribe to each topic, in order."""
+    circle = sorted(members, key=lambda member: member.sort_key)
+    topics = sorted({topic for member in members for topic in member.subscription.topics})
+    return {
+        topic: [member.id for member in circle if topic in member.subscription.topics] for topic in topics
+    }
+
+
+def _claims(members: list[Member], partitions: Mapping[str, int]) -> dict[TopicPartition, str]:
+    """Return the owner of each partition that has exactly one and is still subscribed to."""
+    latest: dict[TopicPartition, tuple[int, str | None]] = {}
+    for member in members:
+        wanted, generation = member.subscription.topics, member.subscription.generation
+        for name in member.subscription.owned:
+            if name.topic not in wanted or name.partition >= partitions.get(name.topic, 0):
+                continue
+            known = latest.get(name)
+            if known is None or generation > known[0]:
+                latest[name] = generation, member.id
+            elif generation == known[0]:
+                latest[name] = generation, None
+    return {name: owner for name, (_, owner) in sorted(latest.items()) if owner is not None}
+
+
+def _balance(shares: Mapping[str, _Share], readers: Mapping[str, list[str]]) -> bool:
+    """Move a partition to a member with at least two fewer. Return whether one was moved."""
+    for share in sorted(shares.values(), key=lambda each: each.size, reverse=True):
+        for topic, indexes in sorted(share.topics.items(), reverse=True):
+            poorest = min((shares[id_] for id_ in readers[topic]), key=lambda each: each.size)
+            if indexes and poorest.size + 1 < share.size:
+                poorest.add(share.take(topic))
+                return True
+    return False

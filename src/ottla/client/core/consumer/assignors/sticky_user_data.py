@@ -1,0 +1,41 @@
+"""User data of the `sticky` assignor: the partitions that a member owned before the rebalance.
+
+Format of Kafka's `StickyAssignor`: topics with their partitions, then the generation. The first version has
+no generation.
+"""
+
+from struct import Struct
+
+from ottla.client.core.consumer.protocol import NO_GENERATION, Subscription, by_topic
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.primitives import ProtocolError, Reader, put_string
+
+_INT32 = Struct(">i")
+
+
+def encode_owned(owned: tuple[TopicPartition, ...], generation: int) -> bytes:
+    topics = by_topic(owned)
+    out = bytearray(_INT32.pack(len(topics)))
+    for topic, partitions in topics.items():
+        put_string(out, topic)
+        out += _INT32.pack(len(partitions))
+        for index in partitions:
+            out += _INT32.pack(index)
+    out += _INT32.pack(generation)
+    return bytes(out)
+
+
+def with_owned(subscription: Subscription) -> Subscription:
+    """Return the subscription with the owned partitions of its user data, if these are valid."""
+    if subscription.user_data is None:
+        return subscription
+    try:
+        source = Reader(subscription.user_data)
+        owned = []
+        for _ in range(source.array(6)):
+            topic = source.string()
+            owned += [TopicPartition(topic, source.int32()) for _ in range(source.array(4))]
+        generation = source.int32() if source.remaining else NO_GENERATION
+    except ProtocolError:
+        return subscription
+    return subscription._replace(owned=tuple(owned), generation=generation)

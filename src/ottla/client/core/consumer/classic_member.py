@@ -1,0 +1,288 @@
+"""A member of a classic consumer group, without I/O.
+
+The caller sends the requests of `next_request` to the group's coordinator, one at a time, and passes the
+responses to `handle_response`. Both return events, such as new assignments.
+"""
+
+from collections.abc import Iterable, Mapping
+from enum import Enum, auto
+from typing import Any
+
+from ottla.client.core.call import error_code
+from ottla.client.core.consumer.assignors import ASSIGNORS, COOPERATIVE
+from ottla.client.core.consumer.assignors.member import Member
+from ottla.client.core.consumer.assignors.sticky_user_data import encode_owned
+from ottla.client.core.consumer.membership_events import (
+    Assigned,
+    AssignmentDue,
+    CoordinatorLost,
+    Lost,
+    MemberEvent,
+    Revoked,
+)
+from ottla.client.core.consumer.protocol import (
+    NO_GENERATION,
+    Subscription,
+    decode_assignment,
+    decode_subscription,
+    encode_assignment,
+    encode_subscription,
+)
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.heartbeat_request import HeartbeatRequest
+from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
+from ottla.protocol.wire.messages.join_group_response import JoinGroupResponse
+from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
+from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
+from ottla.protocol.wire.messages.sync_group_response import SyncGroupResponse
+
+_PROTOCOL_TYPE = "consumer"
+_COORDINATOR_LOST = frozenset(
+    {
+        ErrorCode.NOT_COORDINATOR,
+        ErrorCode.COORDINATOR_NOT_AVAILABLE,
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+    }
+)
+_MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.ILLEGAL_GENERATION})
+
+
+class _State(Enum):
+    UNJOINED = auto()
+    LEADING = auto()
+    """Joined as leader. The assignment is not computed yet."""
+    JOINED = auto()
+    STABLE = auto()
+
+
+class ClassicMember:
+    """State of the member. All times are monotonic milliseconds."""
+
+    def __init__(self, settings: ConsumerSettings, topics: Iterable[str]) -> None:
+        assert settings.group_id is not None, "only consumers with a group id are members"
+        self._settings, self.group_id = settings, settings.group_id
+        self._topics = tuple(sorted(topics))
+        self._state = _State.UNJOINED
+        self.member_id = ""
+        self.generation = NO_GENERATION
+        self._protocol = ""
+        self._members: list[Member] = []
+        self._led_partitions: dict[str, int] | None = None
+        self._assignments: dict[str, bytes] = {}
+        self.owned: tuple[TopicPartition, ...] = ()
+        self._heartbeat_ms = 0
+        self._not_before_ms = 0
+        self._owned_before: tuple[TopicPartition, ...] = ()
+        """Partitions before an eager rebalance, for the `sticky` assignor."""
+
+    @property
+    def is_stable(self) -> bool:
+        return self._state is _State.STABLE
+
+    @property
+    def _cooperates(self) -> bool:
+        """Whether all configured assignors are cooperative.
+
+        Otherwise partitions are revoked before each join.
+        """
+        return all(name in COOPERATIVE for name in self._settings.partition_assignment_strategy)
+
+    def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
+        """Change the subscribed topics. The member rejoins if they are different."""
+        wanted = tuple(sorted(topics))
+        if wanted == self._topics:
+            return []
+        self._topics = wanted
+        return self._rejoin()
+
+    def partitions_changed(self, partitions: Mapping[str, int]) -> list[MemberEvent]:
+        """Called with partition counts by topic. The group's leader rejoins if they have changed."""
+        known = self._led_partitions
+        if known is None or not self.is_stable:
+            return []
+        same = all(partitions.get(topic, 0) == count for topic, count in known.items())
+        return [] if same else self._rejoin()
+
+    def next_request(self, now_ms: int) -> Message | None:
+        """Return the request to send now, or None before `next_deadline`."""
+        if now_ms < self._not_before_ms:
+            return None
+        match self._state:
+            case _State.UNJOINED:
+                return self._join()
+            case _State.JOINED:
+                return self._sync()
+            case _State.STABLE if now_ms >= self._heartbeat_ms:
+                return self.heartbeat()
+            case _:
+                return None
+
+    def heartbeat(self) -> HeartbeatRequest:
+        """Return a request that keeps the membership, also while the application delays a rebalance."""
+        return HeartbeatRequest(
+            group_id=self.group_id,
+            generation_id=self.generation,
+            member_id=self.member_id,
+            group_instance_id=self._settings.group_instance_id,
+        )
+
+    def next_deadline(self) -> int | None:
+        """Return when `next_request` will return a request, if nothing else happens before."""
+        if self._state is _State.LEADING:
+            return None
+        return max(self._not_before_ms, self._heartbeat_ms if self.is_stable else 0)
+
+    def handle_response(self, request: Message, response: Any, now_ms: int) -> list[MemberEvent]:
+        """Handle a response. Raises ApiError for fatal errors."""
+        if isinstance(request, JoinGroupRequest):
+            return self._joined(response, now_ms)
+        if isinstance(request, SyncGroupRequest):
+            return self._synced(response, now_ms)
+        assert isinstance(request, HeartbeatRequest), "there are no other requests"
+        self._heartbeat_ms = now_ms + self._settings.heartbeat_interval_ms
+        return self._handle_error(error_code(response.error_code), now_ms)
+
+    def handle_disconnect(self, now_ms: int) -> list[MemberEvent]:
+        """Handle a failed request."""
+        self._pause(now_ms)
+        if self._state is _State.JOINED:
+            self._state = _State.UNJOINED
+        return [CoordinatorLost()]
+
+    def assign(self, partitions: Mapping[str, int]) -> None:
+        """Compute the assignment as the group's leader.
+
+        `partitions` has the partition count of each topic.
+        """
+        assert self._state is _State.LEADING, "only a leader assigns"
+        self._led_partitions = dict(partitions)
+        assignment = ASSIGNORS[self._protocol](self._members, partitions)
+        self._assignments = {id_: encode_assignment(names) for id_, names in assignment.items()}
+        self._state = _State.JOINED
+
+    def leave(self, reason: str = "the consumer is being closed") -> Message | None:
+        """Return the LeaveGroup request.
+
+        None for a static member, which stays until its session expires (KIP-345).
+        """
+        self._state, self.owned = _State.UNJOINED, ()
+        if not self.member_id or self._settings.group_instance_id is not None:
+            return None
+        identity = MemberIdentity(member_id=self.member_id, group_instance_id=None, reason=reason)
+        self.member_id, self.generation = "", NO_GENERATION
+        return LeaveGroupRequest(group_id=self.group_id, members=[identity])
+
+    # --- joining ---------------------------------------------------------------------------------
+
+    def _rejoin(self) -> list[MemberEvent]:
+        """Start a new join. With eager assignors, revoke all partitions before."""
+        self._state, self._led_partitions = _State.UNJOINED, None
+        if self._cooperates or not self.owned:
+            return []
+        self._owned_before, self.owned = self.owned, ()
+        return [Revoked(self._owned_before)]
+
+    def _join(self) -> JoinGroupRequest:
+        return JoinGroupRequest(
+            group_id=self.group_id,
+            session_timeout_ms=self._settings.session_timeout_ms,
+            rebalance_timeout_ms=self._settings.max_poll_interval_ms,
+            member_id=self.member_id,
+            group_instance_id=self._settings.group_instance_id,
+            protocol_type=_PROTOCOL_TYPE,
+            protocols=[
+                JoinGroupRequestProtocol(name=name, metadata=encode_subscription(self._subscription(name)))
+                for name in self._settings.partition_assignment_strategy
+            ],
+            reason="",
+        )
+
+    def _subscription(self, assignor: str) -> Subscription:
+        user_data = (
+            encode_owned(self._owned_before or self.owned, self.generation) if assignor == "sticky" else None
+        )
+        return Subscription(
+            self._topics, self.owned, self.generation, self._settings.client_rack or None, user_data
+        )
+
+    def _joined(self, response: JoinGroupResponse, now_ms: int) -> list[MemberEvent]:
+        code = error_code(response.error_code)
+        if code is ErrorCode.MEMBER_ID_REQUIRED:
+            self.member_id = response.member_id
+            return []
+        if code is not ErrorCode.NONE:
+            return self._handle_error(code, now_ms)
+        self.member_id, self.generation = response.member_id, response.generation_id
+        self._protocol = response.protocol_name or ""
+        self._assignments = {}
+        if response.leader != response.member_id or response.skip_assignment:
+            self._state = _State.JOINED
+            return []
+        self._members = [
+            Member(each.member_id, decode_subscription(each.metadata), each.group_instance_id)
+            for each in response.members
+        ]
+        self._state = _State.LEADING
+        topics = {topic for member in self._members for topic in member.subscription.topics}
+        return [AssignmentDue(tuple(sorted(topics)))]
+
+    def _sync(self) -> SyncGroupRequest:
+        return SyncGroupRequest(
+            group_id=self.group_id,
+            generation_id=self.generation,
+            member_id=self.member_id,
+            group_instance_id=self._settings.group_instance_id,
+            protocol_type=_PROTOCOL_TYPE,
+            protocol_name=self._protocol,
+            assignments=[
+                SyncGroupRequestAssignment(member_id=id_, assignment=assignment)
+                for id_, assignment in self._assignments.items()
+            ],
+        )
+
+    def _synced(self, response: SyncGroupResponse, now_ms: int) -> list[MemberEvent]:
+        code = error_code(response.error_code)
+        if code is not ErrorCode.NONE:
+            self._state = _State.UNJOINED
+            return self._handle_error(code, now_ms)
+        assigned = tuple(sorted(decode_assignment(response.assignment)))
+        if any(partition.topic not in self._topics for partition in assigned):
+            # A static member that restarts gets its old assignment, even if it reads other topics now.
+            self._state = _State.UNJOINED
+            self._pause(now_ms)
+            return []
+        self._state = _State.STABLE
+        self._heartbeat_ms = now_ms + self._settings.heartbeat_interval_ms
+        before, self.owned, self._owned_before = self.owned, assigned, ()
+        events: list[MemberEvent] = []
+        given_up = tuple(name for name in before if name not in assigned)
+        if given_up:
+            # The next join reports that these partitions are free, so that other members can get them.
+            events.append(Revoked(given_up))
+            self._state = _State.UNJOINED
+        added = tuple(name for name in assigned if name not in before)
+        return [*events, Assigned(added)]
+
+    # --- errors ----------------------------------------------------------------------------------
+
+    def _handle_error(self, code: ErrorCode, now_ms: int) -> list[MemberEvent]:
+        if code is ErrorCode.NONE:
+            return []
+        if code is ErrorCode.REBALANCE_IN_PROGRESS:
+            return self._rejoin()
+        if code in _COORDINATOR_LOST:
+            self._pause(now_ms)
+            return [CoordinatorLost()]
+        if code in _MEMBERSHIP_LOST:
+            lost, self.owned = self.owned, ()
+            if code is ErrorCode.UNKNOWN_MEMBER_ID:
+                self.member_id = ""
+            self.generation, self._state, self._led_partitions = NO_GENERATION, _State.UNJOINED, None
+            return [Lost(lost)] if lost else []
+        raise ApiError(code)
+
+    def _pause(self, now_ms: int) -> None:
+        self._not_before_ms = now_ms + self._settings.retry_backoff_ms

@@ -1,0 +1,160 @@
+"""A member of a consumer group, without I/O (KIP-848).
+
+The coordinator assigns the partitions, and sends them in the responses to heartbeats. The member stops
+reading revoked partitions, and confirms the assignment with its next heartbeat. `ClassicMember` has the same
+methods.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+
+from ottla.client.core.call import error_code
+from ottla.client.core.consumer.membership_events import Assigned, CoordinatorLost, Lost, MemberEvent, Revoked
+from ottla.client.core.consumer.protocol import by_topic
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages import consumer_group_heartbeat_request as requests
+from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
+from ottla.protocol.wire.messages.consumer_group_heartbeat_response import ConsumerGroupHeartbeatResponse
+
+_JOIN, _LEAVE, _LEAVE_STATIC = 0, -1, -2
+"""Special member epochs of a heartbeat. The group keeps the partitions of a static member for a while."""
+_COORDINATOR_LOST = frozenset(
+    {
+        ErrorCode.NOT_COORDINATOR,
+        ErrorCode.COORDINATOR_NOT_AVAILABLE,
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+    }
+)
+_MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
+
+
+class ConsumerMember:
+    """State of the member. All times are monotonic milliseconds."""
+
+    def __init__(
+        self,
+        settings: ConsumerSettings,
+        member_id: str,
+        topic_id: Callable[[str], bytes],
+        topic_name: Callable[[bytes], str | None],
+    ) -> None:
+        """`topic_id` and `topic_name` look up topics in the metadata."""
+        assert settings.group_id is not None, "only consumers with a group id are members"
+        self._settings, self.group_id = settings, settings.group_id
+        self._topic_id, self._topic_name = topic_id, topic_name
+        self.member_id = member_id
+        self.generation = _JOIN
+        """The member epoch."""
+        self.owned: tuple[TopicPartition, ...] = ()
+        self._topics: tuple[str, ...] = ()
+        self._target: Mapping[bytes, list[int]] | None = None
+        """Assigned partitions by topic id, until `owned` is the same."""
+        self._sends_all = True
+        """Whether the next heartbeat contains the subscription, because the coordinator may not know it."""
+        self._confirms = False
+        """Whether the next heartbeat contains the owned partitions, because they have changed."""
+        self._heartbeat_ms = self._not_before_ms = 0
+
+    def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
+        """Set the topics. Called after each metadata refresh, because new topics may have been assigned."""
+        wanted = tuple(sorted(topics))
+        if wanted != self._topics:
+            self._topics, self._sends_all = wanted, True
+        return self._reconcile()
+
+    def partitions_changed(self, partitions: Mapping[str, int]) -> list[MemberEvent]:
+        """Do nothing: the coordinator notices new partitions."""
+        return []
+
+    def assign(self, partitions: Mapping[str, int]) -> None:
+        raise AssertionError("the coordinator assigns")
+
+    def next_request(self, now_ms: int) -> Message | None:
+        """Return the request to send now, or None before `next_deadline`."""
+        is_due = self._sends_all or self._confirms or now_ms >= self._heartbeat_ms
+        if not self._topics or not is_due or now_ms < self._not_before_ms:
+            return None
+        request = self.heartbeat()
+        if self._sends_all:
+            request.instance_id = self._settings.group_instance_id
+            request.rack_id = self._settings.client_rack or None
+            request.rebalance_timeout_ms = self._settings.max_poll_interval_ms
+            request.subscribed_topic_names = list(self._topics)
+            request.server_assignor = self._settings.group_remote_assignor
+        if self._sends_all or self._confirms:
+            request.topic_partitions = [
+                requests.TopicPartitions(topic_id=self._topic_id(topic), partitions=partitions)
+                for topic, partitions in by_topic(self.owned).items()
+            ]
+        return request
+
+    def heartbeat(self) -> ConsumerGroupHeartbeatRequest:
+        """Return a request that keeps the membership, also while the application delays a rebalance."""
+        return ConsumerGroupHeartbeatRequest(
+            group_id=self.group_id,
+            member_id=self.member_id,
+            member_epoch=self.generation,
+            instance_id=self._settings.group_instance_id,
+        )
+
+    def next_deadline(self) -> int | None:
+        """Return when `next_request` will return a request, if nothing else happens before."""
+        return max(self._not_before_ms, self._heartbeat_ms) if self._topics else None
+
+    def handle_response(
+        self, request: Message, response: ConsumerGroupHeartbeatResponse, now_ms: int
+    ) -> list[MemberEvent]:
+        """Handle a response. Raises ApiError for fatal errors."""
+        code = error_code(response.error_code)
+        if code is not ErrorCode.NONE:
+            return self._handle_error(code, response.error_message, now_ms)
+        assert isinstance(request, ConsumerGroupHeartbeatRequest), "there are no other requests"
+        self._sends_all = self._sends_all and request.subscribed_topic_names is None
+        self._confirms = self._confirms and request.topic_partitions is None
+        self.member_id, self.generation = response.member_id or self.member_id, response.member_epoch
+        self._heartbeat_ms = now_ms + response.heartbeat_interval_ms
+        if response.assignment is not None:
+            self._target = {each.topic_id: each.partitions for each in response.assignment.topic_partitions}
+        return self._reconcile()
+
+    def handle_disconnect(self, now_ms: int) -> list[MemberEvent]:
+        """Handle a failed request."""
+        self._not_before_ms = now_ms + self._settings.retry_backoff_ms
+        self._sends_all = True
+        return [CoordinatorLost()]
+
+    def leave(self, reason: str = "") -> Message | None:
+        """Return the last heartbeat."""
+        request = self.heartbeat()
+        request.member_epoch = _LEAVE if self._settings.group_instance_id is None else _LEAVE_STATIC
+        self.owned, self.generation, self._sends_all, self._target = (), _JOIN, True, None
+        return request
+
+    def _reconcile(self) -> list[MemberEvent]:
+        """Change the owned partitions to the assigned ones, as soon as the names of all topics are known."""
+        if self._target is None:
+            return []
+        names = {id_: self._topic_name(id_) for id_ in self._target}
+        target = {
+            TopicPartition(name, partition)
+            for id_, name in names.items()
+            if name is not None
+            for partition in self._target[id_]
+        }
+        if None in names.values():
+            return []
+        gone = tuple(each for each in self.owned if each not in target)
+        added = tuple(sorted(target.difference(self.owned)))
+        self.owned, self._target, self._confirms = tuple(sorted(target)), None, True
+        return [*([Revoked(gone)] if gone else []), *([Assigned(added)] if added else [])]
+
+    def _handle_error(self, code: ErrorCode, message: str | None, now_ms: int) -> list[MemberEvent]:
+        if code in _COORDINATOR_LOST:
+            return self.handle_disconnect(now_ms)
+        if code not in _MEMBERSHIP_LOST:
+            raise ApiError(code, message)
+        lost, self.owned = self.owned, ()
+        self.generation, self._sends_all, self._target = _JOIN, True, None
+        return [Lost(lost)] if lost else []

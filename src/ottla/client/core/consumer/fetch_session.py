@@ -1,0 +1,64 @@
+"""The partitions that a node remembers between two fetches of a consumer (KIP-227).
+
+After the first request, requests and responses contain only what has changed.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ottla.protocol.ids import TopicPartition
+
+_NO_SESSION = 0
+_OPEN, _CLOSE = 0, -1
+"""Session epochs of the first and the last request."""
+_EPOCH_MAX = 2**31 - 1
+
+
+class Position(NamedTuple):
+    """Where to fetch a partition."""
+
+    offset: int
+    leader_epoch: int
+
+
+class FetchSession:
+    """One request at a time: call `update`, send the request, then `succeeded` or `reset`."""
+
+    def __init__(self) -> None:
+        self.id, self.epoch = _NO_SESSION, _OPEN
+        self._known: dict[TopicPartition, Position] = {}
+
+    def __contains__(self, partition: TopicPartition) -> bool:
+        return partition in self._known
+
+    def update(
+        self, wanted: Mapping[TopicPartition, Position]
+    ) -> tuple[list[TopicPartition], list[TopicPartition]]:
+        """Fetch exactly `wanted`. Returns the partitions to send, and those that the node shall forget."""
+        changed = [
+            partition for partition, position in wanted.items() if self._known.get(partition) != position
+        ]
+        forgotten = [partition for partition in self._known if partition not in wanted]
+        self._known = dict(wanted)
+        return changed, forgotten
+
+    def succeeded(self, session_id: int) -> None:
+        """Called with the session id of a response without an error. The node may not keep a session."""
+        if session_id == _NO_SESSION:
+            self.reset()
+        else:
+            self.id, self.epoch = session_id, 1 if self.epoch == _EPOCH_MAX else self.epoch + 1
+
+    def reset(self) -> None:
+        """Send everything with the next request, which replaces the session."""
+        self.epoch = _OPEN
+        self._known.clear()
+
+    def close(self) -> bool:
+        """End the session. Returns whether there is one, so that a last request must be sent."""
+        was_open, self.epoch = self.epoch not in (_OPEN, _CLOSE), _CLOSE
+        return was_open
+
+    @property
+    def is_closed(self) -> bool:
+        return self.epoch == _CLOSE

@@ -1,0 +1,83 @@
+"""Reads the records of a fetch response, without control records and aborted transactions."""
+
+from collections.abc import Iterator
+
+from ottla.client.core.consumer.decoding import decoded
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.ports import Buffer
+from ottla.protocol.records.batch import BatchHeader, batches, validate
+from ottla.protocol.records.control import ControlType, control_type
+from ottla.protocol.records.records import record_bytes, records
+from ottla.protocol.wire.messages.fetch_response import PartitionData
+
+
+class FetchedPartition:
+    """The data that one fetch returned for a partition.
+
+    `position` is the offset of the next record. When there are no more records, the next fetch starts there.
+    """
+
+    def __init__(
+        self,
+        partition: TopicPartition,
+        data: PartitionData,
+        position: int,
+        *,
+        read_committed: bool,
+        check_crcs: bool,
+    ) -> None:
+        self.partition, self.position = partition, position
+        self._buffer: Buffer = data.records or b""
+        self._read_committed, self._check_crcs = read_committed, check_crcs
+        aborted = data.aborted_transactions or []
+        self._aborted = sorted(((each.first_offset, each.producer_id) for each in aborted), reverse=True)
+        self._aborting: set[int] = set()
+        self._lists = self._read()
+        self._is_last_batch = False
+        self.is_decoded = False
+        """Whether all records were returned."""
+
+    def next_records(self) -> list[RawRecord]:
+        """Return the next few hundred records, or [] after the last one.
+
+        Raises CorruptBatch, InvalidRecord.
+        """
+        return next(self._lists, [])
+
+    def _read(self) -> Iterator[list[RawRecord]]:
+        for at, header in batches(self._buffer):
+            if self._check_crcs:
+                validate(self._buffer, at, header)
+            if not self._is_hidden(at, header):
+                self._is_last_batch = at + header.size >= len(self._buffer)
+                yield from self._records(at, header)
+            self.position = max(self.position, header.last_offset + 1)
+        self.is_decoded = True
+
+    def _records(self, at: int, header: BatchHeader) -> Iterator[list[RawRecord]]:
+        for found in decoded(record_bytes(self._buffer, at, header), header, self.partition):
+            new = found
+            if found[0].offset < self.position:
+                new = [record for record in found if record.offset >= self.position]
+            if not new:
+                continue
+            self.position = new[-1].offset + 1
+            if self.position > header.last_offset:
+                self.is_decoded = self._is_last_batch
+            yield new
+
+    def _is_hidden(self, at: int, header: BatchHeader) -> bool:
+        """Return whether to skip the batch: a control batch or, with read_committed, an aborted one."""
+        if self._read_committed and header.has_producer:
+            while self._aborted and self._aborted[-1][0] <= header.last_offset:
+                self._aborting.add(self._aborted.pop()[1])
+            if header.is_control and self._is_abort_marker(at, header):
+                self._aborting.discard(header.producer_id)
+        if header.is_control:
+            return True
+        return header.is_transactional and header.producer_id in self._aborting
+
+    def _is_abort_marker(self, at: int, header: BatchHeader) -> bool:
+        first = next(records(self._buffer, at, header), None)
+        return first is not None and control_type(first) is ControlType.ABORT

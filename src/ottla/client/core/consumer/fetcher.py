@@ -1,0 +1,349 @@
+"""A consumer's positions and its fetch requests, without I/O."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from ottla.client.core.call import error_code
+from ottla.client.core.cluster_view import NO_LEADER, ClusterView
+from ottla.client.core.consumer.fetch_session import FetchSession, Position
+from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.client.core.consumer.protocol import by_topic
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.fetch_request import (
+    FetchPartition,
+    FetchRequest,
+    FetchTopic,
+    ForgottenTopic,
+)
+from ottla.protocol.wire.messages.fetch_response import FetchResponse, PartitionData
+
+_NO_REPLICA = -1
+_SESSION_LOST = frozenset(
+    {
+        ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+        ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+        ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
+    }
+)
+_STALE_METADATA = frozenset(
+    {
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        ErrorCode.REPLICA_NOT_AVAILABLE,
+        ErrorCode.KAFKA_STORAGE_ERROR,
+        ErrorCode.FENCED_LEADER_EPOCH,
+        ErrorCode.OFFSET_NOT_AVAILABLE,
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode.UNKNOWN_TOPIC_ID,
+        ErrorCode.INCONSISTENT_TOPIC_ID,
+        ErrorCode.UNKNOWN_LEADER_EPOCH,
+        ErrorCode.UNKNOWN_SERVER_ERROR,
+        ErrorCode.LEADER_NOT_AVAILABLE,
+    }
+)
+
+
+class NoOffsetForPartition(KafkaError):
+    """A partition has no committed offset, and `auto.offset.reset` is `none`."""
+
+
+class OffsetOutOfRange(KafkaError):
+    """The position is outside the log, and `auto.offset.reset` is `none`."""
+
+
+@dataclass(slots=True)
+class _Position:
+    offset: int | None = None
+    """Offset of the next fetch. None if it must be found by timestamp first."""
+    reset_to: int | None = None
+    """That timestamp. None for the one of `auto.offset.reset`."""
+    is_in_flight: bool = False
+    """Whether a fetch is in flight."""
+    unread: FetchedPartition | None = None
+    """Fetched data that is not decoded completely."""
+    not_before_ms: int = 0
+    is_paused: bool = False
+    nearest_replica: int | None = None
+    """Node that the leader recommends for reading (KIP-392)."""
+    end_offset: int | None = None
+    """Offset after the last record that this consumer could read at the last fetch."""
+
+    @property
+    def may_fetch(self) -> bool:
+        return not self.is_in_flight and not self.is_paused and self.unread is None
+
+
+@dataclass(frozen=True, slots=True)
+class Fetch:
+    """A fetch request to a node, with the offset of each partition."""
+
+    node: int
+    request: FetchRequest
+    offsets: dict[TopicPartition, int]
+
+
+class Fetcher:
+    """Creates fetch requests for the assigned partitions, at most one at a time for each node."""
+
+    def __init__(self, settings: ConsumerSettings, view: ClusterView) -> None:
+        self._settings, self._view = settings, view
+        self._positions: dict[TopicPartition, _Position] = {}
+        self._busy_nodes: set[int] = set()
+        """Nodes that have not responded to a fetch yet."""
+        self._sessions: dict[int, FetchSession] = {}
+        """By node id."""
+        self.needs_metadata = False
+        """Whether the metadata must be refreshed. The caller resets it."""
+
+    @property
+    def partitions(self) -> list[TopicPartition]:
+        return list(self._positions)
+
+    def assign(self, partitions: Iterable[TopicPartition]) -> None:
+        """Read exactly these partitions. New ones have no position yet."""
+        wanted = set(partitions)
+        for name in [name for name in self._positions if name not in wanted]:
+            del self._positions[name]
+        for name in sorted(wanted):
+            self._positions.setdefault(name, _Position())
+
+    def seek(self, partition: TopicPartition, offset: int) -> None:
+        self._move(partition, _Position(offset))
+
+    def seek_to_time(self, partition: TopicPartition, timestamp: int) -> None:
+        """Seek to the first record with this timestamp or a later one, or to EARLIEST or LATEST."""
+        self._move(partition, _Position(reset_to=timestamp))
+
+    def _move(self, partition: TopicPartition, position: _Position) -> None:
+        before = self._positions.get(partition)
+        if before is not None:
+            position.is_paused, position.end_offset = before.is_paused, before.end_offset
+            position.nearest_replica = before.nearest_replica
+        self._positions[partition] = position
+
+    def pause(self, partition: TopicPartition, *, is_paused: bool) -> None:
+        """Stop or continue fetching. Raises KeyError."""
+        self._positions[partition].is_paused = is_paused
+
+    def is_paused(self, partition: TopicPartition) -> bool:
+        position = self._positions.get(partition)
+        return position is not None and position.is_paused
+
+    def next_offset(self, partition: TopicPartition) -> int | None:
+        """Return the offset to continue at, or None if it must be looked up."""
+        position = self._positions.get(partition)
+        return None if position is None else position.offset
+
+    def end_offset(self, partition: TopicPartition) -> int | None:
+        """Return the end of the partition at the last fetch, or None if unknown."""
+        position = self._positions.get(partition)
+        return None if position is None else position.end_offset
+
+    def positions_to_look_up(self, now_ms: int, wall_ms: int) -> dict[TopicPartition, int]:
+        """Return partitions whose offsets must be looked up, with timestamps. Raises NoOffsetForPartition."""
+        found = {}
+        for name, position in self._positions.items():
+            if position.offset is None and position.not_before_ms <= now_ms:
+                timestamp = position.reset_to
+                if timestamp is None:
+                    timestamp = self._settings.reset_to(wall_ms)
+                if timestamp is None:
+                    text = f"Undefined offset with no reset policy for partitions: [{name}]"
+                    raise NoOffsetForPartition(text)
+                found[name] = timestamp
+        return found
+
+    def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
+        """Set the offset that was found. With None, it must be looked up again after a pause.
+
+        Returns False if the partition was revoked or has got another offset meanwhile.
+        """
+        position = self._positions.get(partition)
+        if position is None or position.offset is not None:
+            return False
+        if offset is None:
+            position.not_before_ms = now_ms + self._settings.retry_backoff_ms
+        else:
+            position.offset, position.reset_to = offset, None
+        return True
+
+    def fetches(self, now_ms: int) -> list[Fetch]:
+        """Return the fetch requests to send now."""
+        by_node: dict[int, dict[TopicPartition, int]] = {}
+        for name, position in self._positions.items():
+            if not position.may_fetch or position.offset is None or position.not_before_ms > now_ms:
+                continue
+            node, position.not_before_ms = self._view.leader(name), 0
+            if node == NO_LEADER:
+                self.needs_metadata = True
+                position.not_before_ms = now_ms + self._settings.retry_backoff_ms
+                continue
+            if position.nearest_replica in self._view.nodes:
+                node = position.nearest_replica
+            if node not in self._busy_nodes:
+                by_node.setdefault(node, {})[name] = position.offset
+        return [self._fetch(node, offsets) for node, offsets in by_node.items()]
+
+    def next_deadline(self) -> int | None:
+        """Return the time at which the next delayed partition is due, or None."""
+        times = [
+            each.not_before_ms for each in self._positions.values() if each.may_fetch and each.not_before_ms
+        ]
+        return min(times, default=None)
+
+    def handle_response(self, fetch: Fetch, response: FetchResponse, now_ms: int) -> list[FetchedPartition]:
+        """Handle a response. Returns the data of partitions that were not revoked or moved meanwhile.
+
+        Raises ApiError, OffsetOutOfRange.
+        """
+        self._finish(fetch)
+        code, session = error_code(response.error_code), self._sessions[fetch.node]
+        if code is not ErrorCode.NONE:
+            session.reset()
+            if code in _SESSION_LOST:
+                return []
+            raise ApiError(code)
+        session.succeeded(response.session_id)
+        fetched = []
+        for topic in response.responses:
+            name = topic.topic or self._view.name_of(topic.topic_id) or ""
+            for data in topic.partitions:
+                partition = TopicPartition(name, data.partition_index)
+                found = self._take(partition, data, fetch, now_ms)
+                if found is not None:
+                    fetched.append(found)
+        return fetched
+
+    def handle_disconnect(self, fetch: Fetch, now_ms: int) -> None:
+        """Handle a failed request: retry at the leader after a pause, with new metadata."""
+        self._finish(fetch)
+        self._sessions[fetch.node].reset()
+        self.needs_metadata = True
+        for name in fetch.offsets:
+            self._retry_later(name, now_ms)
+
+    def is_current(self, fetched: FetchedPartition) -> bool:
+        """Return whether the data is still valid: no revocation and no seek since the fetch."""
+        position = self._positions.get(fetched.partition)
+        return position is not None and position.unread is fetched
+
+    def mark_decoded(self, fetched: FetchedPartition) -> None:
+        """Called after all records of `fetched` were decoded, to allow the next fetch."""
+        position = self._positions.get(fetched.partition)
+        if position is not None and position.unread is fetched:
+            position.offset, position.unread = fetched.position, None
+
+    def last_fetches(self) -> list[Fetch]:
+        """Return requests that end the sessions of all nodes."""
+        ended = [(node, session) for node, session in self._sessions.items() if session.close()]
+        return [Fetch(node, self._request(session, [], []), {}) for node, session in ended]
+
+    def _fetch(self, node: int, offsets: dict[TopicPartition, int]) -> Fetch:
+        self._busy_nodes.add(node)
+        for name in offsets:
+            self._positions[name].is_in_flight = True
+        session = self._sessions.setdefault(node, FetchSession())
+        if any(self._positions[name].end_offset is None and name in session for name in offsets):
+            session.reset()  # within a session, the node sends the end of a partition only when it changes
+        # With the epoch, a new leader without current metadata returns a retriable error instead of
+        # OFFSET_OUT_OF_RANGE.
+        changed, forgotten = session.update(
+            {name: Position(offset, self._view.leader_epoch(name)) for name, offset in offsets.items()}
+        )
+        topics = [
+            FetchTopic(
+                topic=topic,
+                topic_id=self._view.topic_id(topic),
+                partitions=[
+                    FetchPartition(
+                        partition=index,
+                        current_leader_epoch=self._view.leader_epoch(TopicPartition(topic, index)),
+                        fetch_offset=offsets[TopicPartition(topic, index)],
+                        partition_max_bytes=self._settings.max_partition_fetch_bytes,
+                    )
+                    for index in indexes
+                ],
+            )
+            for topic, indexes in by_topic(changed).items()
+        ]
+        gone = [
+            ForgottenTopic(topic=topic, topic_id=self._view.topic_id(topic), partitions=indexes)
+            for topic, indexes in by_topic(forgotten).items()
+        ]
+        return Fetch(node, self._request(session, topics, gone), offsets)
+
+    def _request(
+        self, session: FetchSession, topics: list[FetchTopic], forgotten: list[ForgottenTopic]
+    ) -> FetchRequest:
+        settings = self._settings
+        return FetchRequest(
+            max_wait_ms=0 if session.is_closed else settings.fetch_max_wait_ms,
+            min_bytes=settings.fetch_min_bytes,
+            max_bytes=settings.fetch_max_bytes,
+            isolation_level=int(settings.read_committed),
+            session_id=session.id,
+            session_epoch=session.epoch,
+            rack_id=settings.client_rack,
+            topics=topics,
+            forgotten_topics_data=forgotten,
+        )
+
+    def _finish(self, fetch: Fetch) -> None:
+        self._busy_nodes.discard(fetch.node)
+        for name, offset in fetch.offsets.items():
+            position = self._positions.get(name)
+            if position is not None and position.offset == offset:
+                position.is_in_flight = False
+
+    def _take(
+        self, partition: TopicPartition, data: PartitionData, fetch: Fetch, now_ms: int
+    ) -> FetchedPartition | None:
+        position, asked = self._positions.get(partition), fetch.offsets.get(partition)
+        if position is None or asked is None:
+            return None
+        code = error_code(data.error_code)
+        if code is ErrorCode.NONE:
+            position.end_offset = (
+                data.last_stable_offset if self._settings.read_committed else data.high_watermark
+            )
+        if position.offset != asked or position.unread is not None:
+            return None
+        if code is not ErrorCode.NONE:
+            self._handle_error(partition, position, code, now_ms)
+            return None
+        if data.preferred_read_replica != _NO_REPLICA:
+            position.nearest_replica = data.preferred_read_replica
+        if not data.records or position.is_paused:
+            return None
+        position.unread = FetchedPartition(
+            partition,
+            data,
+            asked,
+            read_committed=self._settings.read_committed,
+            check_crcs=self._settings.check_crcs,
+        )
+        return position.unread
+
+    def _handle_error(
+        self, partition: TopicPartition, position: _Position, code: ErrorCode, now_ms: int
+    ) -> None:
+        """Raises ApiError, OffsetOutOfRange."""
+        if position.nearest_replica is not None:
+            position.nearest_replica = None  # ask the leader
+        elif code is ErrorCode.OFFSET_OUT_OF_RANGE:
+            if self._settings.reset_to(0) is None:
+                text = f"Fetch position {position.offset} is out of range for partition {partition}"
+                raise OffsetOutOfRange(text)
+            position.offset = None
+        elif code in _STALE_METADATA:
+            self.needs_metadata = True
+            self._retry_later(partition, now_ms)
+        else:
+            raise ApiError(code)
+
+    def _retry_later(self, partition: TopicPartition, now_ms: int) -> None:
+        position = self._positions.get(partition)
+        if position is not None:
+            position.not_before_ms = now_ms + self._settings.retry_backoff_ms
+            position.nearest_replica = None

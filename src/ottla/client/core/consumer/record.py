@@ -1,0 +1,28 @@
+"""A record as the application gets it."""
+
+from typing import Generic, NamedTuple, TypeVar
+
+from ottla.protocol.records.records import Header
+
+Key = TypeVar("Key")
+Value = TypeVar("Value")
+
+
+class ConsumerRecord(NamedTuple, Generic[Key, Value]):
+    """A record with its place. `timestamp` is in milliseconds since 1970."""
+
+    topic: str
+    partition: int
+    offset: int
+    timestamp: int
+    key: Key
+    value: Value
+    headers: tuple[Header, ...] = ()
+    timestamp_type: int = 0
+    """0 if the producer set the timestamp, 1 if the broker did."""
+    leader_epoch: int = -1
+    delivery_count: int | None = None
+    """How often a share group has delivered the record, from 1 on."""
+
+
+RawRecord = ConsumerRecord[bytes | None, bytes | None]

@@ -1,0 +1,68 @@
+"""A member of a share group, without I/O (KIP-932).
+
+Several members can read the same partition, so a new assignment takes effect at once, without a revocation.
+"""
+
+from collections.abc import Iterable
+
+from ottla.client.core.call import COORDINATOR_RETRIABLE, error_code
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicIdPartition
+from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
+from ottla.protocol.wire.messages.share_group_heartbeat_response import ShareGroupHeartbeatResponse
+
+_JOIN, _LEAVE = 0, -1
+_MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
+
+
+class ShareMember:
+    """Sends heartbeats, and learns from the responses which partitions to read."""
+
+    def __init__(self, group_id: str, member_id: str, rack: str) -> None:
+        self.group_id, self.member_id, self._rack = group_id, member_id, rack
+        self._epoch, self._topics = _JOIN, tuple[str, ...]()
+        self._sends_topics = True
+        self.assigned: set[TopicIdPartition] = set()
+        self.heartbeat_interval_ms = 0
+
+    def subscribe(self, topics: Iterable[str]) -> bool:
+        """Set the topics. Returns whether they have changed, so that a heartbeat is due."""
+        wanted = tuple(sorted(topics))
+        changed, self._topics = wanted != self._topics, wanted
+        self._sends_topics |= changed
+        return changed
+
+    def heartbeat(self) -> ShareGroupHeartbeatRequest:
+        return ShareGroupHeartbeatRequest(
+            group_id=self.group_id,
+            member_id=self.member_id,
+            member_epoch=self._epoch,
+            rack_id=self._rack or None if self._sends_topics else None,
+            subscribed_topic_names=list(self._topics) if self._sends_topics else None,
+        )
+
+    def leave(self) -> ShareGroupHeartbeatRequest:
+        """Return the last heartbeat."""
+        return ShareGroupHeartbeatRequest(
+            group_id=self.group_id, member_id=self.member_id, member_epoch=_LEAVE
+        )
+
+    def handle_response(self, response: ShareGroupHeartbeatResponse) -> bool:
+        """Update the assignment. Returns whether this node is still the coordinator. Raises ApiError."""
+        code = error_code(response.error_code)
+        if code in COORDINATOR_RETRIABLE:
+            return False
+        if code in _MEMBERSHIP_LOST:
+            self._epoch, self._sends_topics, self.assigned = _JOIN, True, set()
+            return True
+        if code is not ErrorCode.NONE:
+            raise ApiError(code, response.error_message)
+        self._epoch, self._sends_topics = response.member_epoch, False
+        self.heartbeat_interval_ms = response.heartbeat_interval_ms
+        if response.assignment is not None:
+            self.assigned = {
+                TopicIdPartition(topic.topic_id, partition)
+                for topic in response.assignment.topic_partitions
+                for partition in topic.partitions
+            }
+        return True

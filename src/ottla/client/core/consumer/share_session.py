@@ -1,0 +1,197 @@
+"""A share consumer's session with one node: fetched partitions and acknowledgements (KIP-932)."""
+
+from collections.abc import Callable, Iterable, Mapping
+from enum import IntEnum
+from itertools import chain, groupby
+
+from ottla.client.core.consumer.decoding import decoded
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.protocol.ids import TopicIdPartition, TopicPartition
+from ottla.protocol.records.batch import batches, validate
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.records import record_bytes
+from ottla.protocol.wire.messages import share_acknowledge_request, share_fetch_request
+from ottla.protocol.wire.messages.share_acknowledge_request import AcknowledgeTopic, ShareAcknowledgeRequest
+from ottla.protocol.wire.messages.share_fetch_request import FetchTopic, ForgottenTopic, ShareFetchRequest
+from ottla.protocol.wire.messages.share_fetch_response import PartitionData
+
+_OPEN, _CLOSE = 0, -1
+"""Session epochs of the first and the last request."""
+_EPOCH_MAX = 2**31 - 1
+_ACQUIRE_MODES = {"batch_optimized": 0, "record_limit": 1}
+
+
+class Acknowledgement(IntEnum):
+    """What happens to a record after it was delivered."""
+
+    GAP = 0
+    """There is no record at this offset."""
+    ACCEPT = 1
+    """It was processed."""
+    RELEASE = 2
+    """Deliver it again, unless it was delivered too often."""
+    REJECT = 3
+    """It can't be processed. Do not deliver it again."""
+    RENEW = 4
+    """It takes longer. Do not deliver it to others yet, but to this consumer once more."""
+
+
+Acknowledgements = Mapping[TopicIdPartition, Mapping[int, Acknowledgement]]
+"""By partition and offset."""
+
+
+class ShareSession:
+    """The partitions that the node knows from earlier requests, and unsent acknowledgements."""
+
+    def __init__(self, settings: ShareConsumerSettings, member_id: str, warn: Callable[[str], None]) -> None:
+        """`warn` gets a text about each damaged batch."""
+        self._settings, self._member_id, self._warn = settings, member_id, warn
+        self._epoch = _OPEN
+        self._partitions: set[TopicIdPartition] = set()
+        self._acknowledgements: dict[TopicIdPartition, dict[int, Acknowledgement]] = {}
+        self._sent: Acknowledgements = {}
+
+    def acknowledge(self, partition: TopicIdPartition, offset: int, kind: Acknowledgement) -> None:
+        """Add an acknowledgement to the next request."""
+        self._acknowledgements.setdefault(partition, {})[offset] = kind
+
+    def fetch(self, wanted: set[TopicIdPartition]) -> ShareFetchRequest:
+        """Return a request for records of exactly these partitions."""
+        settings = self._settings
+        given = self._take_acknowledgements() if self._epoch != _OPEN else {}
+        new, gone = wanted - self._partitions, self._partitions - wanted
+        self._partitions = set(wanted)
+        return ShareFetchRequest(
+            group_id=self._settings.group_id,
+            member_id=self._member_id,
+            share_session_epoch=self._epoch,
+            max_wait_ms=settings.fetch_max_wait_ms,
+            min_bytes=settings.fetch_min_bytes,
+            max_bytes=settings.fetch_max_bytes,
+            max_records=settings.max_poll_records,
+            batch_size=settings.max_poll_records,
+            share_acquire_mode=_ACQUIRE_MODES[settings.share_acquire_mode],
+            topics=[
+                FetchTopic(
+                    topic_id=topic_id,
+                    partitions=[
+                        share_fetch_request.FetchPartition(
+                            partition_index=each.partition,
+                            acknowledgement_batches=[
+                                share_fetch_request.AcknowledgementBatch(
+                                    first_offset=first, last_offset=last, acknowledge_types=[kind]
+                                )
+                                for first, last, kind in _ranges(given.get(each, {}))
+                            ],
+                        )
+                        for each in partitions
+                    ],
+                )
+                for topic_id, partitions in _by_topic(new | given.keys())
+            ],
+            forgotten_topics_data=[
+                ForgottenTopic(topic_id=topic_id, partitions=[each.partition for each in partitions])
+                for topic_id, partitions in _by_topic(gone)
+            ],
+        )
+
+    def acknowledge_request(self, *, close: bool = False) -> ShareAcknowledgeRequest | None:
+        """Return a request with all acknowledgements, or None if none is needed."""
+        if self._epoch == _OPEN or not (close or self._acknowledgements):
+            return None
+        given = self._take_acknowledgements()
+        return ShareAcknowledgeRequest(
+            group_id=self._settings.group_id,
+            member_id=self._member_id,
+            share_session_epoch=_CLOSE if close else self._epoch,
+            is_renew_ack=_renews(given),
+            topics=[
+                AcknowledgeTopic(
+                    topic_id=topic_id,
+                    partitions=[
+                        share_acknowledge_request.AcknowledgePartition(
+                            partition_index=each.partition,
+                            acknowledgement_batches=[
+                                share_acknowledge_request.AcknowledgementBatch(
+                                    first_offset=first, last_offset=last, acknowledge_types=[kind]
+                                )
+                                for first, last, kind in _ranges(given[each])
+                            ],
+                        )
+                        for each in partitions
+                    ],
+                )
+                for topic_id, partitions in _by_topic(given)
+            ],
+        )
+
+    def succeeded(self) -> None:
+        """Called after each response without an error."""
+        self._epoch = 1 if self._epoch == _EPOCH_MAX else self._epoch + 1
+
+    def reset(self) -> None:
+        """Open a new session with the next request, because the node may have forgotten this one."""
+        self._epoch = _OPEN
+        self._partitions.clear()
+        self._acknowledgements.clear()
+
+    def acquired(self, name: TopicPartition, id_: TopicIdPartition, data: PartitionData) -> list[RawRecord]:
+        """Return the records that this consumer may process. Acknowledges offsets without a record.
+
+        Damaged batches are neither returned nor acknowledged. So the broker delivers them again after the
+        time for processing, when the partition may have a leader with an intact copy.
+        """
+        counts = {
+            offset: each.delivery_count
+            for each in data.acquired_records
+            for offset in range(each.first_offset, each.last_offset + 1)
+        }
+        found = []
+        for at, header in batches(data.records):
+            if header.is_control:
+                continue
+            try:
+                validate(data.records, at, header)
+                records = [*chain(*decoded(record_bytes(data.records, at, header), header, name))]
+            except (CorruptBatch, InvalidRecord, UnsupportedCompression) as damage:
+                self._warn(f"{name} has a damaged batch at offset {header.base_offset}: {damage}")
+                for offset in range(header.base_offset, header.last_offset + 1):
+                    counts.pop(offset, None)
+                continue
+            found += [
+                record._replace(delivery_count=counts.pop(record.offset))
+                for record in records
+                if record.offset in counts
+            ]
+        for offset in counts:
+            self.acknowledge(id_, offset, Acknowledgement.GAP)
+        return found
+
+    def take_sent(self) -> Acknowledgements:
+        """Return the acknowledgements of the last request, after its response or failure."""
+        sent, self._sent = self._sent, {}
+        return sent
+
+    def _take_acknowledgements(self) -> dict[TopicIdPartition, dict[int, Acknowledgement]]:
+        self._sent, self._acknowledgements = self._acknowledgements, {}
+        return self._sent
+
+
+def _by_topic(partitions: Iterable[TopicIdPartition]) -> list[tuple[bytes, list[TopicIdPartition]]]:
+    return [(id_, list(group)) for id_, group in groupby(sorted(partitions), lambda each: each.topic_id)]
+
+
+def _ranges(kinds: Mapping[int, Acknowledgement]) -> list[tuple[int, int, int]]:
+    """Combine consecutive offsets of the same kind: first offset, last offset, kind."""
+    found: list[tuple[int, int, int]] = []
+    for offset, kind in sorted(kinds.items()):
+        if found and found[-1][1:] == (offset - 1, kind):
+            found[-1] = (found[-1][0], offset, kind)
+        else:
+            found.append((offset, offset, kind))
+    return found
+
+
+def _renews(given: Acknowledgements) -> bool:
+    return any(Acknowledgement.RENEW in kinds.values() for kinds in given.values())

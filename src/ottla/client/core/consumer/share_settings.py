@@ -1,0 +1,25 @@
+"""Settings of a consumer in a share group."""
+
+from dataclasses import dataclass
+
+from ottla.net.settings import ClientSettings
+
+
+@dataclass(frozen=True, kw_only=True, eq=False, repr=False)
+class ShareConsumerSettings(ClientSettings):
+    """Settings of a consumer in a share group, in addition to those of every client."""
+
+    group_id: str
+    """Name of the share group. Its consumers share all records of their topics, even of one partition."""
+    max_poll_records: int = 500
+    """How many records to fetch at once. Until they are acknowledged, other consumers can't get them."""
+    share_acquire_mode: str = "batch_optimized"
+    """With `record_limit`, a fetch never returns more than `max_poll_records`, not even a whole batch."""
+    fetch_min_bytes: int = 1
+    """How many bytes the broker waits for, up to `fetch_max_wait_ms`."""
+    fetch_max_bytes: int = 52_428_800
+    """Maximum size of a response in bytes. Only a single larger batch may exceed it."""
+    fetch_max_wait_ms: int = 500
+    """How long the broker may wait for new records."""
+    client_rack: str = ""
+    """Rack or zone of this client, like `broker.rack`."""

@@ -1,0 +1,47 @@
+"""Chooses partitions: by key, or a sticky one for records without a key (KIP-794)."""
+
+from collections.abc import Callable, Sequence
+from typing import Generic, TypeVar
+
+from ottla.client.core.producer.murmur2 import partition_for_key
+
+Partition = TypeVar("Partition")
+_KEYS_MAX = 100_000
+"""Number of keys whose partitions are remembered, because hashing a key takes microseconds."""
+
+
+class Partitioner(Generic[Partition]):
+    """Assigns the records of one topic to its partitions.
+
+    Records without a key go to the same partition until they fill about one batch.
+    """
+
+    def __init__(
+        self,
+        partitions: Sequence[Partition],
+        batch_bytes: int,
+        choose: Callable[[Sequence[Partition]], Partition],
+    ) -> None:
+        """`choose` returns the next partition for records without a key."""
+        assert partitions, "a topic has partitions"
+        self.partitions, self._choose = partitions, choose
+        self._batch_bytes = max(batch_bytes, 1)
+        self._by_key: dict[bytes, Partition] = {}
+        self._sticky = partitions[0]
+        self._sticky_bytes = 0
+        """Bytes to add to the sticky partition before another one is chosen."""
+
+    def partition(self, key: bytes | None, size: int) -> Partition:
+        """Choose the partition for a record of `size` bytes."""
+        if key is not None:
+            return self._by_key.get(key) or self._partition_for_key(key)
+        if self._sticky_bytes <= 0:
+            self._sticky, self._sticky_bytes = self._choose(self.partitions), self._batch_bytes
+        self._sticky_bytes -= size
+        return self._sticky
+
+    def _partition_for_key(self, key: bytes) -> Partition:
+        if len(self._by_key) >= _KEYS_MAX:
+            self._by_key.clear()
+        chosen = self._by_key[key] = self.partitions[partition_for_key(key, len(self.partitions))]
+        return chosen

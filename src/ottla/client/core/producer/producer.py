@@ -1,0 +1,358 @@
+"""The producer without I/O: collects records in batches, creates requests and handles responses.
+
+Each partition has at most one batch in flight, so that retries never change the order. While it is in flight,
+the next batch grows: the more there is to write, and the slower the connection, the larger are the batches.
+Batches of an idempotent producer keep their sequence numbers in all attempts (KIP-98).
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from ottla.client.core.call import error_code
+from ottla.client.core.cluster_view import NO_LEADER, ClusterView
+from ottla.client.core.producer.batch import Batch, ProducerIdentity
+from ottla.client.core.producer.partition_queue import PartitionQueue
+from ottla.client.core.producer.settings import ProducerSettings
+from ottla.client.core.producer.transactions import Transactions
+from ottla.net.settings import backoff_ms
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import add_to_sequence
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from ottla.protocol.wire.messages.produce_response import PartitionProduceResponse, ProduceResponse
+
+_STALE_METADATA = frozenset(
+    {
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        ErrorCode.LEADER_NOT_AVAILABLE,
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode.UNKNOWN_TOPIC_ID,
+        ErrorCode.FENCED_LEADER_EPOCH,
+        ErrorCode.KAFKA_STORAGE_ERROR,
+    }
+)
+_IDENTITY_LOST = frozenset(
+    {
+        ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+        ErrorCode.UNKNOWN_PRODUCER_ID,
+        ErrorCode.INVALID_PRODUCER_EPOCH,
+    }
+)
+_EPOCH_MAX = 0x7FFF
+
+
+class Written(NamedTuple):
+    """A batch was written. `base_offset` is -1 if the broker did not return it (acks=0 or a duplicate)."""
+
+    batch: Batch
+    base_offset: int
+
+
+class Failed(NamedTuple):
+    """A batch failed and will not be retried."""
+
+    batch: Batch
+    error: ApiError
+
+
+Outcome = Written | Failed
+
+
+@dataclass(frozen=True, slots=True)
+class Send:
+    """Batches for one request to a node."""
+
+    node: int
+    batches: tuple[Batch, ...]
+    version_max: int | None = None
+    """The highest version of Produce to use."""
+
+
+class ProducerCore:
+    """Batches that are being collected or sent. All `now_ms` are monotonic times."""
+
+    def __init__(
+        self, settings: ProducerSettings, view: ClusterView, transactions: Transactions | None = None
+    ) -> None:
+        self._settings, self._view, self._transactions = settings, view, transactions
+        self._all_queues: dict[TopicPartition, PartitionQueue] = {}
+        self._queues: dict[TopicPartition, PartitionQueue] = {}
+        """Queues that have batches."""
+        self._identity: ProducerIdentity | None = None
+        self._batch_size_max: dict[str, int] = {}
+        """Sizes that the brokers accept, by topic, learned from batches that they refused as too large."""
+        self.topics_to_refresh: set[str] = set()
+        """Topics whose metadata must be refreshed. The caller clears the set."""
+
+    @property
+    def is_idle(self) -> bool:
+        return not self._queues
+
+    @property
+    def buffered_bytes(self) -> int:
+        """Size of all records that are not written yet."""
+        return sum(batch.size for queue in self._queues.values() for batch in queue.batches)
+
+    @property
+    def needs_identity(self) -> bool:
+        """Whether InitProducerId must be sent before any records."""
+        is_due = self._transactions is None and self._identity is None and bool(self._queues)
+        return self._settings.is_idempotent and is_due
+
+    def set_producer_id(self, producer_id: int, epoch: int) -> None:
+        """Set the producer id and epoch from the InitProducerId response."""
+        self._identity = ProducerIdentity(producer_id, epoch)
+
+    def partitions_to_add(self) -> set[TopicPartition]:
+        """Return the partitions that must be added to the transaction before their records are sent."""
+        if self._transactions is None:
+            return set()
+        return {partition for partition in self._queues if not self._transactions.may_send(partition)}
+
+    def queue(self, partition: TopicPartition) -> PartitionQueue:
+        """Return the queue of a partition, which is the same object in all calls.
+
+        Append records to its open batch. If that has no room, call `add_batch` first.
+        """
+        queue = self._all_queues.get(partition)
+        if queue is None:
+            queue = self._all_queues[partition] = PartitionQueue(partition)
+        return queue
+
+    def add_batch(self, queue: PartitionQueue, now_ms: int) -> Batch:
+        """Add an open batch of up to `batch.size`, or larger if another one is in flight."""
+        size_max = self._settings.batch_size
+        if queue.in_flight:
+            size_max = self._batch_size_max.get(queue.partition.topic, self._settings.max_request_size)
+        self._queues[queue.partition] = queue
+        return queue.add_batch(now_ms, size_max)
+
+    def ready(self, now_ms: int, *, flush: bool = False) -> list[Send]:
+        """Return the requests to send now, whose batches are in flight from then on.
+
+        They have the batches that are full, awaited or older than `linger.ms`, or all batches with `flush`.
+        """
+        if self.needs_identity:
+            return []
+        by_node: dict[int, list[PartitionQueue]] = {}
+        for partition, queue in self._queues.items():
+            if queue.in_flight or not self._is_due(queue, now_ms, flush=flush):
+                continue
+            if self._transactions is not None and not self._transactions.may_send(partition):
+                continue
+            leader = self._view.leader(partition)
+            if leader == NO_LEADER:
+                self.topics_to_refresh.add(partition.topic)
+                queue.batches[0].not_before_ms = now_ms + self._settings.retry_backoff_ms
+                continue
+            by_node.setdefault(leader, []).append(queue)
+        return [self._send(node, part) for node, queues in by_node.items() for part in self._divide(queues)]
+
+    def request(self, send: Send) -> ProduceRequest:
+        """Encode the request for `send`. Its batches must be compressed."""
+        settings, transactions = self._settings, self._transactions
+        topics: dict[str, list[PartitionProduceData]] = {}
+        for batch in send.batches:
+            data = batch.encode(settings.codec, transactional=transactions is not None)
+            topics.setdefault(batch.partition.topic, []).append(
+                PartitionProduceData(index=batch.partition.partition, records=data)
+            )
+        return ProduceRequest(
+            transactional_id=None if transactions is None else transactions.transactional_id,
+            acks=settings.required_acks,
+            timeout_ms=settings.request_timeout_ms,
+            topic_data=[
+                TopicProduceData(name=name, topic_id=self._view.topic_id(name), partition_data=partitions)
+                for name, partitions in topics.items()
+            ],
+        )
+
+    def next_deadline(self, now_ms: int) -> int | None:
+        """Return the time at which `ready` or `expire` must be called next, or None."""
+        timeout_ms = self._settings.delivery_timeout_ms
+        times = [
+            min(self._due_at(queue, now_ms), queue.batches[0].created_ms + timeout_ms)
+            for queue in self._queues.values()
+            if not queue.in_flight
+        ]
+        return min(times, default=None)
+
+    def handle_response(self, send: Send, response: ProduceResponse | None, now_ms: int) -> list[Outcome]:
+        """Handle a response, or None for a request with acks=0. Returns the results of its batches."""
+        if response is None:
+            return [self._written(batch, -1) for batch in send.batches]
+        results = {
+            TopicPartition(topic.name or self._view.name_of(topic.topic_id) or "", each.index): each
+            for topic in response.responses
+            for each in topic.partition_responses
+        }
+        missing = PartitionProduceResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR)
+        return [
+            outcome
+            for batch in send.batches
+            for outcome in self._handle_result(batch, results.get(batch.partition, missing), now_ms)
+        ]
+
+    def handle_disconnect(self, send: Send, now_ms: int) -> list[Outcome]:
+        """Handle a disconnection before the response. The records may have been written."""
+        self.topics_to_refresh.update(batch.partition.topic for batch in send.batches)
+        return [
+            outcome
+            for batch in send.batches
+            for outcome in self._failed_attempt(batch, ErrorCode.NETWORK_EXCEPTION, None, now_ms)
+        ]
+
+    def handle_error(self, send: Send, error: ApiError, now_ms: int) -> list[Outcome]:
+        """Handle an error that prevented the request."""
+        return [
+            outcome
+            for batch in send.batches
+            for outcome in self._failed_attempt(batch, error.code, error.message, now_ms)
+        ]
+
+    def expire(self, now_ms: int) -> list[Outcome]:
+        """Fail the records that are older than `delivery.timeout.ms`."""
+        outcomes: list[Outcome] = []
+        timeout = self._settings.delivery_timeout_ms
+        for queue in list(self._queues.values()):
+            while queue.batches and not queue.in_flight and queue.batches[0].created_ms + timeout <= now_ms:
+                batch = queue.batches[0]
+                message = (
+                    f"Expiring {batch.count} record(s) for {batch.partition}:"
+                    f"{now_ms - batch.created_ms} ms has passed since batch creation"
+                )
+                outcomes.append(self._fail(batch, ErrorCode.REQUEST_TIMED_OUT, message))
+        return outcomes
+
+    def fail_waiting(self, error: ApiError) -> list[Outcome]:
+        """Fail the records that are not in flight."""
+        waiting = [
+            batch for queue in self._queues.values() for batch in list(queue.batches)[queue.in_flight :]
+        ]
+        for batch in waiting:
+            self._note_failure(batch, error)
+            self._remove(batch)
+        return [Failed(batch, error) for batch in waiting]
+
+    # --- sending a batch -------------------------------------------------------------------------
+
+    def _is_due(self, queue: PartitionQueue, now_ms: int, *, flush: bool) -> bool:
+        if queue.batches[0].not_before_ms > now_ms:
+            return False
+        return flush or self._due_at(queue, now_ms) <= now_ms
+
+    def _due_at(self, queue: PartitionQueue, now_ms: int) -> int:
+        batch = queue.batches[0]
+        is_full = len(queue.batches) > 1 or batch.size >= self._settings.batch_size
+        if batch.attempts or batch.awaited or is_full:
+            return max(now_ms, batch.not_before_ms)
+        return max(batch.created_ms + self._settings.linger_ms, batch.not_before_ms)
+
+    def _divide(self, queues: list[PartitionQueue]) -> Iterator[list[PartitionQueue]]:
+        """Divide the first batches of these queues into requests of at most `max.request.size`."""
+        part: list[PartitionQueue] = []
+        size = 0
+        for queue in queues:
+            size += queue.batches[0].size
+            if part and size > self._settings.max_request_size:
+                yield part
+                part, size = [], queue.batches[0].size
+            part.append(queue)
+        yield part
+
+    def _send(self, node: int, queues: list[PartitionQueue]) -> Send:
+        for queue in queues:
+            self._set_sequence(queue.batches[0])
+            queue.mark_first_sent()
+        batches = tuple(queue.batches[0] for queue in queues)
+        if self._transactions is None:
+            return Send(node, batches)
+        self._transactions.mark_started()
+        return Send(node, batches, self._transactions.produce_version_max)
+
+    def _set_sequence(self, batch: Batch) -> None:
+        """Set the sequence number before the first attempt. Retries keep it, even after a new producer id."""
+        if self._identity is None or batch.identity is not None:
+            return
+        batch.identity = self._identity
+        batch.sequence = self._identity.sequences.get(batch.partition, 0)
+
+    # --- results ---------------------------------------------------------------------------------
+
+    def _handle_result(self, batch: Batch, result: PartitionProduceResponse, now_ms: int) -> list[Outcome]:
+        code = error_code(result.error_code)
+        if code is ErrorCode.NONE:
+            return [self._written(batch, result.base_offset)]
+        if code is ErrorCode.DUPLICATE_SEQUENCE_NUMBER:
+            return [self._written(batch, -1)]
+        if code is ErrorCode.MESSAGE_TOO_LARGE and batch.count > 1:
+            self._split(batch)
+            return []
+        return self._failed_attempt(batch, code, result.error_message, now_ms)
+
+    def _written(self, batch: Batch, base_offset: int) -> Outcome:
+        if batch.identity is not None:
+            following = add_to_sequence(batch.sequence, batch.count)
+            batch.identity.sequences[batch.partition] = following
+        self._remove_first(batch)
+        return Written(batch, base_offset)
+
+    def _failed_attempt(
+        self, batch: Batch, code: ErrorCode, message: str | None, now_ms: int
+    ) -> list[Outcome]:
+        if code in _STALE_METADATA:
+            self.topics_to_refresh.add(batch.partition.topic)
+        settings = self._settings
+        lost = settings.is_idempotent and self._transactions is None and code in _IDENTITY_LOST
+        in_time = batch.created_ms + settings.delivery_timeout_ms > now_ms
+        if (code.retriable or lost) and batch.attempts <= settings.retries and in_time:
+            if lost:
+                self._retire(batch.identity)
+                batch.identity = None
+            pause = backoff_ms(settings.retry_backoff_ms, settings.retry_backoff_max_ms, batch.attempts)
+            batch.not_before_ms = now_ms + pause
+            self._queues[batch.partition].in_flight = False
+            return []
+        return [self._fail(batch, code, code.text if message is None else message)]
+
+    def _fail(self, batch: Batch, code: ErrorCode, message: str) -> Outcome:
+        error = ApiError(code, message)
+        self._note_failure(batch, error)
+        self._remove_first(batch)
+        return Failed(batch, error)
+
+    def _note_failure(self, batch: Batch, error: ApiError) -> None:
+        if self._transactions is not None:
+            self._transactions.failure = ApiError(error.code, f"{batch.partition}: {error}")
+        elif batch.attempts:
+            # It is unknown whether the broker wrote this batch, so its sequence numbers cannot be reused.
+            self._retire(batch.identity)
+
+    def _retire(self, identity: ProducerIdentity | None) -> None:
+        """Increment the producer epoch, so that the broker refuses an abandoned request that arrives late."""
+        if identity is not None and identity is self._identity:
+            has_next = identity.epoch < _EPOCH_MAX
+            self._identity = ProducerIdentity(identity.id, identity.epoch + 1) if has_next else None
+
+    def _split(self, batch: Batch) -> None:
+        queue = self._queues[batch.partition]
+        queue.split_first()
+        queue.in_flight = False
+        self._batch_size_max[batch.partition.topic] = max(batch.size // 2, self._settings.batch_size)
+
+    def _remove_first(self, batch: Batch) -> None:
+        queue = self._queues[batch.partition]
+        assert queue.batches[0] is batch, "batches complete in order"
+        queue.in_flight = False
+        self._remove(batch)
+
+    def _remove(self, batch: Batch) -> None:
+        queue = self._queues[batch.partition]
+        queue.remove(batch)
+        if not queue.batches:
+            del self._queues[batch.partition]

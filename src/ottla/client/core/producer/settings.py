@@ -1,0 +1,86 @@
+"""Settings of a producer."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from ottla.net.settings import ClientSettings, check_choice
+from ottla.protocol.records.compression import Codec
+
+Compression = Literal["none", "gzip", "snappy", "lz4", "zstd"]
+
+
+@dataclass(frozen=True, kw_only=True, eq=False, repr=False)
+class ProducerSettings(ClientSettings):
+    """Settings of a producer, in addition to those of every client."""
+
+    acks: Literal["all", -1, 0, 1] = "all"
+    """Which replicas must have a record before it counts as written.
+
+    `all` (or -1): all in-sync replicas. 1: only the leader. 0: none. The client then does not wait for a
+    response, so it does not notice lost records.
+    """
+    enable_idempotence: bool | None = None
+    """Write each record once and in order, despite retries. Needs `acks="all"` and `retries` above 0.
+
+    Default: on if these two settings allow it.
+    """
+    linger_ms: int = 5
+    """How long an incomplete batch waits for more records. With `send`, it does not wait."""
+    batch_size: int = 16_384
+    """Size in bytes at which a batch is sent without waiting for `linger_ms`.
+
+    A batch can become larger while the previous one of its partition is being sent.
+    """
+    buffer_memory: int = 33_554_432
+    """Maximum size in bytes of all unwritten records. `enqueue` and `send` wait while the buffer is full."""
+    max_block_ms: int = 60_000
+    """How long `enqueue` and `send` may wait for a full buffer, or for the metadata of a topic."""
+    max_request_size: int = 1_048_576
+    """Maximum size of a request in bytes. It also limits the size of a record."""
+    compression_type: Compression = "none"
+    """Compression of batches. Larger batches compress better."""
+    compression_gzip_level: int = -1
+    """From 1 (fastest) to 9 (smallest). -1 means 6."""
+    compression_lz4_level: int = 9
+    """9 is the fastest. All other levels from 1 to 17 compress better, but take longer."""
+    compression_zstd_level: int = 3
+    """From -131072 (fastest) to 22 (smallest)."""
+    delivery_timeout_ms: int = 120_000
+    """How long writing a record may take in total, including retries. Then the record fails."""
+    retries: int = 2_147_483_647
+    """How often to retry a failed batch. Usually `delivery_timeout_ms` ends the retries first."""
+    transactional_id: str | None = None
+    """Enables transactions. The name must be unique.
+
+    When a producer starts, it fences older ones with the same name, and aborts their open transaction."""
+    transaction_timeout_ms: int = 60_000
+    """The coordinator aborts transactions that stay open for longer than this."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        check_choice("acks", self.acks, ("all", -1, 0, 1))
+        check_choice("enable_idempotence", self.enable_idempotence, (True, False, None))
+        check_choice("compression_type", self.compression_type, [codec.name.lower() for codec in Codec])
+        if self.transactional_id is not None and not self.is_idempotent:
+            raise ValueError("transactional_id needs enable_idempotence=True and acks='all'.")
+        if self.enable_idempotence and not self.is_idempotent:
+            raise ValueError("enable_idempotence=True needs acks='all' and retries above 0.")
+
+    @property
+    def required_acks(self) -> int:
+        """`acks` as a number."""
+        return -1 if self.acks == "all" else self.acks
+
+    @property
+    def is_idempotent(self) -> bool:
+        return self.enable_idempotence is not False and self.required_acks == -1 and self.retries > 0
+
+    @property
+    def codec(self) -> Codec:
+        return Codec[self.compression_type.upper()]
+
+    @property
+    def compression_level(self) -> int | None:
+        """Level of the chosen codec, or None if it has no levels."""
+        level: int | None = getattr(self, f"compression_{self.compression_type}_level", None)
+        return level

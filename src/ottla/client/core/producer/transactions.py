@@ -1,0 +1,225 @@
+"""The state of a transactional producer and its requests, without I/O (KIP-98, KIP-890)."""
+
+from collections.abc import Iterable, Mapping
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.call import COORDINATOR_RETRIABLE, Call, Coordinator, raise_error
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.transaction_version import TV_2
+from ottla.protocol.wire.messages.add_offsets_to_txn_request import AddOffsetsToTxnRequest
+from ottla.protocol.wire.messages.add_offsets_to_txn_response import AddOffsetsToTxnResponse
+from ottla.protocol.wire.messages.add_partitions_to_txn_request import (
+    AddPartitionsToTxnRequest,
+    AddPartitionsToTxnTopic,
+)
+from ottla.protocol.wire.messages.add_partitions_to_txn_response import AddPartitionsToTxnResponse
+from ottla.protocol.wire.messages.end_txn_request import EndTxnRequest
+from ottla.protocol.wire.messages.end_txn_response import EndTxnResponse
+from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
+from ottla.protocol.wire.messages.init_producer_id_response import InitProducerIdResponse
+from ottla.protocol.wire.messages.txn_offset_commit_request import (
+    TxnOffsetCommitRequest,
+    TxnOffsetCommitRequestPartition,
+    TxnOffsetCommitRequestTopic,
+)
+from ottla.protocol.wire.messages.txn_offset_commit_response import TxnOffsetCommitResponse
+
+_TRANSACTION: Final = 1
+"""The key type of transactional ids in FindCoordinator."""
+_RETRIABLE: Final = (*COORDINATOR_RETRIABLE, ErrorCode.CONCURRENT_TRANSACTIONS)
+_END_TXN_MAX, _TXN_OFFSET_COMMIT_MAX, _PRODUCE_MAX, _ADD_PARTITIONS_MAX = 4, 4, 11, 3
+"""The highest versions to use if `transaction.version` is below 2. AddPartitionsToTxn is only used then."""
+
+
+class ConsumerGroupMetadata(NamedTuple):
+    """A member of a consumer group, whose offsets a producer commits in a transaction.
+
+    `group_id` alone is enough. With the other fields, a consumer that lost its membership can't commit.
+    """
+
+    group_id: str
+    generation: int = -1
+    member_id: str = ""
+    instance_id: str | None = None
+
+
+class Transactions:
+    """The current transaction of a producer.
+
+    After an `ApiError`, the application must abort the transaction, or close the producer if that fails too.
+    """
+
+    def __init__(self, transactional_id: str, timeout_ms: int) -> None:
+        self.transactional_id, self._timeout_ms = transactional_id, timeout_ms
+        self._coordinator = Coordinator(transactional_id, _TRANSACTION)
+        self.producer = NO_PRODUCER
+        self.is_open = False
+        self.failure: ApiError | None = None
+        """The error of a record that was not written. The transaction can then only be aborted."""
+        self._partitions: set[TopicPartition] = set()
+        """Partitions that were added to the transaction."""
+        self._is_started = False
+        """Whether the coordinator may know of the transaction."""
+        self._transaction_version = 0
+
+    @property
+    def produce_version_max(self) -> int | None:
+        """The highest version of Produce to use, or None for any."""
+        return None if self._adds_implicitly else _PRODUCE_MAX
+
+    @property
+    def _adds_implicitly(self) -> bool:
+        """Whether brokers add a partition to the transaction when they get its first records (KIP-890)."""
+        return self._transaction_version >= TV_2
+
+    @property
+    def needs_new_epoch(self) -> bool:
+        """Whether an aborted transaction lost sequence numbers, so that `initialize` is due (KIP-360)."""
+        return self.failure is not None and not self.is_open and not self._adds_implicitly
+
+    def initialize(self, transaction_version: int) -> Call[None]:
+        """Get an epoch that fences older producers with the same id, and abort their transaction.
+
+        `transaction_version` is the level of the cluster's feature.
+        """
+        self._transaction_version = transaction_version
+
+        def read(response: InitProducerIdResponse) -> None:
+            raise_error(response.error_code, retriable=_RETRIABLE)
+            self.producer, self.failure = (
+                ProducerIdAndEpoch(response.producer_id, response.producer_epoch),
+                None,
+            )
+
+        request = InitProducerIdRequest(
+            transactional_id=self.transactional_id,
+            transaction_timeout_ms=self._timeout_ms,
+            producer_id=self.producer.id,
+            producer_epoch=self.producer.epoch,
+        )
+        return Call("initProducerId", self._coordinator, request, read)
+
+    def begin(self) -> None:
+        """Begin a transaction. The coordinator learns of it with the first partition."""
+        if self.producer == NO_PRODUCER:
+            raise ApiError(ErrorCode.INVALID_TXN_STATE, "The producer has not been initialized.")
+        if self.is_open:
+            raise ApiError(ErrorCode.INVALID_TXN_STATE, "The last transaction has not ended yet.")
+        self.is_open, self.failure, self._is_started = True, None, False
+        self._partitions.clear()
+
+    def may_send(self, partition: TopicPartition) -> bool:
+        """Return whether records for `partition` can be sent now."""
+        return self._adds_implicitly or partition in self._partitions
+
+    def mark_started(self) -> None:
+        """Called when records of the transaction are sent, because a broker may then add partitions."""
+        self._is_started = True
+
+    def add_partitions(self, partitions: Iterable[TopicPartition]) -> Call[None]:
+        """Add partitions that `may_send` does not allow yet."""
+        self._is_started = True
+        added = sorted(set(partitions))
+        by_topic = groupby(added, key=lambda partition: partition.topic)
+
+        def read(response: AddPartitionsToTxnResponse) -> None:
+            for topic in response.results_by_topic_v3_and_below:
+                for partition in topic.results_by_partition:
+                    raise_error(partition.partition_error_code, retriable=_RETRIABLE)
+            self._partitions.update(added)
+
+        request = AddPartitionsToTxnRequest(
+            v3_and_below_transactional_id=self.transactional_id,
+            v3_and_below_producer_id=self.producer.id,
+            v3_and_below_producer_epoch=self.producer.epoch,
+            v3_and_below_topics=[
+                AddPartitionsToTxnTopic(name=topic, partitions=[each.partition for each in of_topic])
+                for topic, of_topic in by_topic
+            ],
+        )
+        return Call("addPartitionsToTxn", self._coordinator, request, read, version_max=_ADD_PARTITIONS_MAX)
+
+    def commit_offsets(
+        self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
+    ) -> tuple[Call[None], ...]:
+        """Return the calls that commit offsets of a group in the transaction. Make them in this order."""
+        self._is_started = True
+        by_topic = groupby(sorted(offsets.items()), key=lambda item: item[0].topic)
+
+        def read(response: TxnOffsetCommitResponse) -> None:
+            for topic in response.topics:
+                for partition in topic.partitions:
+                    raise_error(partition.error_code, retriable=_RETRIABLE)
+
+        request = TxnOffsetCommitRequest(
+            transactional_id=self.transactional_id,
+            group_id=member.group_id,
+            producer_id=self.producer.id,
+            producer_epoch=self.producer.epoch,
+            generation_id_or_member_epoch=member.generation,
+            member_id=member.member_id,
+            group_instance_id=member.instance_id,
+            topics=[
+                TxnOffsetCommitRequestTopic(
+                    name=topic,
+                    partitions=[
+                        TxnOffsetCommitRequestPartition(
+                            partition_index=partition.partition,
+                            committed_offset=each.offset,
+                            committed_leader_epoch=each.leader_epoch,
+                            committed_metadata=each.metadata,
+                        )
+                        for partition, offset in of_topic
+                        for each in [CommittedOffset(offset) if isinstance(offset, int) else offset]
+                    ],
+                )
+                for topic, of_topic in by_topic
+            ],
+        )
+        version_max = 5 if self._adds_implicitly else _TXN_OFFSET_COMMIT_MAX
+        commit = Call("txnOffsetCommit", Coordinator(member.group_id), request, read, version_max=version_max)
+        return (commit,) if self._adds_implicitly else (self._add_offsets(member.group_id), commit)
+
+    def end(self, *, commit: bool) -> Call[None] | None:
+        """Commit or abort. Returns None if the coordinator does not know of the transaction.
+
+        Raises ApiError if the transaction can't be committed.
+        """
+        if not self.is_open:
+            raise ApiError(ErrorCode.INVALID_TXN_STATE, "There is no transaction to end.")
+        if commit and self.failure is not None:
+            text = f"The transaction must be aborted, because a record was not written: {self.failure}"
+            raise ApiError(self.failure.code, text)
+        if not self._is_started:
+            self.is_open = False
+            return None
+
+        def read(response: EndTxnResponse) -> None:
+            raise_error(response.error_code, retriable=_RETRIABLE)
+            self.is_open = False
+            if response.producer_id >= 0:
+                self.producer = ProducerIdAndEpoch(response.producer_id, response.producer_epoch)
+
+        request = EndTxnRequest(
+            transactional_id=self.transactional_id,
+            producer_id=self.producer.id,
+            producer_epoch=self.producer.epoch,
+            committed=commit,
+        )
+        version_max = None if self._adds_implicitly else _END_TXN_MAX
+        return Call("endTxn", self._coordinator, request, read, version_max=version_max)
+
+    def _add_offsets(self, group_id: str) -> Call[None]:
+        def read(response: AddOffsetsToTxnResponse) -> None:
+            raise_error(response.error_code, retriable=_RETRIABLE)
+
+        request = AddOffsetsToTxnRequest(
+            transactional_id=self.transactional_id,
+            producer_id=self.producer.id,
+            producer_epoch=self.producer.epoch,
+            group_id=group_id,
+        )
+        return Call("addOffsetsToTxn", self._coordinator, request, read)

@@ -1,1 +1,0 @@
-"""Connections to nodes with asyncio: TCP or TLS, authentication, requests and responses."""

@@ -1,0 +1,1 @@
+"""One connection to a node: framing, TLS, login and back-off."""

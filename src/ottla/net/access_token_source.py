@@ -1,0 +1,82 @@
+"""Gets access tokens from an identity provider, for clients that log in with OAUTHBEARER (KIP-768)."""
+
+import json
+import threading
+import time
+from base64 import b64encode, urlsafe_b64decode
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+from urllib.parse import urlencode
+
+from ottla.net.web import fetch
+from ottla.protocol.config_exception import ConfigException
+
+_REFRESH_FACTOR: Final = 0.8
+"""Part of a token's lifetime after which a new one is fetched (`sasl.login.refresh.window.factor`)."""
+
+
+class AccessTokenSource:
+    """Returns the same token until it expires soon. Can be called by several threads.
+
+    The provider's address may also be a file:// URL of a file with a token.
+    """
+
+    def __init__(self, url: str, client_id: str, client_secret: str, scope: str | None) -> None:
+        self._url, self._client, self._scope = url, (client_id, client_secret), scope
+        self._token, self._refresh_at_s = "", 0.0
+        self._lock = threading.Lock()
+
+    def __call__(self) -> str:
+        """Return a valid token. Raises OSError, ValueError."""
+        with self._lock:
+            now_s = time.time()
+            if now_s >= self._refresh_at_s:
+                self._token = self._fetch()
+                self._refresh_at_s = now_s + _REFRESH_FACTOR * (_expiry_s(self._token, now_s) - now_s)
+            return self._token
+
+    def _fetch(self) -> str:
+        if self._url.startswith("file://"):
+            return fetch(self._url).decode().strip()
+        client = b64encode(":".join(self._client).encode()).decode()
+        parameters = {"grant_type": "client_credentials", **({"scope": self._scope} if self._scope else {})}
+        headers = {
+            "Accept": "application/json",
+            "Authorization": f"Basic {client}",
+            "Content-Type": "application/x-www-form-urlencoded",
+        }
+        answer = json.loads(fetch(self._url, body=urlencode(parameters).encode(), headers=headers))
+        token = answer.get("access_token") or answer.get("id_token") if isinstance(answer, dict) else None
+        if not isinstance(token, str):
+            raise ValueError(f"{self._url} did not respond with an access token")
+        return token.strip()
+
+
+def configured_token_source(
+    value: Callable[[str], str | None], options: Mapping[str, str]
+) -> AccessTokenSource:
+    """Return the source that Kafka's properties describe. Raises ConfigException.
+
+    `value` returns a property. `options` are those of the login module, which older configurations use.
+    """
+    prefix = "sasl.oauthbearer."
+    url = value(f"{prefix}token.endpoint.url")
+    if url is None:
+        raise ConfigException(f"{prefix}token.endpoint.url is missing. A login with OAUTHBEARER needs it.")
+    credentials = f"{prefix}client.credentials.client"
+    return AccessTokenSource(
+        url,
+        value(f"{credentials}.id") or options.get("clientId", ""),
+        value(f"{credentials}.secret") or options.get("clientSecret", ""),
+        value(f"{prefix}scope") or options.get("scope"),
+    )
+
+
+def _expiry_s(token: str, now_s: float) -> float:
+    """Return when a token expires. Its signature is not checked, because only nodes must do that."""
+    try:
+        payload = token.split(".")[1]
+        claims: Any = json.loads(urlsafe_b64decode(payload + "=" * (-len(payload) % 4)))
+        return float(claims["exp"])
+    except (LookupError, ValueError, TypeError):
+        return now_s  # not a JSON Web Token, so each login gets a new one

@@ -1,0 +1,248 @@
+"""A connection to one node."""
+
+import asyncio
+import contextlib
+import math
+import select
+import socket
+import ssl
+from collections.abc import Callable
+from typing import Any, cast
+
+from ottla.net.connection import OPENED, REOPEN, LinkConnection
+from ottla.net.sasl.client_login import ClientLogin
+from ottla.net.security import PLAINTEXT, AuthenticationFailed, Security
+from ottla.protocol.errors import KafkaError
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
+
+_SHARE_OF_LIFETIME = 0.85
+"""Part of the lifetime of an authentication after which a new one is due, as in Kafka's clients."""
+_ARRIVING_BYTES = 16 * 1024
+"""Size of the receive buffer. The rest of a longer response is received directly into its own buffer."""
+
+
+class Disconnected(KafkaError):
+    """The connection failed or closed before the response. The node may have handled the request."""
+
+
+class ResponseTimedOut(Disconnected):
+    """The node did not respond in time."""
+
+
+class Unreachable(Disconnected):
+    """The node does not accept connections."""
+
+
+class Channel(asyncio.BufferedProtocol):
+    """A connection to `host:port`. Requests are sent in the order of the calls."""
+
+    def __init__(
+        self,
+        host: str,
+        port: int,
+        client_id: str,
+        on_close: Callable[[], None] | None = None,
+        security: Security = PLAINTEXT,
+    ) -> None:
+        self.host, self.port, self._security = host, port, security
+        self.link = LinkConnection(client_id)
+        self._on_close = on_close
+        self._transport: asyncio.Transport | None = None
+        self._ended = asyncio.Event()
+        self._opened: asyncio.Future[None] | None = None
+        self._waiting: dict[int, asyncio.Future[Any]] = {}
+        self._last_token = 0
+        self._arriving = memoryview(bytearray(_ARRIVING_BYTES))
+        self.closed = self._is_retired = False
+        self.on_response: Callable[[float], None] | None = None
+        """Called with the time in ms between each request and its response."""
+        self.valid_until_s = math.inf
+        """When another connection must replace this one, because its authentication expires (KIP-368)."""
+
+    async def open(self, timeout_s: float = 30.0) -> None:
+        """Connect, get the API versions that the node supports, and authenticate.
+
+        Raises Disconnected, AuthenticationFailed.
+        """
+        loop = asyncio.get_running_loop()
+        self._opened = loop.create_future()
+        # asyncio logs errors that are never retrieved, such as one after a timeout.
+        self._opened.add_done_callback(lambda opened: opened.cancelled() or opened.exception())
+        try:
+            async with asyncio.timeout(timeout_s):
+                await self._connect(loop, timeout_s)
+                await self._opened
+                if self._security.authenticate is not None:
+                    start = asyncio.to_thread(self._security.authenticate, self.host)
+                    await self._authenticate(await start)
+        except BaseException as error:
+            self.abort()  # also if the caller cancels the call
+            if isinstance(error, ssl.SSLCertVerificationError):
+                text = f"The certificate of {self.host}:{self.port} is not trusted: {error.verify_message}"
+                raise AuthenticationFailed(text) from error
+            if not isinstance(error, OSError | ValueError):  # ValueError: an invalid host name
+                raise
+            kind = ResponseTimedOut if isinstance(error, TimeoutError) else Unreachable
+            raise kind(f"Connection to {self.host}:{self.port} could not be established: {error}") from error
+
+    async def _connect(self, loop: asyncio.AbstractEventLoop, timeout_s: float) -> None:
+        """Connect to the first address of the host that accepts. Raises OSError.
+
+        Each address has an equal share of `timeout_s`, so one that never responds does not hide the others.
+        """
+        # The lookup is a step of its own, because uvloop logs "Future exception was never retrieved" when
+        # create_connection is cancelled during a lookup that then fails. An IPv6 address needs none.
+        addresses = [self.host]
+        if ":" not in self.host:
+            found = await loop.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
+            addresses = [str(address[0]) for *_, address in found]
+        for address in addresses[:-1]:
+            with contextlib.suppress(OSError):
+                async with asyncio.timeout(timeout_s / len(addresses)):
+                    await self._connect_to(loop, address)
+                return
+        await self._connect_to(loop, addresses[-1])
+
+    async def _connect_to(self, loop: asyncio.AbstractEventLoop, address: str) -> None:
+        if self._security.tls is None:
+            await loop.create_connection(lambda: self, address, self.port)
+        else:
+            await loop.create_connection(
+                lambda: self, address, self.port, ssl=self._security.tls(), server_hostname=self.host
+            )
+
+    async def _authenticate(self, mechanism: ClientLogin) -> None:
+        from ottla.net.sasl_login import authenticate
+
+        lifetime_ms = await authenticate(self, mechanism)
+        if lifetime_ms:
+            self.valid_until_s = asyncio.get_running_loop().time() + _SHARE_OF_LIFETIME * lifetime_ms / 1000
+
+    async def request(self, request: Message, *, version: int | None = None, timeout_s: float = 30.0) -> Any:
+        """Send a request and return the response. Raises Disconnected, UnsupportedVersion."""
+        loop = asyncio.get_running_loop()
+        sent_s, future = loop.time(), self.send(request, version=version)
+        deadline = loop.call_later(timeout_s, self._give_up, future, timeout_s)
+        try:
+            response = await future
+        finally:
+            deadline.cancel()
+        if self.on_response is not None:
+            self.on_response((loop.time() - sent_s) * 1000)
+        return response
+
+    def send(self, request: Message, *, version: int | None = None) -> "asyncio.Future[Any]":
+        """Send a request. The future gets the response or Disconnected."""
+        if self._transport is None or self.closed:
+            raise Disconnected(f"Not connected to {self.host}:{self.port}")
+        self._last_token += 1
+        frame = self.link.request(request, self._last_token, version)
+        future = self._waiting[self._last_token] = asyncio.get_running_loop().create_future()
+        self._transport.write(frame)
+        return future
+
+    def send_oneway(self, request: Message, *, version: int | None = None) -> None:
+        """Send a request without a response: Produce with acks=0. Raises Disconnected, UnsupportedVersion."""
+        if self._transport is None or self.closed:
+            raise Disconnected(f"Not connected to {self.host}:{self.port}")
+        self._transport.write(self.link.request(request, None, version))
+        self.link.expect_no_response()
+
+    @property
+    def is_broken(self) -> bool:
+        """Whether the connection has closed. The kernel may know it before the event loop."""
+        if self._transport is None or self.closed:
+            return self._transport is not None
+        socket = self._transport.get_extra_info("socket")
+        return socket is not None and _has_hung_up(socket.fileno())
+
+    def retire(self) -> None:
+        """Close the connection after the last pending response."""
+        self._is_retired = True
+        if not self._waiting:
+            self.close()
+
+    def close(self) -> None:
+        self.closed = True
+        if self._transport is not None:
+            self._transport.close()
+
+    def abort(self) -> None:
+        """Close without waiting for the node. With TLS, `close` waits until it has confirmed the end."""
+        self.closed = True
+        if self._transport is not None:
+            self._transport.abort()
+
+    async def wait_closed(self) -> None:
+        """Wait until everything is sent and the connection has ended, after `close`."""
+        if self._transport is not None:
+            await self._ended.wait()
+
+    # --- methods of asyncio.BufferedProtocol ----------------------------------------------------
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast("asyncio.Transport", transport)  # uvloop's transport is not a subclass
+        self._transport.write(self.link.opening())
+
+    def get_buffer(self, sizehint: int) -> memoryview:
+        missing = self.link.partial_frame
+        return self._arriving if missing is None else missing
+
+    def buffer_updated(self, nbytes: int) -> None:
+        try:
+            if self.link.partial_frame is None:
+                received = self.link.receive(self._arriving[:nbytes])
+            else:
+                received = self.link.fill_partial_frame(nbytes)
+        except (ProtocolError, UnsupportedVersion) as error:
+            self._break(Disconnected(f"{self.host}:{self.port} sent an invalid response: {error}"))
+            return
+        for token, response in received:
+            if token is OPENED:
+                self._finish_opening(None)
+            elif token is REOPEN:
+                assert self._transport is not None, "data came from a transport"
+                self._transport.write(self.link.opening(response))
+            else:
+                assert isinstance(token, int), "our own tokens are numbers"
+                future = self._waiting.pop(token)
+                if not future.done():
+                    future.set_result(response)
+                if self._is_retired:
+                    self.retire()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._ended.set()
+        self._break(Disconnected(f"{self.host}:{self.port} closed the connection"))
+        if self._on_close is not None:
+            self._on_close()
+
+    def _give_up(self, future: "asyncio.Future[Any]", timeout_s: float) -> None:
+        if not future.done():
+            future.set_exception(
+                ResponseTimedOut(f"No response from {self.host}:{self.port} within {timeout_s:g} s")
+            )
+        self.close()
+
+    def _break(self, error: Disconnected) -> None:
+        self.close()
+        self._finish_opening(error)
+        waiting, self._waiting = self._waiting, {}
+        for future in waiting.values():
+            if not future.done():
+                future.set_exception(error)
+
+    def _finish_opening(self, error: Disconnected | None) -> None:
+        if self._opened is None or self._opened.done():
+            return
+        if error is None:
+            self._opened.set_result(None)
+        else:
+            self._opened.set_exception(error)
+
+
+def _has_hung_up(descriptor: int) -> bool:
+    poll = select.poll()
+    poll.register(descriptor, getattr(select, "POLLRDHUP", 0))  # only on Linux
+    return bool(poll.poll(0))

@@ -1,0 +1,229 @@
+"""The client side of a connection without I/O: encodes requests and matches responses to them.
+
+`opening` and `request` return bytes to send, `receive` decodes received bytes. The first request is always
+ApiVersions. A node that does not support its version responds with version 0 (KIP-511).
+"""
+
+from collections import deque
+from collections.abc import Hashable
+from struct import Struct
+from typing import Any, NamedTuple
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.catalogue import response_class
+from ottla.protocol.wire.frame_memory import FrameMemory
+from ottla.protocol.wire.index import BY_KEY
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.protocol.wire.messages.api_versions_response import ApiVersionsResponse
+from ottla.protocol.wire.primitives import (
+    Bytes,
+    ProtocolError,
+    Reader,
+    UnsupportedVersion,
+    put_nullable_string,
+)
+
+_HEAD = Struct(">ihhi")
+_SIZE = Struct(">i")
+_API_VERSIONS = 18
+_ALLOCATED_BYTES_MAX = 16 * 1024 * 1024
+"""Larger buffers are allocated only when so much data has arrived. A faulty node may announce any size."""
+
+
+class Received(NamedTuple):
+    """A response and the token of its request."""
+
+    token: Hashable
+    response: Any
+
+
+class _Sent(NamedTuple):
+    token: Hashable
+    key: int
+    version: int
+    raw: bool
+
+
+class _Opening:
+    """The token of the first ApiVersions request."""
+
+
+_OPENING = _Opening()
+
+
+class LinkConnection:
+    """Supported API versions, pending requests, and the partly received response of one connection."""
+
+    def __init__(self, client_id: str, *, software: tuple[str, str] = ("ottla", "0.1.0")) -> None:
+        self._client_id = client_id
+        self._software = software
+        self._sent: deque[_Sent] = deque()
+        self._first_correlation = 0
+        self._size = b""
+        self._memory = FrameMemory(at_once=2)  # the previous response may still be in use
+        self._frame: memoryview | None = None
+        """The frame of a partly received response, which grows up to `_frame_size` bytes."""
+        self._frame_size = self._filled = 0
+        self.versions: dict[int, tuple[int, int]] | None = None
+        """Lowest and highest version that the node supports, by API key. None before its response."""
+        self.api_versions: Any = None
+        """The node's ApiVersions response, which also has its features. None before it."""
+
+    @property
+    def in_flight(self) -> int:
+        return len(self._sent)
+
+    def opening(self, version: int = 4) -> bytes:
+        """Return the ApiVersions request that must be sent first."""
+        name, number = self._software
+        request = ApiVersionsRequest()
+        if version >= 3:
+            request.client_software_name, request.client_software_version = name, number
+        return self._encode(request, version, _OPENING, raw=False)
+
+    def version_of(self, request: type[Message] | Message) -> int:
+        """Return the highest version of this API that both sides support. Raises UnsupportedVersion."""
+        key = request.KEY
+        assert self.versions is not None, "the ApiVersions response must arrive first"
+        theirs = self.versions.get(key)
+        lowest, highest = BY_KEY[key].versions
+        if theirs is None:
+            raise UnsupportedVersion(f"The node does not support {_name(key)}")
+        lowest, highest = max(lowest, theirs[0]), min(highest, theirs[1])
+        if lowest > highest:
+            raise UnsupportedVersion(f"The node does not support a version of {_name(key)} that we know")
+        return highest
+
+    def request(self, request: Message, token: Hashable, version: int | None = None) -> bytes:
+        """Encode a request. Its response will have the same `token`."""
+        return self._encode(
+            request, self.version_of(request) if version is None else version, token, raw=False
+        )
+
+    def expect_no_response(self) -> None:
+        """Called after `request` if the node will not respond (Produce with acks=0)."""
+        self._sent.pop()
+
+    def receive(self, data: Bytes) -> list[Received]:
+        """Add received data and return the complete responses. Raises ProtocolError."""
+        received: list[Received] = []
+        # Responses may keep views of their frame. That needs `bytes`, because the caller reuses other
+        # buffers.
+        rest = memoryview(data if isinstance(data, bytes) else bytes(data))
+        while rest:
+            frame, rest = self._take_frame(rest)
+            response = None if frame is None else self._decode(frame)
+            if response is not None:
+                received.append(response)
+        return received
+
+    @property
+    def partial_frame(self) -> memoryview | None:
+        """Buffer for the rest of a partly received response, or None.
+
+        Data can be received directly into it.
+        """
+        return None if self._frame is None else self._frame[self._filled :]
+
+    def fill_partial_frame(self, size: int) -> list[Received]:
+        """Called after `size` bytes were received into `partial_frame`. Returns and raises as `receive`."""
+        assert self._frame is not None, "a response is partly received"
+        self._filled += size
+        if self._filled < self._frame_size:
+            self._make_room(self._filled)
+            return []
+        frame, self._frame = self._frame, None
+        response = self._decode(frame)
+        return [] if response is None else [response]
+
+    def _take_frame(self, data: memoryview) -> tuple[Bytes | None, memoryview]:
+        """Return the next frame without its size, or None if it is incomplete, and the remaining data."""
+        if self._frame is None:
+            missing = _SIZE.size - len(self._size)
+            self._size += data[:missing]
+            data = data[missing:]
+            if len(self._size) < _SIZE.size:
+                return None, data
+            size, self._size = _SIZE.unpack(self._size)[0], b""
+            if size < _SIZE.size:  # that of the correlation id
+                raise ProtocolError(f"a response of {size} bytes")
+            if len(data) >= size:
+                self._memory.release()  # large responses are rare: release their buffer
+                return data[:size], data[size:]
+            self._frame, self._frame_size = self._memory.take(min(size, _ALLOCATED_BYTES_MAX)), size
+            self._filled = 0
+        filled = self._filled
+        end = min(self._frame_size, filled + len(data))
+        frame = self._make_room(end)
+        frame[filled:end] = data[: end - filled]
+        self._filled = end
+        if end < self._frame_size:
+            return None, data[:0]
+        self._frame = None
+        return frame, data[end - filled :]
+
+    def _make_room(self, end: int) -> memoryview:
+        """Return the partly received frame with room after `end`, unless the frame ends there."""
+        assert self._frame is not None, "a response is partly received"
+        if len(self._frame) <= end and len(self._frame) < self._frame_size:
+            larger = memoryview(bytearray(min(self._frame_size, 2 * end)))
+            larger[: self._filled] = self._frame[: self._filled]
+            self._frame = larger
+        return self._frame
+
+    def _encode(self, request: Message, version: int, token: Hashable, *, raw: bool) -> bytes:
+        key = request.KEY
+        out = bytearray(_HEAD.pack(0, key, version, self._next_correlation()))
+        put_nullable_string(out, self._client_id)
+        if version >= BY_KEY[key].flexible_from:
+            out.append(0)
+        request.write(out, version)
+        _SIZE.pack_into(out, 0, len(out) - 4)
+        self._sent.append(_Sent(token, key, version, raw))
+        return bytes(out)
+
+    def _next_correlation(self) -> int:
+        return (self._first_correlation + len(self._sent)) & 0x7FFFFFFF
+
+    def _decode(self, frame: Bytes) -> Received | None:
+        if not self._sent:
+            raise ProtocolError("a response without a request")
+        sent = self._sent.popleft()
+        expected = self._first_correlation
+        self._first_correlation = (expected + 1) & 0x7FFFFFFF
+        source = Reader(frame, elements_max=50_000_000)
+        correlation = source.int32()
+        if correlation != expected:
+            raise ProtocolError(f"a response with correlation id {correlation} instead of {expected}")
+        if sent.token is _OPENING:
+            return self._opened(source, sent.version)
+        if sent.version >= BY_KEY[sent.key].flexible_from and sent.key != _API_VERSIONS:
+            source.skip_tags()
+        return Received(sent.token, response_class(sent.key).read(source, sent.version))
+
+    def _opened(self, source: Reader, version: int) -> Received | None:
+        body = source.at
+        refused = source.int16() == ErrorCode.UNSUPPORTED_VERSION
+        source.at = body
+        response = ApiVersionsResponse.read(source, 0 if refused else version)
+        ranges = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
+        if refused and version > 0:
+            known = ranges.get(_API_VERSIONS, (0, 0))[1]
+            return Received(REOPEN, min(known, version - 1))
+        self.versions, self.api_versions = ranges, response
+        return Received(OPENED, response)
+
+
+class _Mark:
+    """A unique token."""
+
+
+OPENED = _Mark()
+"""Token of the successful ApiVersions response. Requests can be sent from now on."""
+REOPEN = _Mark()
+"""Token for sending `opening(response)` again: `response` is a version that the node supports."""
+
+
+def _name(key: int) -> str:
+    return BY_KEY[key].request[0].removesuffix("_request").upper() if key in BY_KEY else str(key)

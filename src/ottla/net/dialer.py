@@ -1,0 +1,65 @@
+"""Opens the connections of one node to other nodes."""
+
+import asyncio
+import logging
+import math
+from collections.abc import Callable, Mapping
+
+from ottla.net.channel import Channel, Disconnected, Unreachable
+from ottla.net.security import PLAINTEXT, AuthenticationFailed, Security
+
+_log = logging.getLogger("org.apache.kafka.clients.NetworkClient")
+
+
+class Dialer:
+    """Connects to other nodes, and authenticates this node.
+
+    Logs one line when an address becomes unreachable, and one when it can be reached again.
+    """
+
+    def __init__(self, securities: Mapping[str, Security]) -> None:
+        """`securities`: how to connect to each listener, by name."""
+        self._securities = securities
+        self._unreachable: set[tuple[str, int]] = set()
+
+    async def connect(
+        self, listener: str, host: str, port: int, client_id: str, *, timeout_s: float = 30.0
+    ) -> Channel:
+        """Return an open channel to a node's `listener`. Raises Disconnected."""
+        security = self._securities[listener.upper()]
+        channel = await self._open(Channel(host, port, client_id, security=security), timeout_s)
+        if channel.valid_until_s < math.inf:
+            # The callers open a new connection, which authenticates again, when this one is closed.
+            asyncio.get_running_loop().call_at(channel.valid_until_s, channel.retire)
+        return channel
+
+    async def connect_without_credentials(
+        self,
+        host: str,
+        port: int,
+        client_id: str,
+        *,
+        timeout_s: float = 30.0,
+        on_close: Callable[[], None] | None = None,
+    ) -> Channel:
+        """Return an open channel over TCP alone, which never authenticates. Raises Disconnected."""
+        return await self._open(Channel(host, port, client_id, on_close, PLAINTEXT), timeout_s)
+
+    async def _open(self, channel: Channel, timeout_s: float) -> Channel:
+        address = channel.host, channel.port
+        try:
+            await channel.open(timeout_s)
+        except (Disconnected, AuthenticationFailed) as error:
+            if address not in self._unreachable:
+                self._unreachable.add(address)
+                if isinstance(error, Disconnected):
+                    _log.warning("%s. Node may not be available.", error)
+                else:
+                    _log.error("Connection to %s:%d failed authentication due to: %s", *address, error)
+            if isinstance(error, Disconnected):
+                raise
+            raise Unreachable(str(error)) from error
+        if address in self._unreachable:
+            self._unreachable.remove(address)
+            _log.info("Connection to %s:%d is established again.", *address)
+        return channel

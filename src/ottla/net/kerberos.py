@@ -1,0 +1,134 @@
+"""Kerberos tickets of clients and nodes, by the system's library (RFC 4752)."""
+
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+
+from ottla.net.security import AuthenticationFailed
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.security_protocol import GSSAPI_NO_PROTECTION
+
+try:
+    import gssapi
+except (ImportError, OSError) as _error:  # OSError: the system's library is missing
+    raise ConfigException(
+        f"GSSAPI needs the Python package gssapi: {_error}. Install it with: pip install gssapi"
+    ) from _error
+
+
+class KerberosKeys(NamedTuple):
+    """Where the keys or tickets of a client or node are. None is the default of the system."""
+
+    principal: str | None
+    keytab: str | None
+    ticket_cache: str | None
+
+    @classmethod
+    def read(cls, options: Mapping[str, str]) -> "KerberosKeys":
+        """Return the options of Java's Krb5LoginModule."""
+        return cls(options.get("principal"), options.get("keyTab"), options.get("ticketCache"))
+
+
+class KerberosLogin:
+    """The client's side of GSSAPI."""
+
+    name = "GSSAPI"
+
+    def __init__(self, service: str, host: str, keys: KerberosKeys) -> None:
+        """Get a ticket for the service on a node's host. This may take seconds. Raises AuthenticationFailed.
+
+        Without a keytab, the ticket of `kinit` is used.
+        """
+        target = gssapi.Name(f"{service}@{host}", gssapi.NameType.hostbased_service)
+        try:
+            self._context = gssapi.SecurityContext(
+                name=target, creds=_credentials(keys, "initiate"), usage="initiate"
+            )
+            self._first = self._context.step() or b""
+        except gssapi.exceptions.GSSError as error:
+            raise AuthenticationFailed(
+                f"Can't get a Kerberos ticket for {service}/{host}: {error}"
+            ) from error
+        self._has_agreed = False
+
+    def first(self) -> bytes:
+        return self._first
+
+    def respond(self, challenge: bytes) -> bytes | None:
+        """Raises ValueError."""
+        if self._has_agreed:
+            return None
+        try:
+            if not self._context.complete:
+                return self._context.step(challenge) or b""
+            if not self._context.unwrap(challenge).message[0] & GSSAPI_NO_PROTECTION[0]:
+                raise ValueError("the node requires protection by Kerberos")
+            self._has_agreed = True
+            return bytes(self._context.wrap(GSSAPI_NO_PROTECTION, encrypt=False).message)
+        except gssapi.exceptions.GSSError as error:
+            raise ValueError(str(error)) from error
+
+
+class KerberosService:
+    """The identity of a node, with which it checks the tickets of clients."""
+
+    def __init__(self, keys: KerberosKeys) -> None:
+        """Raises ConfigException if the keys can't be used."""
+        try:
+            self._credentials = _credentials(keys, "accept")
+            user = gssapi.Name("user", gssapi.NameType.user).canonicalize(gssapi.MechType.kerberos)
+            self.default_realm = str(user).partition("@")[2]
+        except gssapi.exceptions.GSSError as error:
+            raise ConfigException(f"Can't use the Kerberos keys of this node: {error}") from error
+
+    def new_check(self) -> "KerberosTicket":
+        return KerberosTicket(gssapi.SecurityContext(creds=self._credentials, usage="accept"))
+
+
+class KerberosTicket:
+    """Checks the ticket of one client (`TicketCheck`)."""
+
+    def __init__(self, context: Any) -> None:
+        self._context = context
+        self.client: str | None = None
+
+    def accept(self, message: bytes) -> bytes:
+        try:
+            response = self._context.step(message)
+            if self._context.complete:
+                self.client = str(self._context.initiator_name)
+        except gssapi.exceptions.GSSError as error:
+            raise ValueError(str(error)) from error
+        return response or b""
+
+    def sign(self, message: bytes) -> bytes:
+        return bytes(self._context.wrap(message, encrypt=False).message)
+
+    def verify(self, message: bytes) -> bytes:
+        try:
+            return bytes(self._context.unwrap(message).message)
+        except gssapi.exceptions.GSSError as error:
+            raise ValueError(str(error)) from error
+
+
+def service_name(options: Mapping[str, str], value: Callable[[str], str | None]) -> str:
+    """Return the first part of the nodes' principals, from a login module or property."""
+    names = {options.get("serviceName"), value("sasl.kerberos.service.name")} - {None}
+    if len(names) > 1:
+        raise ConfigException("Conflicting serviceName values found in JAAS and Kafka configs")
+    if not names:
+        raise ConfigException("No serviceName defined in either JAAS or Kafka config")
+    return names.pop() or ""
+
+
+def _credentials(keys: KerberosKeys, usage: str) -> Any:
+    """Return the keys or tickets. Raises GSSError."""
+    store, name = dict[str, str](), None
+    if keys.keytab and usage == "accept":
+        store["keytab"] = keys.keytab
+    elif keys.keytab:
+        store |= {"client_keytab": keys.keytab, "ccache": f"MEMORY:{keys.principal}"}
+    elif keys.ticket_cache:
+        store["ccache"] = keys.ticket_cache
+    if keys.principal:
+        name = gssapi.Name(keys.principal, gssapi.NameType.kerberos_principal)
+    return gssapi.Credentials(name=name, usage=usage, store=store or None)

@@ -1,0 +1,69 @@
+"""SCRAM: proves that both sides know the password, without sending it (RFC 5802, RFC 7677)."""
+
+import hmac
+from base64 import b64decode, b64encode
+
+from ottla.protocol.scram import SCRAM_HASHES
+
+_ITERATIONS_MIN, _ITERATIONS_MAX = 4_096, 1_000_000
+"""Fewer make it easy to guess the password. More would let a hostile node keep the client busy."""
+_NO_CHANNEL_BINDING = b"n,,"
+
+
+class Scram:
+    """Authenticates with a password."""
+
+    def __init__(
+        self, name: str, username: str, password: str, nonce: str, is_by_token: bool = False
+    ) -> None:
+        """Start a login.
+
+        `name` is the mechanism, such as `SCRAM-SHA-256`, and `nonce` a random text without commas. With
+        `is_by_token`, user name and password are the id and the secret of a delegation token (KIP-48).
+        """
+        self.name = name
+        self._hash = SCRAM_HASHES[self.name]
+        self._password, self._nonce = password, nonce
+        escaped = username.replace("=", "=3D").replace(",", "=2C")
+        self._first = f"n={escaped},r={nonce}" + (",tokenauth=true" if is_by_token else "")
+        self._signature: bytes | None = None
+        """What the node must send to prove that it knows the password."""
+
+    def first(self) -> bytes:
+        return _NO_CHANNEL_BINDING + self._first.encode()
+
+    def respond(self, challenge: bytes) -> bytes | None:
+        """Raises ValueError if the node does not know the password, or does not follow the protocol."""
+        try:
+            parts = (each.partition("=") for each in challenge.decode().split(","))
+            fields = {name: value for name, _, value in parts}
+            if self._signature is None:
+                return self._prove(challenge.decode(), fields)
+            self._check(fields)
+        except (KeyError, UnicodeDecodeError) as error:
+            raise ValueError(f"the node sent an invalid SCRAM message: {error!r}") from error
+        return None
+
+    def _prove(self, challenge: str, fields: dict[str, str]) -> bytes:
+        nonce, salt, iterations = fields["r"], b64decode(fields["s"]), int(fields["i"])
+        if not nonce.startswith(self._nonce) or len(nonce) == len(self._nonce):
+            raise ValueError("the node sent the nonce of another authentication")
+        if not _ITERATIONS_MIN <= iterations <= _ITERATIONS_MAX:
+            raise ValueError(
+                f"the node asks for {iterations} iterations, but only {_ITERATIONS_MIN} to {_ITERATIONS_MAX} "
+                "are allowed"
+            )
+        salted = self._hash.salted_password(self._password, salt, iterations)
+        final = f"c={b64encode(_NO_CHANNEL_BINDING).decode()},r={nonce}"
+        message = f"{self._first},{challenge},{final}".encode()
+        client_key = self._hash.client_key(salted)
+        signature = self._hash.hmac(self._hash.stored_key(client_key), message)
+        proof = bytes(key ^ byte for key, byte in zip(client_key, signature, strict=True))
+        self._signature = self._hash.hmac(self._hash.server_key(salted), message)
+        return f"{final},p={b64encode(proof).decode()}".encode()
+
+    def _check(self, fields: dict[str, str]) -> None:
+        if "e" in fields:
+            raise ValueError(f"the node refused the authentication: {fields['e']}")
+        if not hmac.compare_digest(b64decode(fields["v"]), self._signature or b""):
+            raise ValueError("the node does not know the password")

@@ -1,0 +1,22 @@
+"""The mechanisms that use a password."""
+
+from ottla.net.sasl.client_login import ClientLogin
+from ottla.net.sasl.plain import Plain
+from ottla.net.sasl.scram import Scram
+from ottla.protocol.ports import Entropy
+
+
+def login_with_password(
+    name: str, username: str, password: str, entropy: Entropy, is_by_token: bool = False
+) -> ClientLogin | None:
+    """Return a new login with the mechanism `name`, or None if it does not use a password.
+
+    `is_by_token`: user name and password are the id and the secret of a delegation token.
+    """
+    match name:
+        case "PLAIN":
+            return Plain(username, password)
+        case "SCRAM-SHA-256" | "SCRAM-SHA-512":
+            return Scram(name, username, password, entropy.uuid().hex(), is_by_token)
+        case _:
+            return None

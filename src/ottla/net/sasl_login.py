@@ -1,0 +1,34 @@
+"""Logs a client in on a new connection."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from ottla.net.sasl.client_login import ClientLogin
+from ottla.net.security import AuthenticationFailed
+from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
+from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
+
+if TYPE_CHECKING:
+    from ottla.net.channel import Channel
+
+
+async def authenticate(channel: "Channel", mechanism: ClientLogin) -> int:
+    """Authenticate a new connection. Returns how long this is valid in ms, or 0 if there is no limit.
+
+    Raises AuthenticationFailed, Disconnected.
+    """
+    handshake = await channel.request(SaslHandshakeRequest(mechanism=mechanism.name))
+    if handshake.error_code:
+        text = f"The node does not support {mechanism.name}. It supports: {', '.join(handshake.mechanisms)}"
+        raise AuthenticationFailed(text)
+    message: bytes | None = mechanism.first()
+    while message is not None:
+        response = await channel.request(SaslAuthenticateRequest(auth_bytes=message))
+        if response.error_code:
+            raise AuthenticationFailed(response.error_message or "Authentication failed")
+        try:
+            message = await asyncio.to_thread(mechanism.respond, response.auth_bytes)
+        except ValueError as error:
+            raise AuthenticationFailed(f"Authentication failed: {error}") from error
+    lifetime_ms: int = response.session_lifetime_ms
+    return lifetime_ms

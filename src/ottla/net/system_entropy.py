@@ -1,0 +1,23 @@
+"""Random numbers from the operating system."""
+
+import os
+
+from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
+
+
+class SystemEntropy:
+    """The `Entropy` port with `os.urandom`."""
+
+    def uuid(self) -> Uuid:
+        while True:
+            # Set the bits of a version 4 UUID like java.util.UUID.
+            raw = bytearray(os.urandom(16))
+            raw[6] = raw[6] & 0x0F | 0x40
+            raw[8] = raw[8] & 0x3F | 0x80
+            uuid = Uuid(bytes(raw))
+            if not is_reserved(uuid) and not uuid_text(uuid).startswith("-"):
+                return uuid
+
+    def below(self, bound: int) -> int:
+        # 128 random bits make the bias of the remainder negligible.
+        return int.from_bytes(os.urandom(16), "big") % bound

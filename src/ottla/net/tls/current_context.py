@@ -1,0 +1,58 @@
+"""A TLS context that follows its settings and files, so that certificates can be renewed at any time."""
+
+import logging
+import ssl
+from collections.abc import Callable
+from pathlib import Path
+
+from ottla.net.tls.settings import TlsError, TlsSettings
+from ottla.net.tls.stores import read_key_pair
+
+_log = logging.getLogger("org.apache.kafka.common.security.ssl.SslFactory")
+_Version = tuple[TlsSettings, list[tuple[int, int] | None]]
+
+
+class CurrentContext:
+    """Returns the context for each new connection. Open connections keep theirs."""
+
+    def __init__(
+        self, create: Callable[[TlsSettings], ssl.SSLContext], settings: Callable[[], TlsSettings]
+    ) -> None:
+        """Create the first context. Raises TlsError."""
+        self._create, self._settings = create, settings
+        given = settings()
+        self._version = _version(given)
+        self._context, self._key_pair = create(given), read_key_pair(given)
+
+    def __call__(self) -> ssl.SSLContext:
+        """Return the context. If new files can't be used, log why and keep the previous certificates."""
+        version = _version(self._settings())
+        if version != self._version:
+            self._version = version
+            try:
+                self._replace(version[0])
+            except TlsError as error:
+                _log.error("The changed certificates are not used: %s", error)
+            else:
+                _log.info("Loaded the changed certificates: %s", ", ".join(version[0].files))
+        return self._context
+
+    def _replace(self, settings: TlsSettings) -> None:
+        from ottla.net.tls.replacement import check_replacement
+
+        context, key_pair = self._create(settings), read_key_pair(settings)
+        check_replacement(self._key_pair, key_pair, settings)
+        self._context, self._key_pair = context, key_pair
+
+
+def _version(settings: TlsSettings) -> _Version:
+    """Return what the context depends on: the settings, and time and size of the files."""
+    return settings, [_file_version(path) for path in settings.files]
+
+
+def _file_version(path: str) -> tuple[int, int] | None:
+    try:
+        found = Path(path).stat()
+    except OSError:
+        return None
+    return found.st_mtime_ns, found.st_size

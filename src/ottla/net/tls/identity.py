@@ -1,0 +1,30 @@
+"""The subject, host names and expiry of a certificate."""
+
+from typing import NamedTuple
+
+from cryptography import x509
+
+from ottla.net.tls.distinguished_name import subject_text
+from ottla.net.tls.settings import TlsError
+from ottla.net.tls.stores import KeyPair
+
+
+class CertificateIdentity(NamedTuple):
+    """The subject of a certificate, its alternative names, and when it expires."""
+
+    subject: str
+    hosts: frozenset[str]
+    valid_until_s: float
+
+
+def identity_of(key_pair: KeyPair) -> CertificateIdentity:
+    """Return the subject, host names and expiry of a certificate. Raises TlsError."""
+    try:
+        certificate, *_ = x509.load_pem_x509_certificates(key_pair.pem)
+        names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        hosts = frozenset(str(each.value) for each in names)
+    except x509.ExtensionNotFound:
+        hosts = frozenset()
+    except ValueError as error:
+        raise TlsError(f"The certificate can't be read: {error}") from None
+    return CertificateIdentity(subject_text(certificate), hosts, certificate.not_valid_after_utc.timestamp())

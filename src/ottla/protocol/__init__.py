@@ -1,0 +1,1 @@
+"""Kafka's vocabulary: ids, error codes, messages (`wire/`) and record batches (`records/`)."""

@@ -1,0 +1,99 @@
+"""Access control lists (KIP-11), with Kafka's numbers and names."""
+
+from enum import IntEnum
+from typing import Final, NamedTuple
+
+from ottla.protocol.authorization import Operation, ResourceType
+
+ANY: Final = 1
+"""In filters: any resource type, pattern type, operation or permission type."""
+ALL_OPERATIONS: Final = 2
+"""In ACLs, instead of one operation."""
+WILDCARD: Final = "*"
+"""The resource name or host of ACLs for all resources or hosts."""
+
+
+class PatternType(IntEnum):
+    """How an ACL's resource name is compared with the name of a resource."""
+
+    LITERAL = 3
+    PREFIXED = 4
+
+
+MATCH: Final = 2
+"""In filters, instead of a pattern type: all patterns that match the given name."""
+
+
+class PermissionType(IntEnum):
+    """Whether an ACL allows or denies."""
+
+    DENY = 2
+    ALLOW = 3
+
+
+RESOURCE_TYPE_NAMES: Final = {ANY: "ANY"} | {int(each): each.name for each in ResourceType}
+PATTERN_TYPE_NAMES: Final = {ANY: "ANY", MATCH: "MATCH"} | {int(each): each.name for each in PatternType}
+OPERATION_NAMES: Final = {ANY: "ANY", ALL_OPERATIONS: "ALL"} | {int(each): each.name for each in Operation}
+PERMISSION_TYPE_NAMES: Final = {ANY: "ANY"} | {int(each): each.name for each in PermissionType}
+
+
+_COMMON: Final = frozenset({Operation.DESCRIBE, Operation.DESCRIBE_CONFIGS, Operation.ALTER_CONFIGS})
+_READ, _WRITE = Operation.READ, Operation.WRITE
+SUPPORTED_OPERATIONS: Final = {
+    ResourceType.TOPIC: _COMMON | {_READ, _WRITE, Operation.CREATE, Operation.DELETE, Operation.ALTER},
+    ResourceType.GROUP: _COMMON | {_READ, Operation.DELETE},
+    ResourceType.CLUSTER: _COMMON
+    | {Operation.CREATE, Operation.ALTER, Operation.CLUSTER_ACTION, Operation.IDEMPOTENT_WRITE},
+    ResourceType.TRANSACTIONAL_ID: {Operation.DESCRIBE, _WRITE, Operation.TWO_PHASE_COMMIT},
+    ResourceType.DELEGATION_TOKEN: {Operation.DESCRIBE},
+    ResourceType.USER: {Operation.CREATE_TOKENS, Operation.DESCRIBE_TOKENS},
+}
+"""Operations that exist for each type of resource."""
+
+
+class Acl(NamedTuple):
+    """An ACL: allows or denies a principal one operation on a resource.
+
+    The numbers are those of `ResourceType`, `PatternType`, `Operation` and `PermissionType`.
+    """
+
+    resource_type: int
+    resource_name: str
+    pattern_type: int
+    principal: str
+    host: str
+    operation: int
+    permission_type: int
+
+
+class AclFilter(NamedTuple):
+    """Selects ACLs. A field with its default matches all values."""
+
+    resource_type: int = ANY
+    resource_name: str | None = None
+    pattern_type: int = ANY
+    principal: str | None = None
+    host: str | None = None
+    operation: int = ANY
+    permission_type: int = ANY
+
+    def matches(self, acl: Acl) -> bool:
+        """Return whether the filter selects this ACL."""
+        return (
+            self.resource_type in (ANY, acl.resource_type)
+            and self.pattern_type in (ANY, MATCH, acl.pattern_type)
+            and self._matches_name(acl)
+            and self.principal in (None, acl.principal)
+            and self.host in (None, acl.host)
+            and self.operation in (ANY, acl.operation)
+            and self.permission_type in (ANY, acl.permission_type)
+        )
+
+    def _matches_name(self, acl: Acl) -> bool:
+        if self.resource_name in (None, acl.resource_name):
+            return True
+        if self.resource_name is None or self.pattern_type != MATCH:
+            return False
+        if acl.pattern_type == PatternType.PREFIXED:
+            return self.resource_name.startswith(acl.resource_name)
+        return acl.resource_name == WILDCARD

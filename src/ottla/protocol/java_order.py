@@ -1,0 +1,59 @@
+"""The iteration order of Java's HashMap, which is visible in Kafka's responses and tool output."""
+
+from collections.abc import Callable, Hashable, Iterable
+from typing import Any, TypeVar
+
+from ottla.protocol.ids import TopicPartition
+
+Key = TypeVar("Key", bound=Hashable)
+
+_LOAD = 0.75
+_CAPACITY = 16
+
+
+def string_hash(text: str) -> int:
+    """Return the same as `String.hashCode`: a signed 32-bit hash of the UTF-16 units."""
+    value = 0
+    if text.isascii():
+        for unit in text.encode():
+            value = (31 * value + unit) & 0xFFFFFFFF
+    else:
+        units = text.encode("utf-16-be", "surrogatepass")
+        for high, low in zip(units[::2], units[1::2], strict=True):
+            value = (31 * value + (high << 8 | low)) & 0xFFFFFFFF
+    return value - (1 << 32) if value & 0x80000000 else value
+
+
+def partition_hash(name: TopicPartition) -> int:
+    """Return the same as `TopicPartition.hashCode`."""
+    return 31 * (31 + name.partition) + string_hash(name.topic)
+
+
+def integer_hash(number: int) -> int:
+    """Return the same as `Integer.hashCode`."""
+    return number
+
+
+def hash_order(
+    keys: Iterable[Key], hash_of: Callable[[Key], int] | None = None, capacity: int = _CAPACITY
+) -> list[Key]:
+    """Return `keys` in the order in which a HashMap with this initial capacity iterates over them.
+
+    The map is filled in the given order. Without `hash_of` the keys are strings.
+    """
+    spread = _spread_of(hash_of or string_hash)
+    distinct = list(dict.fromkeys(keys))
+    size = 1
+    while size < capacity:
+        size *= 2
+    while len(distinct) > size * _LOAD:
+        size *= 2
+    return sorted(distinct, key=lambda key: spread(key) & (size - 1))
+
+
+def _spread_of(hash_of: Callable[[Any], int]) -> Callable[[Any], int]:
+    def spread(key: Any) -> int:
+        value = hash_of(key) & 0xFFFFFFFF
+        return value ^ (value >> 16)
+
+    return spread

@@ -1,0 +1,207 @@
+"""The header of record batches in format 2: reads, validates and updates it in place.
+
+A batch has a header of 61 bytes and the records, which may be compressed («Record Batch» in Kafka's protocol
+guide, KIP-98). The checksum does not include base offset, length, leader epoch and magic, so the leader can
+assign offsets without computing it again.
+"""
+
+from collections.abc import Iterator
+from struct import Struct
+from typing import NamedTuple
+
+from ottla.protocol.ports import Buffer
+from ottla.protocol.records.crc32c import crc32c
+from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+
+HEADER_SIZE = 61
+LOG_OVERHEAD = 12
+"""Size of base offset and length, which the length field does not include."""
+MAGIC = 2
+NO_TIMESTAMP = -1
+NO_PRODUCER_ID = -1
+NO_PRODUCER_EPOCH = -1
+NO_SEQUENCE = -1
+
+COMPRESSION_MASK = 0x07
+LOG_APPEND_TIME_FLAG = 0x08
+TRANSACTIONAL_FLAG = 0x10
+CONTROL_FLAG = 0x20
+DELETE_HORIZON_FLAG = 0x40
+
+CREATE_TIME, LOG_APPEND_TIME = 0, 1
+"""Timestamp types, as in the attributes."""
+
+_HEADER = Struct(">qiibIhiqqqhii")
+_OFFSET_AND_SIZE = Struct(">qi")
+_PLACE = Struct(">qii").pack_into
+_BASE_OFFSET, _LEADER_EPOCH, _CRC = Struct(">q"), Struct(">i"), Struct(">I")
+_ATTRIBUTES, _MAX_TIMESTAMP = Struct(">h"), Struct(">q")
+_LEADER_EPOCH_AT, MAGIC_AT, _CRC_AT, ATTRIBUTES_AT, _MAX_TIMESTAMP_AT = 12, 16, 17, 21, 35
+_SIZE_MIN = 14  # the minimum in format 0: Kafka checks the size before the format
+_SEQUENCE_MAX = 0x7FFFFFFF
+_new = tuple.__new__  # faster than `_make`, which checks the number of fields
+
+
+class BatchHeader(NamedTuple):
+    """The header fields in the order of the format."""
+
+    base_offset: int
+    length: int
+    leader_epoch: int
+    magic: int
+    crc: int
+    attributes: int
+    last_offset_delta: int
+    base_timestamp: int
+    max_timestamp: int
+    producer_id: int
+    producer_epoch: int
+    base_sequence: int
+    record_count: int
+
+    @property
+    def size(self) -> int:
+        """Size of the whole batch in bytes."""
+        return LOG_OVERHEAD + self.length
+
+    @property
+    def last_offset(self) -> int:
+        return self.base_offset + self.last_offset_delta
+
+    @property
+    def last_sequence(self) -> int:
+        if self.base_sequence == NO_SEQUENCE:
+            return NO_SEQUENCE
+        return add_to_sequence(self.base_sequence, self.last_offset_delta)
+
+    @property
+    def compression(self) -> int:
+        return self.attributes & COMPRESSION_MASK
+
+    @property
+    def timestamp_type(self) -> int:
+        return LOG_APPEND_TIME if self.attributes & LOG_APPEND_TIME_FLAG else CREATE_TIME
+
+    @property
+    def is_transactional(self) -> bool:
+        return bool(self.attributes & TRANSACTIONAL_FLAG)
+
+    @property
+    def is_control(self) -> bool:
+        return bool(self.attributes & CONTROL_FLAG)
+
+    @property
+    def has_producer(self) -> bool:
+        return self.producer_id > NO_PRODUCER_ID
+
+    @property
+    def delete_horizon(self) -> int | None:
+        """Wall-clock time in ms at which compaction may remove tombstones of this batch, if set (KIP-534)."""
+        return self.base_timestamp if self.attributes & DELETE_HORIZON_FLAG else None
+
+
+def add_to_sequence(sequence: int, increment: int) -> int:
+    """Return the sum of a sequence number and `increment`. Sequence numbers wrap at 2**31."""
+    if sequence > _SEQUENCE_MAX - increment:
+        return increment - (_SEQUENCE_MAX - sequence) - 1
+    return sequence + increment
+
+
+def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
+    """Decode the header at `position`, without validation. The buffer must have 61 bytes there."""
+    return _new(BatchHeader, _HEADER.unpack_from(buffer, position))
+
+
+def batch_size(buffer: Buffer, position: int = 0) -> int:
+    """Return the size in bytes of the batch at `position`. Raises CorruptBatch for an invalid size."""
+    _, length = _OFFSET_AND_SIZE.unpack_from(buffer, position)
+    if length < _SIZE_MIN:
+        raise CorruptBatch(f"Record size {length} is less than the minimum record overhead ({_SIZE_MIN})")
+    return LOG_OVERHEAD + int(length)
+
+
+def batches(buffer: Buffer, start: int = 0, end: int | None = None) -> Iterator[tuple[int, BatchHeader]]:
+    """Yield position and header of each complete batch, and skip an incomplete one at the end.
+
+    Raises CorruptBatch for an invalid size or magic, UnsupportedBatchFormat for formats 0 and 1.
+    """
+    position, end = start, len(buffer) if end is None else end
+    while position + HEADER_SIZE <= end:
+        header = read_header(buffer, position)
+        size = LOG_OVERHEAD + header.length
+        if header.magic != MAGIC or not HEADER_SIZE <= size <= end - position:
+            break
+        yield position, header
+        position += size
+    if position + LOG_OVERHEAD <= end:
+        _check_rest(buffer, position, end)
+
+
+def _check_rest(buffer: Buffer, position: int, end: int) -> None:
+    """Check that the data after the last valid header is the beginning of an incomplete batch."""
+    size = batch_size(buffer, position)
+    if position + size <= end and position + MAGIC_AT < end:
+        check_magic(buffer[position + MAGIC_AT])
+        raise CorruptBatch(_too_small(size))
+
+
+def check_magic(magic: int) -> None:
+    if magic == MAGIC:
+        return
+    if magic in (0, 1):
+        raise UnsupportedBatchFormat(f"Record batches with magic version {magic} are not supported")
+    raise CorruptBatch(f"Invalid magic found in record: {magic}")
+
+
+def validate(buffer: Buffer, position: int, header: BatchHeader) -> None:
+    """Check size and checksum of the batch at `position`. Raises CorruptBatch."""
+    if header.size < HEADER_SIZE:
+        raise CorruptBatch(_too_small(header.size))
+    computed = crc32c(memoryview(buffer)[position + ATTRIBUTES_AT : position + header.size])
+    if computed != header.crc:
+        raise CorruptBatch(f"Record is corrupt (stored crc = {header.crc}, computed crc = {computed})")
+
+
+def set_offset_and_epoch(
+    buffer: bytearray | memoryview, header: BatchHeader, offset: int, epoch: int
+) -> None:
+    """Write base offset and leader epoch to the batch at the start of `buffer`, which has this header."""
+    _PLACE(buffer, 0, offset, header.length, epoch)
+
+
+def set_base_offset(buffer: bytearray | memoryview, offset: int, position: int = 0) -> None:
+    _BASE_OFFSET.pack_into(buffer, position, offset)
+
+
+def set_leader_epoch(buffer: bytearray | memoryview, epoch: int, position: int = 0) -> None:
+    _LEADER_EPOCH.pack_into(buffer, position + _LEADER_EPOCH_AT, epoch)
+
+
+def set_max_timestamp(
+    buffer: bytearray | memoryview, timestamp_type: int, max_timestamp: int, position: int = 0
+) -> None:
+    """Write timestamp type and maximum timestamp to the batch at `position`, and update its checksum."""
+    header = read_header(buffer, position)
+    attributes = header.attributes & ~LOG_APPEND_TIME_FLAG
+    if timestamp_type == LOG_APPEND_TIME:
+        attributes |= LOG_APPEND_TIME_FLAG
+    _ATTRIBUTES.pack_into(buffer, position + ATTRIBUTES_AT, attributes)
+    _MAX_TIMESTAMP.pack_into(buffer, position + _MAX_TIMESTAMP_AT, max_timestamp)
+    seal(buffer, position, header.size)
+
+
+def seal(buffer: bytearray | memoryview, position: int, size: int) -> None:
+    """Write the checksum of the batch of `size` bytes at `position`."""
+    checksum = crc32c(memoryview(buffer)[position + ATTRIBUTES_AT : position + size])
+    _CRC.pack_into(buffer, position + _CRC_AT, checksum)
+
+
+def pack_header(header: BatchHeader) -> bytes:
+    return _HEADER.pack(*header)
+
+
+def _too_small(size: int) -> str:
+    return (
+        f"Record batch is corrupt (the size {size} is smaller than "
+        f"the minimum allowed overhead {HEADER_SIZE})"
+    )

@@ -1,0 +1,175 @@
+"""Builds batches, and encodes their records (`MemoryRecordsBuilder`)."""
+
+from collections.abc import Sequence
+
+from ottla.protocol.ports import Buffer
+from ottla.protocol.records.batch import (
+    CONTROL_FLAG,
+    CREATE_TIME,
+    DELETE_HORIZON_FLAG,
+    HEADER_SIZE,
+    LOG_APPEND_TIME,
+    LOG_APPEND_TIME_FLAG,
+    LOG_OVERHEAD,
+    MAGIC,
+    NO_PRODUCER_EPOCH,
+    NO_PRODUCER_ID,
+    NO_SEQUENCE,
+    NO_TIMESTAMP,
+    TRANSACTIONAL_FLAG,
+    BatchHeader,
+    pack_header,
+    seal,
+)
+from ottla.protocol.records.compression import Codec, compress
+from ottla.protocol.records.records import Header, Record
+from ottla.protocol.wire.primitives import put_unsigned_varint
+
+_NO_CHECKSUM = 0
+"""Placeholder until the batch is complete."""
+
+
+def build_batch(
+    content: Sequence[Record],
+    *,
+    base_offset: int = 0,
+    leader_epoch: int = -1,
+    compression: Codec = Codec.NONE,
+    level: int | None = None,
+    timestamp_type: int = CREATE_TIME,
+    log_append_time: int = NO_TIMESTAMP,
+    producer_id: int = NO_PRODUCER_ID,
+    producer_epoch: int = NO_PRODUCER_EPOCH,
+    base_sequence: int = NO_SEQUENCE,
+    transactional: bool = False,
+    control: bool = False,
+    delete_horizon: int | None = None,
+    last_offset: int | None = None,
+) -> bytearray:
+    """Build a batch of `content`, whose offsets must increase from `base_offset` on.
+
+    `log_append_time` is the timestamp of the batch with LOG_APPEND_TIME. `delete_horizon` is stored as the
+    base timestamp (KIP-534). `last_offset` is needed if compaction removed the last records of the batch.
+    """
+    assert content, "use `empty_batch` for a batch without records"
+    base_timestamp = content[0].timestamp if delete_horizon is None else delete_horizon
+    body = bytearray()
+    for record in content:
+        offset, timestamp, key, value, headers = record
+        put_record(body, timestamp - base_timestamp, offset - base_offset, key, value, headers)
+    attributes = (
+        compression
+        | (LOG_APPEND_TIME_FLAG if timestamp_type == LOG_APPEND_TIME else 0)
+        | (TRANSACTIONAL_FLAG if transactional else 0)
+        | (CONTROL_FLAG if control else 0)
+        | (DELETE_HORIZON_FLAG if delete_horizon is not None else 0)
+    )
+    section = compress(compression, body, level)
+    # Positional, because keyword arguments would take a third of the time for a small batch.
+    header = BatchHeader(
+        base_offset,
+        HEADER_SIZE + len(section) - LOG_OVERHEAD,
+        leader_epoch,
+        MAGIC,
+        _NO_CHECKSUM,
+        attributes,
+        (content[-1].offset if last_offset is None else last_offset) - base_offset,
+        base_timestamp,
+        log_append_time if timestamp_type == LOG_APPEND_TIME else max([each.timestamp for each in content]),
+        producer_id,
+        producer_epoch,
+        base_sequence,
+        len(content),
+    )
+    return _sealed(header, section)
+
+
+def empty_batch(header: BatchHeader) -> bytearray:
+    """Return the batch without records. Compaction keeps it to preserve offsets and sequence numbers."""
+    kept = TRANSACTIONAL_FLAG | CONTROL_FLAG | LOG_APPEND_TIME_FLAG
+    return assemble(
+        header._replace(attributes=header.attributes & kept, base_timestamp=NO_TIMESTAMP, record_count=0), b""
+    )
+
+
+def assemble(header: BatchHeader, section: Buffer) -> bytearray:
+    """Join header and encoded records, and set length and checksum."""
+    length = HEADER_SIZE + len(section) - LOG_OVERHEAD
+    return _sealed(header._replace(length=length, crc=_NO_CHECKSUM), section)
+
+
+def _sealed(header: BatchHeader, section: Buffer) -> bytearray:
+    out = bytearray(pack_header(header))
+    out += section
+    seal(out, 0, len(out))
+    return out
+
+
+def put_record(
+    out: bytearray,
+    timestamp_delta: int,
+    offset_delta: int,
+    key: Buffer | None,
+    value: Buffer | None,
+    headers: Sequence[Header] = (),
+) -> None:
+    """Append an encoded record to `out`. The deltas are relative to the header of its batch."""
+    try:
+        # Look-ups in a list, because every record that a client writes passes here.
+        body = b"".join(
+            (
+                b"\0",  # attributes, which are unused
+                _VARINTS[timestamp_delta] if timestamp_delta >= 0 else _encoded_varint(timestamp_delta),
+                _VARINTS[offset_delta],
+                _NULL if key is None else _VARINTS[len(key)],
+                key or b"",
+                _NULL if value is None else _VARINTS[len(value)],
+                value or b"",
+                _encoded_headers(headers) if headers else b"\0",
+            )
+        )
+        out += _VARINTS[len(body)]
+    except IndexError:
+        if len(_VARINTS) < _VARINTS_MAX:
+            _VARINTS.extend(map(_encoded_varint, range(len(_VARINTS), 2 * len(_VARINTS))))
+        body = b"".join(
+            (
+                b"\0",
+                _encoded_varint(timestamp_delta),
+                _encoded_varint(offset_delta),
+                _sized(key),
+                _sized(value),
+                _encoded_headers(headers),
+            )
+        )
+        out += _encoded_varint(len(body))
+    out += body
+
+
+def _encoded_headers(headers: Sequence[Header]) -> bytes:
+    parts = [_encoded_varint(len(headers))]
+    for name, value in headers:
+        parts += _sized(name.encode()), _sized(value)
+    return b"".join(parts)
+
+
+def _sized(data: Buffer | None) -> bytes:
+    """Return `data` after its size, which is -1 for None."""
+    return _NULL if data is None else _encoded_varint(len(data)) + data
+
+
+def _encoded_varint(value: int) -> bytes:
+    value = value << 1 ^ value >> 63
+    if value < 1 << 7:
+        return bytes((value,))
+    if value < 1 << 14:
+        return bytes((value & 0x7F | 0x80, value >> 7))
+    out = bytearray()
+    put_unsigned_varint(out, value)
+    return bytes(out)
+
+
+_VARINTS = [_encoded_varint(number) for number in range(1024)]
+"""Encoded numbers by value. Grows up to `_VARINTS_MAX` when larger ones are needed."""
+_VARINTS_MAX = 32_768
+_NULL = _encoded_varint(-1)

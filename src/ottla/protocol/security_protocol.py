@@ -1,0 +1,25 @@
+"""Security protocols of listeners (`SecurityProtocol`)."""
+
+from enum import IntEnum
+from typing import Final
+
+GSSAPI_NO_PROTECTION: Final = b"\x01\0\0\0"
+"""Messages after a Kerberos login have no protection by Kerberos, because TLS does this (RFC 4752)."""
+
+
+class SecurityProtocol(IntEnum):
+    """The values of `listener.security.protocol.map`, with their numbers in registrations."""
+
+    PLAINTEXT = 0
+    SSL = 1
+    SASL_PLAINTEXT = 2
+    SASL_SSL = 3
+
+    @property
+    def is_encrypted(self) -> bool:
+        return self in (SecurityProtocol.SSL, SecurityProtocol.SASL_SSL)
+
+    @property
+    def has_login(self) -> bool:
+        """Whether clients authenticate with SASL."""
+        return self in (SecurityProtocol.SASL_PLAINTEXT, SecurityProtocol.SASL_SSL)

@@ -1,0 +1,64 @@
+"""The base class of all messages, and the errors that they raise."""
+
+from typing import Any, ClassVar, Final, Self
+
+from ottla.protocol.wire.primitives import Reader, UnsupportedVersion
+
+UNSET: Final[Any] = object()
+"""Default in signatures for mutable values, which each instance must create itself."""
+
+
+class Message:
+    """A request, response, record, or a struct in one of them, with the fields of all versions.
+
+    Fields that a version does not have keep their default in `read`. Subclasses are plain classes with slots,
+    because creating a dataclass takes half a millisecond and a start imports dozens of messages. They are
+    mutable and not hashable. A uuid is 16 `bytes`.
+    """
+
+    __slots__: tuple[str, ...] = ()
+    __hash__ = None  # type: ignore[assignment]
+
+    KEY: ClassVar[int] = -1
+    """The API key or record type, or -1."""
+    VERSIONS: ClassVar[tuple[int, int]] = (0, -1)
+    """The lowest and highest version that can be read and written. Not set for structs."""
+
+    @classmethod
+    def read(cls, source: Reader, version: int) -> Self:
+        """Decode a message. Raises ProtocolError for invalid data, and UnsupportedVersion."""
+        raise NotImplementedError
+
+    def write(self, out: bytearray, version: int) -> None:
+        """Append the encoded message to `out`.
+
+        Raises UnsupportedVersion if a field is set that the version does not have. `out` may then have a part
+        of the message.
+        """
+        raise NotImplementedError
+
+    def __eq__(self, other: object) -> bool:
+        if other.__class__ is not self.__class__:
+            return NotImplemented
+        return all(getattr(self, name) == getattr(other, name) for name in self.__slots__)
+
+    def __repr__(self) -> str:
+        fields = ", ".join(f"{name}={getattr(self, name)!r}" for name in self.__slots__)
+        return f"{type(self).__name__}({fields})"
+
+
+def cannot_read(message: type[Message], version: int) -> UnsupportedVersion:
+    return UnsupportedVersion(f"Can't read version {version} of {message.__name__}")
+
+
+def cannot_write(message: Message, version: int) -> UnsupportedVersion:
+    return UnsupportedVersion(f"Can't write version {version} of {type(message).__name__}")
+
+
+def cannot_carry(field: str, version: int) -> UnsupportedVersion:
+    """Return the error for a field that is set but does not exist in the version, and cannot be ignored."""
+    return UnsupportedVersion(f"Attempted to write a non-default {field} at version {version}")
+
+
+def cannot_be_null(field: str, version: int) -> UnsupportedVersion:
+    return UnsupportedVersion(f"Attempted to write a null {field} at version {version}")

@@ -1,0 +1,36 @@
+"""Encodes and decodes records of the metadata log: frame version, type, version and fields (KIP-631).
+
+The first three are unsigned varints, and the frame version is 1. Unknown records must never be skipped,
+because the metadata of this node would differ from that of the quorum.
+"""
+
+from ottla.protocol.wire.catalogue import metadata_record_class
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion, put_unsigned_varint
+
+_FRAME_VERSION = 1
+
+
+def decode_metadata_record(value: bytes | memoryview) -> tuple[Message, int]:
+    """Return the record and its version.
+
+    Raises UnsupportedVersion for an unknown frame version, type or version, and ProtocolError for invalid or
+    remaining bytes.
+    """
+    source = Reader(value)
+    frame_version = source.unsigned_varint()
+    if frame_version != _FRAME_VERSION:
+        raise UnsupportedVersion(f"Unsupported metadata record frame version {frame_version}")
+    record_class = metadata_record_class(source.unsigned_varint())
+    version = source.unsigned_varint()
+    record = record_class.read(source, version)
+    if source.remaining:
+        raise ProtocolError(f"{source.remaining} bytes follow a {record_class.__name__}")
+    return record, version
+
+
+def encode_metadata_record(record: Message, version: int) -> bytes:
+    out = bytearray((_FRAME_VERSION, record.KEY))
+    put_unsigned_varint(out, version)
+    record.write(out, version)
+    return bytes(out)

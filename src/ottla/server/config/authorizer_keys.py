@@ -1,0 +1,36 @@
+"""Configuration keys of Kafka's authorizer.
+
+Kafka does not define them, so it treats them like unknown keys: tools show them without their values, and
+altering them has no effect.
+"""
+
+from collections.abc import Mapping
+from typing import Final
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.kafka_definitions import Row
+
+STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+"""The only supported value of `authorizer.class.name`."""
+_SUPER_USERS, _ALLOW = "super.users", "allow.everyone.if.no.acl.found"
+ROWS: Final[tuple[Row, ...]] = (
+    (_SUPER_USERS, "STRING", None, "HIGH", None, "read-only"),
+    (_ALLOW, "BOOLEAN", "false", "HIGH", None, "read-only"),
+)
+
+
+def super_users(given: Mapping[str, str]) -> frozenset[str]:
+    """Return the principals in `super.users`, such as `User:admin`. Raises ConfigException."""
+    found = frozenset(filter(None, (name.strip() for name in given.get(_SUPER_USERS, "").split(";"))))
+    for principal in sorted(found):
+        if ":" not in principal:
+            raise ConfigException(
+                f"Invalid {_SUPER_USERS}: expected a string in format principalType:principalName but got "
+                f"{principal}"
+            )
+    return found
+
+
+def allows_without_acls(given: Mapping[str, str]) -> bool:
+    """Return whether operations on a resource without ACLs are allowed to all."""
+    return given.get(_ALLOW, "").strip().lower() == "true"

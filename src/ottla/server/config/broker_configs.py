@@ -1,0 +1,150 @@
+"""The configuration of a running broker, which consists of layers.
+
+From highest to lowest priority: dynamic configuration of this broker, dynamic default of all brokers, static
+configuration (server.properties), and Kafka's defaults. `check` validates changes, `values` has the result.
+"""
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from ottla.protocol.config_exception import ConfigException, RequirementFailed
+from ottla.server.config.broker_checks import check_values
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.definitions import BROKER, DYNAMIC_BROKER
+from ottla.server.config.dynamic_rules import (
+    check_dynamic,
+    check_types,
+    not_dynamic,
+    only_per_broker,
+    security_of_all_listeners,
+)
+from ottla.server.config.listeners import read_listeners
+from ottla.server.config.reconfiguration import check_change
+from ottla.server.config.support_checks import check_supported
+from ottla.server.config.synonyms import synonyms, without_listener
+
+OnChange = Callable[[BrokerValues], None]
+Check = Callable[[BrokerValues, BrokerValues], None]
+ALTERED_AT_A_RESTART: Final = (
+    "listeners",
+    "listener.security.protocol.map",
+    "group.consumer.assignment.interval.ms",
+    "group.share.assignment.interval.ms",
+)
+"""Kafka can change these while a broker runs. Ottla reads them only at the start."""
+
+
+class BrokerConfigs:
+    """The layers of a broker's configuration, and the resulting values."""
+
+    def __init__(self, static: Mapping[str, str]) -> None:
+        self.static = static
+        self.dynamic_broker: Mapping[str, str] = {}
+        self.dynamic_default: Mapping[str, str] = {}
+        self.values = BrokerValues(static)
+        self._followers: list[OnChange] = []
+        self._checks: list[Check] = []
+
+    def add_check(self, check: Check) -> None:
+        """Call `check` with the old and the new values before each alteration. It raises ConfigException."""
+        self._checks.append(check)
+
+    def follow(self, on_change: OnChange) -> None:
+        """Call `on_change` with the current values, and again after each change."""
+        self._followers.append(on_change)
+        on_change(self.values)
+
+    def update_broker(self, properties: Mapping[str, str]) -> list[str]:
+        """Replace the dynamic configuration of this broker. Return a message for each ignored part."""
+        self.dynamic_broker, ignored = usable(properties, per_broker=True)
+        return ignored + self._apply()
+
+    def update_default(self, properties: Mapping[str, str]) -> list[str]:
+        """Replace the dynamic default of all brokers. Return a message for each ignored part."""
+        self.dynamic_default, ignored = usable(properties, per_broker=False)
+        return ignored + self._apply()
+
+    def check(self, properties: Mapping[str, str], *, per_broker: bool) -> None:
+        """Validate a new dynamic configuration of this broker or of all brokers. Raises ConfigException."""
+        check_dynamic(properties, per_broker=per_broker)
+        broker = properties if per_broker else self.dynamic_broker
+        default = self.dynamic_default if per_broker else properties
+        values = self._checked(merged(self.static, default, broker))
+        check_supported(properties)
+        for check in self._checks:
+            check(self.values, values)
+        for name in ALTERED_AT_A_RESTART:
+            if values.value(name) != self.values.value(name):
+                raise ConfigException(
+                    f"{name} can't be altered while the broker runs. Change it at a restart."
+                )
+
+    def _apply(self) -> list[str]:
+        try:
+            values = self._checked(merged(self.static, self.dynamic_default, self.dynamic_broker))
+        except ConfigException as error:
+            return [f"The altered configuration can't be applied: {error}"]
+        if values.given != self.values.given:
+            self.values = values
+            for follower in self._followers:
+                follower(values)
+        return []
+
+    def _checked(self, properties: Mapping[str, str]) -> BrokerValues:
+        BROKER.check(properties)
+        values = BrokerValues(properties)
+        try:
+            check_values(values, read_listeners(values))
+        except RequirementFailed as error:
+            raise ConfigException(f"requirement failed: {error}") from None
+        check_change(self.values, values)
+        return values
+
+
+def merged(
+    static: Mapping[str, str], default: Mapping[str, str], broker: Mapping[str, str]
+) -> dict[str, str]:
+    """Merge the layers. A key also replaces its synonyms in lower layers."""
+    properties = dict(static)
+    for layer in (default, broker):
+        for name, value in layer.items():
+            for synonym in synonyms(name, with_listener_base=False):
+                properties.pop(synonym, None)
+            properties[name] = value
+    return properties
+
+
+def usable(properties: Mapping[str, str], *, per_broker: bool) -> tuple[dict[str, str], list[str]]:
+    """Return the valid part of a stored dynamic configuration, and messages about the rest."""
+    found, ignored = dict(properties), list[str]()
+
+    def drop(names: list[str], reason: str) -> None:
+        for name in names:
+            found.pop(name)
+        if names:
+            ignored.append(f"{reason}: [{', '.join(names)}]")
+
+    kind = "broker" if per_broker else "default cluster"
+    drop(
+        [name for name, value in found.items() if not _is_valid(name, value)],
+        f"Dynamic {kind} config contains invalid values that will be ignored in",
+    )
+    drop(not_dynamic(found), "Non-dynamic configs will be ignored")
+    drop(
+        security_of_all_listeners(found),
+        "Security configs can be dynamically updated only using listener prefix, base configs will be "
+        "ignored",
+    )
+    if not per_broker:
+        drop(only_per_broker(found), "Per-broker configs defined at default cluster level will be ignored")
+    return found, ignored
+
+
+def _is_valid(name: str, value: str) -> bool:
+    if without_listener(name) not in DYNAMIC_BROKER:
+        return True
+    try:
+        check_types({name: value})
+    except ConfigException:
+        return False
+    return True

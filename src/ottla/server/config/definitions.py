@@ -1,0 +1,106 @@
+"""Definitions of configuration keys (`ConfigDef`)."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from ottla.protocol.config_exception import ConfigException, invalid
+from ottla.server.config import authorizer_keys, kafka_definitions, own_definitions
+from ottla.server.config.kafka_definitions import INTERNAL, REQUIRED, Row
+from ottla.server.config.validators import ensure_valid
+from ottla.server.config.value_types import Value, parse_type
+
+TOPOLOGY_DESCRIPTIONS: Final = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
+_CLASSES: Final = {"group.streams.topology.description.plugin.class": TOPOLOGY_DESCRIPTIONS}
+"""Java classes of which Ottla has an implementation, besides the defaults."""
+
+
+class ConfigKey(NamedTuple):
+    """A configuration key, from the generated tables."""
+
+    name: str
+    type: str
+    default: str | None
+    importance: str
+    validator: tuple[Any, ...] | None
+    update_mode: str
+    """`read-only`, `per-broker` or `cluster-wide`."""
+
+    @property
+    def is_sensitive(self) -> bool:
+        return self.type == "PASSWORD"
+
+    @property
+    def is_internal(self) -> bool:
+        return self.name in INTERNAL
+
+    @property
+    def is_required(self) -> bool:
+        return self.name in REQUIRED
+
+    def parse(self, text: str, *, drop_duplicates: bool = True) -> Value:
+        """Parse and validate a value. Raises ConfigException.
+
+        For Java classes only Kafka's default is valid, or the one in `_CLASSES`. Duplicates in a list are an
+        error unless `drop_duplicates` is set.
+        """
+        value = parse_type(self.name, text, self.type)
+        if self.type == "CLASS" and value not in (self.default, _CLASSES.get(self.name)):
+            raise invalid(self.name, text, f"Class {text} could not be found.")
+        is_checked = self.validator is not None and self.validator[0] == "list"
+        if isinstance(value, tuple) and is_checked and drop_duplicates:
+            value = tuple(dict.fromkeys(value))
+        ensure_valid(self.validator, self.name, value)
+        return value
+
+    def default_value(self) -> Value:
+        return None if self.default is None else parse_type(self.name, self.default, self.type)
+
+
+class Definitions:
+    """All keys of a resource type, in the order of Kafka's definitions."""
+
+    def __init__(self, *tables: tuple[Row, ...]) -> None:
+        self._rows = {row[0]: row for table in tables for row in table}
+
+    def __iter__(self) -> Iterator[ConfigKey]:
+        return (ConfigKey(*row) for row in self._rows.values())
+
+    def __len__(self) -> int:
+        return len(self._rows)
+
+    def __contains__(self, name: str) -> bool:
+        return name in self._rows
+
+    def __getitem__(self, name: str) -> ConfigKey:
+        return ConfigKey(*self._rows[name])
+
+    def get(self, name: str) -> ConfigKey | None:
+        row = self._rows.get(name)
+        return None if row is None else ConfigKey(*row)
+
+    def names(self) -> list[str]:
+        return list(self._rows)
+
+    def check(self, properties: Mapping[str, str], *, drop_duplicates: bool = True) -> None:
+        """Raise ConfigException for the first invalid or missing key, in the order of definition."""
+        for name, row in self._rows.items():
+            if name in properties:
+                ConfigKey(*row).parse(properties[name], drop_duplicates=drop_duplicates)
+            elif name in REQUIRED:
+                raise ConfigException(f'Missing required configuration "{name}" which has no default value.')
+
+
+BROKER: Final = Definitions(kafka_definitions.BROKER)
+"""Kafka's keys in server.properties."""
+OWN_BROKER: Final = Definitions(own_definitions.BROKER)
+"""Additional keys of Ottla in server.properties."""
+AUTHORIZER: Final = Definitions(authorizer_keys.ROWS)
+"""Keys that only the authorizer reads."""
+DYNAMIC_BROKER: Final = Definitions(
+    kafka_definitions.BROKER_QUOTAS,
+    tuple(row for row in kafka_definitions.BROKER if row[5] != "read-only"),
+)
+"""Keys that can be changed while a broker runs. Three of them are quotas that cannot be set in the file."""
+TOPIC: Final = Definitions(kafka_definitions.TOPIC)
+GROUP: Final = Definitions(kafka_definitions.GROUP)
+CLIENT_METRICS: Final = Definitions(kafka_definitions.CLIENT_METRICS)

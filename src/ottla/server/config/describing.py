@@ -1,0 +1,183 @@
+"""Describes configurations for DescribeConfigs: values, sources and synonyms (`ConfigHelper`)."""
+
+from collections.abc import Callable, Mapping
+from enum import IntEnum
+from typing import NamedTuple
+
+from ottla.protocol.java_order import hash_order
+from ottla.server.config.broker_configs import BrokerConfigs
+from ottla.server.config.definitions import (
+    BROKER,
+    CLIENT_METRICS,
+    DYNAMIC_BROKER,
+    GROUP,
+    TOPIC,
+    ConfigKey,
+    Definitions,
+)
+from ottla.server.config.group_rules import group_defaults
+from ottla.server.config.kafka_definitions import GROUP_SYNONYMS, TOPIC_SYNONYMS
+from ottla.server.config.synonyms import synonyms
+from ottla.server.config.topic_defaults import topic_defaults
+from ottla.server.config.value_types import value_text
+
+
+class ConfigSource(IntEnum):
+    """The layer that a value comes from, with its number in DescribeConfigs."""
+
+    TOPIC = 1
+    DYNAMIC_BROKER = 2
+    DYNAMIC_DEFAULT_BROKER = 3
+    STATIC_BROKER = 4
+    DEFAULT = 5
+    DYNAMIC_BROKER_LOGGER = 6
+    CLIENT_METRICS = 7
+    GROUP = 8
+
+
+class Synonym(NamedTuple):
+    """A value of the same setting in a lower layer or under another name."""
+
+    name: str
+    value: str | None
+    source: ConfigSource
+
+
+class DescribedConfig(NamedTuple):
+    """A described key. Sensitive values are None."""
+
+    name: str
+    value: str | None
+    source: ConfigSource
+    is_sensitive: bool
+    is_read_only: bool
+    type: str | None
+    """None for an unknown key, whose value is treated as sensitive."""
+    synonyms: tuple[Synonym, ...]
+
+
+def describe_broker(configs: BrokerConfigs) -> list[DescribedConfig]:
+    """Describe the whole configuration of this broker."""
+    shown = _listed(BROKER, configs.values.given)
+    return [_broker_entry(configs, name, _broker_value(configs, name), all_layers=True) for name in shown]
+
+
+def describe_all_brokers(configs: BrokerConfigs) -> list[DescribedConfig]:
+    """Describe the dynamic default of all brokers."""
+    altered = configs.dynamic_default
+    return [_broker_entry(configs, name, altered[name], all_layers=False) for name in hash_order(altered)]
+
+
+def describe_topic(configs: BrokerConfigs, overrides: Mapping[str, str]) -> list[DescribedConfig]:
+    def of_broker(name: str) -> tuple[Synonym, ...]:
+        names = TOPIC_SYNONYMS.get(name)
+        return () if names is None else _layers(configs, names[0][0])
+
+    defaults = topic_defaults(configs.values)
+    return _with_overrides(TOPIC, defaults, overrides, ConfigSource.TOPIC, of_broker)
+
+
+def describe_group(configs: BrokerConfigs, overrides: Mapping[str, str]) -> list[DescribedConfig]:
+    def of_broker(name: str) -> tuple[Synonym, ...]:
+        broker_name = GROUP_SYNONYMS.get(name)
+        if broker_name is not None:
+            return _layers(configs, broker_name)
+        key = GROUP.get(name)
+        if key is None or key.default is None:
+            return ()
+        return (Synonym(name, key.default, ConfigSource.DEFAULT),)
+
+    defaults = group_defaults(configs.values)
+    return _with_overrides(GROUP, defaults, overrides, ConfigSource.GROUP, of_broker)
+
+
+def describe_client_metrics(overrides: Mapping[str, str]) -> list[DescribedConfig]:
+    return _with_overrides(CLIENT_METRICS, {}, overrides, ConfigSource.CLIENT_METRICS, lambda name: ())
+
+
+def _with_overrides(
+    definitions: Definitions,
+    defaults: Mapping[str, str],
+    overrides: Mapping[str, str],
+    source: ConfigSource,
+    below: Callable[[str], tuple[Synonym, ...]],
+) -> list[DescribedConfig]:
+    values = {**defaults, **overrides}
+    found = []
+    for name in _listed(definitions, overrides):
+        key = definitions.get(name)
+        hidden = key is None or key.is_sensitive
+        value = None if key is None or hidden else _shown(key, values.get(name))
+        layers = below(name)
+        if name in overrides:
+            layers = (Synonym(name, value, source), *layers)
+        first = layers[0].source if layers else ConfigSource.DEFAULT
+        type_ = None if key is None else key.type
+        found.append(DescribedConfig(name, value, first, hidden, False, type_, layers))
+    return found
+
+
+def _listed(definitions: Definitions, given: Mapping[str, str]) -> list[str]:
+    """Return names in Kafka's order: given names without a public definition, then all public definitions."""
+    public = [key.name for key in definitions if not key.is_internal]
+    others = [name for name in given if name not in public]
+    return hash_order(others) + hash_order(public)
+
+
+def _shown(key: ConfigKey, text: str | None) -> str | None:
+    return key.default if text is None else value_text(key.parse(text))
+
+
+def _broker_value(configs: BrokerConfigs, name: str) -> str | None:
+    if name in BROKER:
+        return value_text(configs.values.value(name))
+    return configs.values.given.get(name)
+
+
+def _broker_entry(
+    configs: BrokerConfigs, name: str, value: str | None, *, all_layers: bool
+) -> DescribedConfig:
+    type_ = _broker_type(name)
+    hidden = _is_hidden(type_)
+    layers = _layers(configs, name)
+    if not all_layers:
+        layers = tuple(each for each in layers if each.source is ConfigSource.DYNAMIC_DEFAULT_BROKER)
+    source = layers[0].source if layers else ConfigSource.DEFAULT
+    read_only = name not in DYNAMIC_BROKER
+    return DescribedConfig(name, None if hidden else value, source, hidden, read_only, type_, layers)
+
+
+def _broker_type(name: str) -> str | None:
+    """Return the type of a key, or None. A listener's own key has the type of the key for all listeners."""
+    for candidate in (name, *synonyms(name, with_listener_base=True)):
+        key = BROKER.get(candidate) or DYNAMIC_BROKER.get(candidate)
+        if key is not None:
+            return key.type
+    return None
+
+
+def _is_hidden(type_: str | None) -> bool:
+    return type_ is None or type_ == "PASSWORD"
+
+
+def _layers(configs: BrokerConfigs, name: str) -> tuple[Synonym, ...]:
+    """Return the values of `name` and its synonyms in all layers, highest priority first."""
+    hidden = _is_hidden(_broker_type(name))
+    names = synonyms(name, with_listener_base=True)
+    layers = (
+        (configs.dynamic_broker, ConfigSource.DYNAMIC_BROKER),
+        (configs.dynamic_default, ConfigSource.DYNAMIC_DEFAULT_BROKER),
+        (configs.static, ConfigSource.STATIC_BROKER),
+    )
+    found = [
+        Synonym(each, None if hidden else layer[each], source)
+        for layer, source in layers
+        for each in names
+        if each in layer
+    ]
+    for each in names:
+        key = BROKER.get(each)
+        if key is not None and key.default is not None:
+            found.append(Synonym(each, None if hidden else key.default, ConfigSource.DEFAULT))
+    first = next((index for index, each in enumerate(found) if each.name == name), len(found))
+    return tuple(found[first:])

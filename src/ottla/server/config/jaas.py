@@ -1,0 +1,108 @@
+"""Parses `sasl.jaas.config`, which has one login module: `CLASS required KEY="VALUE" …;` (`JaasConfig`)."""
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.listener_values import mechanism_text
+
+_TOKEN = re.compile(
+    r"""(?P<space>\s+|//[^\n]*|/\*.*?\*/)|"(?P<double>(?:\\.|[^"\\])*)"|'(?P<single>(?:\\.|[^'\\])*)'"""
+    r"""|(?P<word>[\w$.+-]+)|(?P<symbol>.)""",
+    re.DOTALL,
+)
+_ESCAPED = re.compile(r"\\(.)", re.DOTALL)
+_FLAGS = ("REQUIRED", "REQUISITE", "SUFFICIENT", "OPTIONAL")
+_Token = tuple[str, bool]
+"""Text, and whether it is a symbol such as `;`."""
+_END, _EQUALS, _OPEN, _CLOSE = (";", True), ("=", True), ("{", True), ("}", True)
+
+
+class LoginModule(NamedTuple):
+    """A login module. `repr()` hides its options, because they contain passwords."""
+
+    name: str
+    """Java class."""
+    options: Mapping[str, str]
+
+    @property
+    def text(self) -> str:
+        """The module as `parse_jaas` reads it."""
+        options = [f'{key}="{_quoted(value)}"' for key, value in self.options.items()]
+        return " ".join([self.name, "required", *options]) + ";"
+
+    def __repr__(self) -> str:
+        return f"LoginModule({self.name}, [hidden])"
+
+
+def login_module(mechanism: str, listener: str, values: BrokerValues) -> LoginModule:
+    """Return the login module of a listener and mechanism. Raises ConfigException."""
+    text = mechanism_text(values, mechanism, "sasl.jaas.config")
+    if text is None:
+        key = f"listener.name.{listener.lower()}.{mechanism.lower()}.sasl.jaas.config"
+        raise ConfigException(f"{key} is missing.")
+    return parse_jaas(text)
+
+
+def parse_jaas(text: str) -> LoginModule:
+    """Return the login module in `text`. Raises ConfigException, which contains no passwords."""
+    tokens = _tokens(text)
+    modules = [_module(name, tokens) for name, _ in tokens]
+    if not modules:
+        raise ConfigException("Login module not specified in JAAS config")
+    if len(modules) > 1:
+        raise ConfigException(
+            f"JAAS config property contains {len(modules)} login modules, should be 1 module"
+        )
+    return modules[0]
+
+
+def parse_jaas_file(text: str) -> dict[str, list[LoginModule]]:
+    """Return the login modules of a JAAS file, by section. Raises ConfigException."""
+    tokens, sections = _tokens(text), dict[str, list[LoginModule]]()
+    for section, _ in tokens:
+        if next(tokens, _END) != _OPEN:
+            raise ConfigException(f"The section {section} of the JAAS file does not begin with {{")
+        modules = sections[section] = []
+        for token in tokens:
+            if token == _CLOSE:
+                break
+            modules.append(_module(token[0], tokens))
+        else:
+            raise ConfigException(f"The section {section} of the JAAS file does not end with }}")
+        next(tokens, _END)  # a semicolon
+    return sections
+
+
+def _quoted(value: str) -> str:
+    return value.replace("\\", "\\\\").replace('"', '\\"')
+
+
+def _module(name: str, tokens: Iterator[_Token]) -> LoginModule:
+    """Read the tokens of one module after its name."""
+    flag, _ = next(tokens, ("", True))
+    if not flag:
+        raise ConfigException("Login module control flag not specified in JAAS config")
+    if flag.upper() not in _FLAGS:
+        raise ConfigException(f"Invalid login module control flag '{flag}' in JAAS config")
+    options: dict[str, str] = {}
+    for token in tokens:
+        if token == _END:
+            return LoginModule(name, options)
+        key, equals, (value, is_symbol) = token[0], next(tokens, _END), next(tokens, _END)
+        if equals != _EQUALS or is_symbol:
+            raise ConfigException(f"Value not specified for key '{key}' in JAAS config")
+        options[key] = value
+    raise ConfigException("JAAS config entry not terminated by semi-colon")
+
+
+def _tokens(text: str) -> Iterator[_Token]:
+    for found in _TOKEN.finditer(text):
+        kind = found.lastgroup
+        assert kind is not None, "each alternative has a name"
+        if kind in ("double", "single"):
+            yield _ESCAPED.sub(r"\1", found[kind]), False
+        elif kind != "space":
+            yield found[kind], kind == "symbol"

@@ -1,0 +1,17 @@
+"""The configuration of one listener (`AbstractConfig.valuesWithPrefixOverride`)."""
+
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.synonyms import OF_OAUTHBEARER
+
+
+def listener_values(values: BrokerValues, listener: str) -> BrokerValues:
+    """Return the values in which keys like `listener.name.NAME.ssl.client.auth` replace the general ones."""
+    prefix, given = f"listener.name.{listener.lower()}.", values.given
+    own = {name.removeprefix(prefix): value for name, value in given.items() if name.startswith(prefix)}
+    own |= {name.partition(".")[2]: value for name, value in own.items() if name.startswith(OF_OAUTHBEARER)}
+    return BrokerValues({**given, **own}) if own else values
+
+
+def mechanism_text(values: BrokerValues, mechanism: str, name: str) -> str | None:
+    """Return a value that is set for one SASL mechanism, such as `scram-sha-256.sasl.jaas.config`."""
+    return values.given.get(f"{mechanism.lower()}.{name}")

@@ -1,0 +1,76 @@
+"""Find configuration keys that Ottla does not support, and those that it ignores."""
+
+from collections.abc import Iterator, Mapping
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.definitions import AUTHORIZER, BROKER
+from ottla.server.config.misspelt import unknown_names
+from ottla.server.config.support import BROKER_IGNORED, BROKER_UNSUPPORTED
+from ottla.server.config.synonyms import without_listener
+from ottla.server.config.value_types import parse_type
+
+_OF_LISTENERS = ("ssl.", "sasl.", "connections.max.reauth.ms")
+"""Keys that may be set for one listener, as `listener.name.NAME.KEY`."""
+_KAFKA_PACKAGE = "org.apache.kafka.common.security"
+_BUILT_IN_CLASSES = {
+    "gssapi.sasl.login.class": ("kerberos.KerberosLogin",),
+    "oauthbearer.sasl.login.callback.handler.class": (
+        "oauthbearer.OAuthBearerLoginCallbackHandler",
+        "oauthbearer.secured.OAuthBearerLoginCallbackHandler",
+    ),
+    "oauthbearer.sasl.oauthbearer.jwt.retriever.class": (
+        "oauthbearer.ClientCredentialsJwtRetriever",
+        "oauthbearer.FileJwtRetriever",
+    ),
+    "oauthbearer.sasl.oauthbearer.jwt.validator.class": ("oauthbearer.BrokerJwtValidator",),
+    "oauthbearer.sasl.server.callback.handler.class": (
+        "oauthbearer.OAuthBearerValidatorCallbackHandler",
+        "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+    ),
+    "plain.sasl.server.callback.handler.class": ("plain.internals.PlainServerCallbackHandler",),
+}
+"""Classes of `_KAFKA_PACKAGE` that do what Ottla always does, by mechanism and key."""
+
+
+def check_supported(properties: Mapping[str, str]) -> None:
+    """Raise ConfigException for the first key of an unsupported feature whose value is not the default."""
+    unsupported = {name: reason for reason, names in BROKER_UNSUPPORTED.items() for name in names}
+    for given, value in properties.items():
+        name = without_listener(given)
+        key = _without_mechanism(name)
+        if key in unsupported and not _is_default(key, value) and not _is_built_in(name, value):
+            raise ConfigException(
+                f"{given} can't be set: {unsupported[key]}. Remove it, or leave it at its default."
+            )
+        if given != name and name in BROKER and not name.startswith(_OF_LISTENERS):
+            raise ConfigException(
+                f"{given} can't be set: single listeners can't have their own {name} yet. Remove it."
+            )
+
+
+def _without_mechanism(name: str) -> str:
+    """Return a key such as `plain.sasl.login.class` without its SASL mechanism."""
+    key = name.partition(".")[2]
+    return key if key.startswith("sasl.") else name
+
+
+def _is_default(key: str, value: str) -> bool:
+    return parse_type(key, value, BROKER[key].type) == BROKER[key].default_value()
+
+
+def _is_built_in(name: str, value: str) -> bool:
+    return any(value.strip() == f"{_KAFKA_PACKAGE}.{each}" for each in _BUILT_IN_CLASSES.get(name, ()))
+
+
+def ignored_keys(properties: Mapping[str, str]) -> Iterator[tuple[list[str], str]]:
+    """Yield the given keys that have no effect, by reason. Keys that Kafka does not have come last."""
+    for reason, names in BROKER_IGNORED.items():
+        found = [name for name in names if name in properties]
+        if found:
+            yield found, reason
+    unused = [name for name in AUTHORIZER.names() if name in properties]
+    if unused and not properties.get("authorizer.class.name"):
+        yield unused, "authorizer.class.name is not set, so all clients may do everything"
+    for name, meant in unknown_names(properties).items():
+        reason = "Kafka 4.4 knows no such configuration"
+        yield [name], reason if meant is None else f"{reason} (did you mean {meant}?)"

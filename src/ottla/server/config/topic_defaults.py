@@ -1,0 +1,34 @@
+"""The defaults for topics in a broker's configuration (`extractLogConfigMap`)."""
+
+from collections.abc import Mapping
+
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
+from ottla.server.config.value_types import value_text
+
+
+def topic_defaults(values: BrokerValues) -> dict[str, str]:
+    """Return the topic configurations that the broker's configuration sets, by topic key."""
+    defaults = {}
+    for topic_name in TOPIC_SYNONYMS:
+        found = given_synonym(topic_name, values.given)
+        if found is not None:
+            defaults[topic_name] = in_topic_units(values, *found)
+    return defaults
+
+
+def given_synonym(topic_name: str, given: Mapping[str, str]) -> tuple[str, int] | None:
+    """Return the broker's key that sets the default of a topic key, and the factor of its unit."""
+    for name, factor in TOPIC_SYNONYMS.get(topic_name, ()):
+        if name in given:
+            return name, factor
+    return None
+
+
+def in_topic_units(values: BrokerValues, name: str, factor: int) -> str:
+    """Convert a broker's value to the topic's unit. An unlimited retention is -1."""
+    if name.startswith("log.retention.") and factor * values.number(name) < 0:
+        return "-1"
+    if factor != 1:
+        return str(values.number(name) * factor)
+    return value_text(values.value(name)) or ""

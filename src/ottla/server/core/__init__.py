@@ -1,0 +1,1 @@
+"""The decisions of brokers and controllers, without I/O."""

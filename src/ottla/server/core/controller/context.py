@@ -1,0 +1,61 @@
+"""The context of the controller's decisions, and helpers that several of them share."""
+
+from typing import Final
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import Ticket
+from ottla.protocol.now import Now
+from ottla.protocol.ports import Entropy
+from ottla.server.core.controller.sessions import Soft
+from ottla.server.core.controller.settings import ControllerConfig
+from ottla.server.core.controller.state import ControllerState
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.core.state_machine.decision import Context
+
+RECORDS_MAX: Final = 10_000
+"""Limit for the records that one client request causes (`MAX_RECORDS_PER_USER_OP`)."""
+
+
+class ControllerContext(Context[MetadataRecord, Soft]):
+    """The input of a decision (state, time, randomness and configuration), and its results."""
+
+    __slots__ = ("config", "entropy", "state")
+
+    def __init__(
+        self,
+        state: ControllerState,
+        soft: Soft,
+        ticket: Ticket,
+        now: Now,
+        entropy: Entropy,
+        config: ControllerConfig,
+    ) -> None:
+        super().__init__(soft, ticket, now)
+        self.state, self.entropy, self.config = state, entropy, config
+
+    @property
+    def image(self) -> MetadataImage:
+        return self.state.image
+
+    @property
+    def level(self) -> int:
+        """The finalized metadata.version."""
+        return self.state.image.metadata_version
+
+
+def bounded(records: list[MetadataRecord]) -> list[MetadataRecord]:
+    """Return `records`. Raises ApiError if there are more than one client request may cause."""
+    if len(records) > RECORDS_MAX:
+        raise excessive()
+    return records
+
+
+def excessive() -> ApiError:
+    """Return the error for a client request that would cause too many records."""
+    return ApiError(ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
+
+
+def message_of(error: ApiError) -> str | None:
+    """Return the message for a result: None if it only repeats the code (`ApiError.fromThrowable`)."""
+    return None if error.message == error.code.text else error.message

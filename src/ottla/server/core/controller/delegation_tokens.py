@@ -1,0 +1,152 @@
+"""CreateDelegationToken (38), RenewDelegationToken (39) and ExpireDelegationToken (40), by KIP-48.
+
+See `DelegationTokenControlManager`. `periodic.py` removes expired tokens.
+"""
+
+from typing import Final, NamedTuple
+
+from ottla.protocol.authorization import ANONYMOUS, Principal
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.uuid import uuid_text
+from ottla.protocol.wire.messages.create_delegation_token_request import CreateDelegationTokenRequest
+from ottla.protocol.wire.messages.create_delegation_token_response import CreateDelegationTokenResponse
+from ottla.protocol.wire.messages.expire_delegation_token_request import ExpireDelegationTokenRequest
+from ottla.protocol.wire.messages.expire_delegation_token_response import ExpireDelegationTokenResponse
+from ottla.protocol.wire.messages.remove_delegation_token_record import RemoveDelegationTokenRecord
+from ottla.protocol.wire.messages.renew_delegation_token_request import RenewDelegationTokenRequest
+from ottla.protocol.wire.messages.renew_delegation_token_response import RenewDelegationTokenResponse
+from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.delegation_tokens import DelegationToken, TokenSecret, record_of
+from ottla.server.core.metadata.record import MetadataRecord
+
+REQUESTER_SINCE_VERSION: Final = 3
+"""Earlier versions of responses do not contain who requested a token."""
+
+
+class CreateDelegationToken(NamedTuple):
+    """Create a token, with which its owner can log in."""
+
+    request: CreateDelegationTokenRequest
+    owner: Principal
+    requester: Principal
+    version: int
+    """Version of the request, on which the fields of the response depend."""
+
+    def decide(self, context: ControllerContext) -> CreateDelegationTokenResponse:
+        try:
+            secret = _secret(context)
+        except ApiError as error:
+            return _created(error.code, self.owner, self.requester, self.version)
+        now_ms, config = context.now.wall_ms, context.config
+        lifetime_ms = _limited(self.request.max_lifetime_ms, config.delegation_token_max_lifetime_ms)
+        token = DelegationToken(
+            token_id=uuid_text(context.entropy.uuid()),
+            owner=str(self.owner),
+            requester=str(self.requester),
+            renewers=tuple(f"{each.principal_type}:{each.principal_name}" for each in self.request.renewers),
+            issue_ms=now_ms,
+            max_ms=now_ms + lifetime_ms,
+            expiry_ms=now_ms + min(lifetime_ms, config.delegation_token_expiry_time_ms),
+        )
+        context.write(MetadataRecord(record_of(token), 0))
+        response = _created(ErrorCode.NONE, self.owner, self.requester, self.version)
+        response.issue_timestamp_ms, response.max_timestamp_ms = token.issue_ms, token.max_ms
+        response.expiry_timestamp_ms, response.token_id = token.expiry_ms, token.token_id
+        response.hmac = secret.hmac_of(token.token_id)
+        return response
+
+    def refused(self, error: ApiError) -> CreateDelegationTokenResponse:
+        return no_token(error.code, ANONYMOUS, ANONYMOUS, self.version)
+
+
+class RenewDelegationToken(NamedTuple):
+    """Extend the time in which a token can be used, up to its maximum lifetime."""
+
+    request: RenewDelegationTokenRequest
+    requester: Principal
+
+    def decide(self, context: ControllerContext) -> RenewDelegationTokenResponse:
+        token = _find(self.request.hmac, context)
+        _check_not_expired(token, context)
+        _check_renewer(token, self.requester)
+        period_ms = _limited(self.request.renew_period_ms, context.config.delegation_token_expiry_time_ms)
+        expiry_ms = min(token.max_ms, context.now.wall_ms + period_ms)
+        context.write(MetadataRecord(record_of(token._replace(expiry_ms=expiry_ms)), 0))
+        return RenewDelegationTokenResponse(expiry_timestamp_ms=expiry_ms)
+
+    def refused(self, error: ApiError) -> RenewDelegationTokenResponse:
+        return RenewDelegationTokenResponse(error_code=error.code)
+
+
+class ExpireDelegationToken(NamedTuple):
+    """Change when a token expires. A negative time means now."""
+
+    request: ExpireDelegationTokenRequest
+    requester: Principal
+
+    def decide(self, context: ControllerContext) -> ExpireDelegationTokenResponse:
+        token, now_ms = _find(self.request.hmac, context), context.now.wall_ms
+        _check_renewer(token, self.requester)
+        if self.request.expiry_time_period_ms < 0:
+            context.write(MetadataRecord(RemoveDelegationTokenRecord(token_id=token.token_id), 0))
+            return ExpireDelegationTokenResponse(expiry_timestamp_ms=now_ms)
+        _check_not_expired(token, context)
+        expiry_ms = min(token.max_ms, now_ms + self.request.expiry_time_period_ms)
+        context.write(MetadataRecord(record_of(token._replace(expiry_ms=expiry_ms)), 0))
+        return ExpireDelegationTokenResponse(expiry_timestamp_ms=expiry_ms)
+
+    def refused(self, error: ApiError) -> ExpireDelegationTokenResponse:
+        return ExpireDelegationTokenResponse(error_code=error.code)
+
+
+def no_token(
+    code: ErrorCode, owner: Principal, requester: Principal, version: int
+) -> CreateDelegationTokenResponse:
+    """Return the response to a request for a token that was refused before the controller decided."""
+    response = _created(code, owner, requester, version)
+    response.issue_timestamp_ms = response.expiry_timestamp_ms = response.max_timestamp_ms = -1
+    return response
+
+
+def _created(
+    code: ErrorCode, owner: Principal, requester: Principal, version: int
+) -> CreateDelegationTokenResponse:
+    response = CreateDelegationTokenResponse(
+        error_code=code, principal_type=owner.type, principal_name=owner.name
+    )
+    if version >= REQUESTER_SINCE_VERSION:
+        response.token_requester_principal_type = requester.type
+        response.token_requester_principal_name = requester.name
+    return response
+
+
+def _secret(context: ControllerContext) -> TokenSecret:
+    """Return the secret of the cluster. Raises ApiError if it has no delegation tokens."""
+    if context.config.token_secret is None:
+        raise ApiError(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
+    if context.level < metadata_version.DELEGATION_TOKENS:
+        raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
+    return context.config.token_secret
+
+
+def _find(token_hmac: bytes, context: ControllerContext) -> DelegationToken:
+    token = _secret(context).find(token_hmac, context.image.delegation_tokens)
+    if token is None:
+        raise ApiError(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
+    return token
+
+
+def _check_not_expired(token: DelegationToken, context: ControllerContext) -> None:
+    if min(token.expiry_ms, token.max_ms) < context.now.wall_ms:
+        raise ApiError(ErrorCode.DELEGATION_TOKEN_EXPIRED)
+
+
+def _check_renewer(token: DelegationToken, requester: Principal) -> None:
+    if str(requester) not in (token.owner, *token.renewers):
+        raise ApiError(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH)
+
+
+def _limited(requested_ms: int, limit_ms: int) -> int:
+    """Return the requested time, if there is one, up to the limit."""
+    return min(requested_ms, limit_ms) if requested_ms > 0 else limit_ms

@@ -1,0 +1,131 @@
+"""DeleteTopics (20): delete topics by name or id, with their partitions and configurations."""
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ottla.protocol.authorization import Authorize, Operation, Resource, ResourceType, allow_all
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.uuid import ZERO, Uuid
+from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
+from ottla.protocol.wire.messages.delete_topics_response import DeletableTopicResult, DeleteTopicsResponse
+from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
+from ottla.server.core.controller.context import ControllerContext, bounded
+from ottla.server.core.controller.mutation_quota import Charge, no_quota
+from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.core.metadata.topics import Topic
+
+
+class DeleteTopics(NamedTuple):
+    """Delete the topics of `request`, independently of each other."""
+
+    request: DeleteTopicsRequest
+    version: int
+    authorize: Authorize = allow_all
+    charge: Charge = no_quota
+
+    def decide(self, context: ControllerContext) -> DeleteTopicsResponse:
+        if not context.config.delete_topic_enable:
+            raise self._disabled()
+        found: dict[Uuid, Topic] = {}
+        results = list(self._resolve(context, found))
+        records = []
+        for topic in found.values():
+            try:
+                self.charge(len(topic.partitions))
+            except ApiError as refusal:
+                results.append(_failed(topic.name, topic.id, refusal.code))
+            else:
+                records.append(MetadataRecord(RemoveTopicRecord(topic_id=topic.id), 0))
+                results.append(DeletableTopicResult(name=topic.name, topic_id=topic.id))
+        context.write(*bounded(records))
+        return DeleteTopicsResponse(responses=results)
+
+    def refused(self, error: ApiError) -> DeleteTopicsResponse:
+        named: list[tuple[str | None, Uuid]] = [(name, ZERO) for name in self.request.topic_names]
+        named += [(topic.name, Uuid(topic.topic_id)) for topic in self.request.topics]
+        return DeleteTopicsResponse(
+            responses=[
+                DeletableTopicResult(name=name, topic_id=topic_id, error_code=error.code)
+                for name, topic_id in named
+            ]
+        )
+
+    def _disabled(self) -> ApiError:
+        if self.version < 3:
+            return ApiError(ErrorCode.INVALID_REQUEST, "This version does not support topic deletion.")
+        return ApiError(ErrorCode.TOPIC_DELETION_DISABLED)
+
+    def _resolve(
+        self, context: ControllerContext, found: dict[Uuid, Topic]
+    ) -> Iterator[DeletableTopicResult]:
+        """Put topics that can be deleted into `found`, and yield results for the others."""
+        names, ids = Counter(self.request.topic_names), Counter[Uuid]()
+        for requested in self.request.topics:
+            if requested.name is None and requested.topic_id == ZERO:
+                yield _refused(None, ZERO, "Neither topic name nor id were specified.")
+            elif requested.name is not None and requested.topic_id != ZERO:
+                yield _refused(
+                    requested.name,
+                    Uuid(requested.topic_id),
+                    "You may not specify both topic name and topic id.",
+                )
+            elif requested.name is not None:
+                names[requested.name] += 1
+            else:
+                ids[Uuid(requested.topic_id)] += 1
+        yield from self._resolve_ids(context, ids, found)
+        yield from self._resolve_names(context, names, ids, found)
+
+    def _resolve_ids(
+        self, context: ControllerContext, ids: Counter[Uuid], found: dict[Uuid, Topic]
+    ) -> Iterator[DeletableTopicResult]:
+        for topic_id, times in ids.items():
+            if times > 1:
+                yield _refused(None, topic_id, "Duplicate topic id.")
+                continue
+            topic = context.image.topics.by_id(topic_id)
+            if topic is None:
+                yield _failed(None, topic_id, ErrorCode.UNKNOWN_TOPIC_ID)
+                continue
+            may_describe, may_delete = self._permissions(topic.name)
+            if may_delete:
+                found[topic_id] = topic
+            else:
+                name = topic.name if may_describe else None
+                yield _failed(name, topic_id, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+
+    def _resolve_names(
+        self, context: ControllerContext, names: Counter[str], ids: Counter[Uuid], found: dict[Uuid, Topic]
+    ) -> Iterator[DeletableTopicResult]:
+        for name, times in names.items():
+            if times > 1:
+                yield _refused(name, ZERO, "Duplicate topic name.")
+                continue
+            topic = context.image.topics.by_name(name)
+            may_describe, may_delete = self._permissions(name)
+            if may_describe and topic is None:
+                yield _failed(name, ZERO, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+            elif topic is None or not (may_describe and may_delete):
+                yield _failed(name, ZERO, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+            elif topic.id in ids:
+                found.pop(topic.id, None)
+                message = "The provided topic name maps to an ID that was already supplied."
+                yield _refused(name, topic.id, message)
+            else:
+                found[topic.id] = topic
+
+    def _permissions(self, name: str) -> tuple[bool, bool]:
+        """Return whether the client may describe the topic, and whether it may delete it."""
+        topic = Resource(ResourceType.TOPIC, name)
+        return self.authorize(Operation.DESCRIBE, topic), self.authorize(Operation.DELETE, topic)
+
+
+def _failed(name: str | None, topic_id: Uuid, code: ErrorCode) -> DeletableTopicResult:
+    return DeletableTopicResult(name=name, topic_id=topic_id, error_code=code, error_message=code.text)
+
+
+def _refused(name: str | None, topic_id: Uuid, message: str) -> DeletableTopicResult:
+    return DeletableTopicResult(
+        name=name, topic_id=topic_id, error_code=ErrorCode.INVALID_REQUEST, error_message=message
+    )

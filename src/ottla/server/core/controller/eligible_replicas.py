@@ -1,0 +1,31 @@
+"""Preparation for eligible leader replicas (KIP-966, `maybeGenerateElrSafetyRecords`).
+
+They depend on `min.insync.replicas`, so all nodes must use the same value. It is copied from the
+configuration file of the active controller into the log, and overrides of single brokers are removed.
+"""
+
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.wire.messages.config_record import ConfigRecord
+from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.controller.topic_configs import MIN_INSYNC_REPLICAS
+from ottla.server.core.metadata.configs import ALL_BROKERS
+from ottla.server.core.metadata.record import MetadataRecord
+
+
+def agree_on_min_insync_replicas(context: ControllerContext) -> list[MetadataRecord]:
+    """Return the records for this, except those that are already in the log."""
+    configs, records = context.image.configs, list[MetadataRecord]()
+    if configs.get(ALL_BROKERS).get(MIN_INSYNC_REPLICAS) is None:
+        records.append(_value(ALL_BROKERS.name, str(context.config.min_insync_replicas)))
+    for broker in context.image.brokers.sorted():
+        own = configs.get(ConfigResource(ConfigResourceType.BROKER, str(broker.id)))
+        if own.get(MIN_INSYNC_REPLICAS) is not None:
+            records.append(_value(str(broker.id), None))
+    return records
+
+
+def _value(broker: str, value: str | None) -> MetadataRecord:
+    record = ConfigRecord(
+        resource_type=ConfigResourceType.BROKER, resource_name=broker, name=MIN_INSYNC_REPLICAS, value=value
+    )
+    return MetadataRecord(record, 0)

@@ -1,0 +1,87 @@
+"""Changes of leaders and ISRs when a broker joins or leaves (`generateLeaderAndIsrUpdates`)."""
+
+from collections.abc import Callable, Iterable
+from itertools import groupby
+from operator import attrgetter
+
+from ottla.protocol.uuid import UNASSIGNED_DIRECTORY, Uuid
+from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.controller.partition_change import Election, PartitionChangeBuilder
+from ottla.server.core.controller.partition_search import PartitionKey
+from ottla.server.core.controller.reassignment import without
+from ottla.server.core.controller.topic_configs import effective_min_isr, unclean_election_enabled
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.partitions import MIGRATING, NO_LEADER
+from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.core.metadata.topics import Topic
+
+
+def change_of(
+    context: ControllerContext,
+    topic: Topic,
+    partition_id: int,
+    is_active: Callable[[int], bool] | None = None,
+) -> PartitionChangeBuilder:
+    """Return a builder for a change of a partition. `is_active` overrides brokers' states in the image."""
+    image = context.image
+    partition = topic.partitions[partition_id]
+    active = image.brokers.is_active if is_active is None else is_active
+
+    def acceptable(broker_id: int) -> bool:
+        broker, directory = image.brokers.get(broker_id), partition.directory(broker_id)
+        if not active(broker_id) or broker is None or directory is None:
+            return False
+        return broker.has_online_directory(directory)
+
+    return PartitionChangeBuilder(
+        partition,
+        topic.id,
+        partition_id,
+        acceptable=acceptable,
+        level=context.level,
+        min_isr=effective_min_isr(context, topic) if image.features.elr_enabled else None,
+        default_directory=lambda broker_id: default_directory(context, broker_id),
+    )
+
+
+def default_directory(context: ControllerContext, broker_id: int) -> Uuid:
+    """Return the directory for a new replica: the broker's only one, or UNASSIGNED if it must choose."""
+    broker = context.image.brokers.get(broker_id)
+    if context.level < metadata_version.DIRECTORY_ASSIGNMENT:
+        return MIGRATING
+    if broker is None or len(broker.directories) > 1:
+        return UNASSIGNED_DIRECTORY
+    return broker.directories[0] if broker.directories else MIGRATING
+
+
+def leader_and_isr_updates(
+    context: ControllerContext,
+    keys: Iterable[PartitionKey],
+    *,
+    remove: int = NO_LEADER,
+    add: int = NO_LEADER,
+    unclean_shutdown: int = NO_LEADER,
+) -> list[MetadataRecord]:
+    """Return the changes of the partitions `keys` when a broker leaves, joins, or has stopped uncleanly.
+
+    The image still has the broker's old state. So `add` counts as active here, and the others don't.
+    """
+    removed = tuple(each for each in (remove, unclean_shutdown) if each != NO_LEADER)
+
+    def is_active(broker_id: int) -> bool:
+        return broker_id not in removed and (broker_id == add or context.image.brokers.is_active(broker_id))
+
+    records = []
+    for topic_id, of_topic in groupby(keys, attrgetter("topic_id")):
+        topic = context.image.topics.topics[topic_id]
+        election = Election.UNCLEAN if unclean_election_enabled(context, topic.name) else Election.ONLINE
+        for _, partition_id in of_topic:
+            change = change_of(context, topic, partition_id, is_active)
+            change.election = election
+            if unclean_shutdown != NO_LEADER:
+                change.unclean_shutdown = (unclean_shutdown,)
+            change.isr = without(change.partition.isr, removed)
+            record = change.build()
+            if record is not None:
+                records.append(record)
+    return records

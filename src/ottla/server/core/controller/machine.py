@@ -1,0 +1,54 @@
+"""The controller as a replicated state machine. Each command is in the file of its subject."""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import Ticket
+from ottla.protocol.now import Now
+from ottla.protocol.ports import Entropy
+from ottla.server.core.controller.audited_command import AuditedCommand
+from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.controller.sessions import Soft
+from ottla.server.core.controller.settings import ControllerConfig
+from ottla.server.core.controller.state import ControllerState, apply_all
+from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.core.state_machine.decision import Command, Event
+
+
+class ControllerMachine(NamedTuple):
+    """The controller's commands, with their configuration and source of random numbers."""
+
+    entropy: Entropy
+    config: ControllerConfig
+
+    def decide(
+        self,
+        state: ControllerState,
+        soft: Soft,
+        command: Command[ControllerContext, Any] | Event[ControllerContext],
+        ticket: Ticket,
+        now: Now,
+    ) -> ControllerContext:
+        """Run `command`, and return the context with its results."""
+        context = ControllerContext(state, soft, ticket, now, self.entropy, self.config)
+        refusal = context.run(command)
+        if refusal is not None:
+            context.log(_failure(command, refusal))
+        return context
+
+    def apply_all(self, state: ControllerState, records: Sequence[MetadataRecord]) -> ControllerState:
+        return apply_all(state, records)
+
+    def forget(self, soft: Soft, tickets: frozenset[Ticket]) -> Soft:
+        """Return `soft` unchanged. It has no tickets, because every decision responds to its own command."""
+        del tickets
+        return soft
+
+
+def _failure(command: Command[ControllerContext, Any] | Event[ControllerContext], refusal: ApiError) -> str:
+    """Return Kafka's log line with the reason of the error. The response has only the error code."""
+    event = type(command.command if isinstance(command, AuditedCommand) else command).__name__
+    words = refusal.code.name.removesuffix("_EXCEPTION").split("_")
+    exception = "".join(word.capitalize() for word in words) + "Exception"
+    return f"{event[0].lower()}{event[1:]}: event failed with {exception}. Exception message: {refusal}"

@@ -1,0 +1,201 @@
+"""Builds all records that change the leader or the ISR of a partition.
+
+This is Kafka's `PartitionChangeBuilder`, with eligible leader replicas (KIP-966).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from enum import Enum, auto
+from typing import TYPE_CHECKING
+
+from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
+from ottla.server.core.controller.reassignment import Reassignment, Replicas
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.partitions import (
+    NO_LEADER,
+    NO_LEADER_CHANGE,
+    LeaderRecoveryState,
+    PartitionRegistration,
+)
+from ottla.server.core.metadata.record import MetadataRecord
+
+if TYPE_CHECKING:
+    from ottla.protocol.uuid import Uuid
+
+
+class Election(Enum):
+    """Rules for the choice of a leader."""
+
+    ONLINE = auto()
+    """The current leader, otherwise any replica in sync."""
+    PREFERRED = auto()
+    """The first replica, otherwise as ONLINE."""
+    UNCLEAN = auto()
+    """As ONLINE, otherwise any live replica, even if it may lack committed records."""
+
+
+class PartitionChangeBuilder:
+    """Builds one change. Set the attributes that change, then call `build` once."""
+
+    def __init__(
+        self,
+        partition: PartitionRegistration,
+        topic_id: Uuid,
+        partition_id: int,
+        *,
+        acceptable: Callable[[int], bool],
+        level: int,
+        min_isr: int | None,
+        default_directory: Callable[[int], Uuid],
+    ) -> None:
+        """Start with the current state.
+
+        Args:
+            partition: the current state.
+            topic_id: the topic of the partition.
+            partition_id: the index of the partition.
+            acceptable: returns whether a broker may lead: it is active, and its directory is online.
+            level: the metadata.version.
+            min_isr: the number of in-sync replicas for a commit, or None without eligible leader replicas.
+            default_directory: returns the directory for a broker's new replica.
+        """
+        self.partition, self.topic_id, self.partition_id = partition, topic_id, partition_id
+        self.election = Election.ONLINE
+        self.isr, self.replicas = partition.isr, partition.replicas
+        self.removing, self.adding = partition.removing_replicas, partition.adding_replicas
+        self.recovery_state = partition.leader_recovery_state
+        self.directories = dict(zip(partition.replicas, partition.directories, strict=True))
+        self.unclean_shutdown: Replicas = ()
+        self._acceptable, self._default_directory = acceptable, default_directory
+        self._level, self._min_isr, self._elr_enabled = level, min_isr, min_isr is not None
+        self._elr = partition.elr
+
+    def build(self) -> MetadataRecord | None:
+        """Return the record of the change, or None if nothing changes."""
+        record = PartitionChangeRecord(topic_id=self.topic_id, partition_id=self.partition_id)
+        unchanged = PartitionChangeRecord(topic_id=self.topic_id, partition_id=self.partition_id)
+        self._complete_reassignment()
+        self._populate_elr()
+        self._elect(record)
+        self._bump_epoch_for_removed_replicas(record)
+        self._set_elr(record)
+        if record.isr is None and (self.isr or self._elr_enabled) and self.isr != self.partition.isr:
+            record.isr = list(self.isr)
+        self._bump_epoch_for_shrunk_isr(record)
+        self._set_last_known_leader(record)
+        self._set_assignment(record)
+        if self.recovery_state != self.partition.leader_recovery_state:
+            record.leader_recovery_state = self.recovery_state
+        if record == unchanged:
+            return None
+        return MetadataRecord(record, metadata_version.partition_version(self._level))
+
+    def _complete_reassignment(self) -> None:
+        completed = Reassignment(self.replicas, self.removing, self.adding).completed(self.isr)
+        if completed is not None:
+            self.replicas, self.isr = completed
+            self.removing = self.adding = ()
+
+    def _populate_elr(self) -> None:
+        """Add replicas that leave the ISR below min ISR. Until then they have all committed records."""
+        if self._min_isr is None:
+            return
+        if len(self.isr) >= self._min_isr:
+            self._elr = ()
+            return
+        # A broker deletes its log when it is no longer a replica.
+        candidates = {*self._elr, *self.partition.isr}.intersection(self.replicas)
+        self._elr = tuple(sorted(candidates - {*self.isr, *self.unclean_shutdown}))
+
+    # Election
+
+    def _elect(self, record: PartitionChangeRecord) -> None:
+        leader, unclean = self._choose()
+        if leader == self.partition.leader:
+            return
+        if leader in self._elr:
+            self.isr = (leader,)
+            self._elr = tuple(each for each in self._elr if each != leader)
+        record.leader = leader
+        if unclean:
+            # The new leader may lack committed records, so no other replica is in sync with it.
+            record.isr = [leader]
+            if self.partition.leader_recovery_state != LeaderRecoveryState.RECOVERING:
+                record.leader_recovery_state = LeaderRecoveryState.RECOVERING
+
+    def _choose(self) -> tuple[int, bool]:
+        """Return the new leader, and whether the election is unclean."""
+        first = self.replicas[:1] if self.election is Election.PREFERRED else ()
+        for candidate in (*first, self.partition.leader, *self.replicas):
+            if self._valid(candidate):
+                return candidate, False
+        if self._last_known_leader_can_lead():
+            return self.partition.last_known_elr[0], True
+        if self.election is Election.UNCLEAN:
+            for candidate in self.replicas:
+                if self._acceptable(candidate):
+                    return candidate, True
+        return NO_LEADER, False
+
+    def _valid(self, replica: int) -> bool:
+        in_sync = replica in self.isr or (not self.isr and replica in self._elr)
+        return in_sync and self._acceptable(replica)
+
+    def _last_known_leader_can_lead(self) -> bool:
+        last = self.partition.last_known_elr
+        return (
+            self._elr_enabled
+            and not self._elr
+            and not self.isr
+            and len(last) == 1
+            and self._acceptable(last[0])
+        )
+
+    # Epochs
+
+    def _bump_epoch_for_removed_replicas(self, record: PartitionChangeRecord) -> None:
+        """Add the leader to the record if a replica is removed. This increases the leader epoch."""
+        if record.leader == NO_LEADER_CHANGE and not set(self.partition.replicas) <= set(self.replicas):
+            record.leader = self.partition.leader
+
+    def _bump_epoch_for_shrunk_isr(self, record: PartitionChangeRecord) -> None:
+        """Add the leader to the record if the ISR shrinks, for brokers before 3.6 (KAFKA-15021)."""
+        if self._level >= metadata_version.NO_EPOCH_BUMP_ON_ISR_SHRINK or record.isr is None:
+            return
+        if record.leader == NO_LEADER_CHANGE and not set(self.partition.isr) <= set(record.isr):
+            record.leader = self.partition.leader
+
+    # Fields of the record
+
+    def _set_elr(self, record: PartitionChangeRecord) -> None:
+        unclean = record.isr is not None
+        if unclean or not self._elr_enabled:
+            self._elr = ()
+        if self._elr != self.partition.elr:
+            record.eligible_leader_replicas = list(self._elr)
+
+    def _set_last_known_leader(self, record: PartitionChangeRecord) -> None:
+        if not self._elr_enabled:
+            return
+        if record.leader == NO_LEADER and not self.partition.last_known_elr:
+            record.last_known_elr = [self.partition.leader]
+        elif record.leader >= 0 and self.partition.last_known_elr:
+            record.last_known_elr = []
+
+    def _set_assignment(self, record: PartitionChangeRecord) -> None:
+        if self.replicas:
+            if self._level >= metadata_version.DIRECTORY_ASSIGNMENT:
+                directories = [self._directory(replica) for replica in self.replicas]
+                if tuple(directories) != self.partition.directories:
+                    record.directories = list(directories)
+            if self.replicas != self.partition.replicas:
+                record.replicas = list(self.replicas)
+        if self.removing != self.partition.removing_replicas:
+            record.removing_replicas = list(self.removing)
+        if self.adding != self.partition.adding_replicas:
+            record.adding_replicas = list(self.adding)
+
+    def _directory(self, replica: int) -> Uuid:
+        found = self.directories.get(replica)
+        return self._default_directory(replica) if found is None else found

@@ -1,0 +1,62 @@
+"""Finds the partitions that are affected by a change of a broker, by a search of all partitions.
+
+Such changes are rare, and the search costs little compared with the decisions on the partitions found. An
+index would cost time for every record, and whenever a controller becomes active.
+"""
+
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from ottla.protocol.uuid import Uuid
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
+
+Condition = Callable[[PartitionRegistration], bool]
+
+
+class PartitionKey(NamedTuple):
+    """Identifies a partition by the id of its topic."""
+
+    topic_id: Uuid
+    partition_id: int
+
+
+def partitions_where(image: MetadataImage, condition: Condition) -> Iterator[PartitionKey]:
+    """Yield the keys of all partitions for which `condition` is true, by topic id and partition."""
+    for topic_id, topic in image.topics.topics.sorted_items():
+        for partition_id, partition in topic.sorted_partitions():
+            if condition(partition):
+                yield PartitionKey(topic_id, partition_id)
+
+
+def is_any(image: MetadataImage, condition: Condition) -> bool:
+    return next(partitions_where(image, condition), None) is not None
+
+
+def has_no_leader(partition: PartitionRegistration) -> bool:
+    return partition.leader == NO_LEADER
+
+
+def is_led_by_another(partition: PartitionRegistration) -> bool:
+    """Return whether the leader is not the preferred replica. Also true without a leader."""
+    return partition.leader != partition.preferred_leader
+
+
+def is_reassigning(partition: PartitionRegistration) -> bool:
+    return partition.is_reassigning
+
+
+def led_by(broker_id: int) -> Condition:
+    return lambda partition: partition.leader == broker_id
+
+
+def in_isr(broker_id: int) -> Condition:
+    return lambda partition: broker_id in partition.isr
+
+
+def in_elr(broker_id: int) -> Condition:
+    return lambda partition: broker_id in partition.elr
+
+
+def on_directory(directory: Uuid) -> Condition:
+    return lambda partition: directory in partition.directories

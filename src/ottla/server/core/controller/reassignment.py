@@ -1,0 +1,64 @@
+"""Computes the replicas of a partition during a reassignment (KIP-455, `PartitionReassignmentReplicas`)."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.metadata.partitions import PartitionRegistration
+
+Replicas = tuple[int, ...]
+
+
+class Reassignment(NamedTuple):
+    """A reassignment in progress. `replicas` includes those that are added and those that are removed."""
+
+    replicas: Replicas
+    removing: Replicas
+    adding: Replicas
+
+    def completed(self, isr: Replicas) -> tuple[Replicas, Replicas] | None:
+        """Return the final replicas and ISR if `isr` allows to complete the reassignment, otherwise None."""
+        if not self.removing and not self.adding:
+            return None
+        left_isr, left = without(isr, self.removing), without(self.replicas, self.removing)
+        if self.removing and not (left_isr and left):
+            return None
+        # All added replicas must be in sync, because a new broker may be unhealthy.
+        if not set(self.adding) <= set(left_isr):
+            return None
+        # If the number of replicas decreases, an early end would shrink the ISR without need.
+        if len(self.adding) < len(self.removing) and not set(left) <= set(left_isr):
+            return None
+        return left, left_isr
+
+
+class Revert(NamedTuple):
+    """The state after a reassignment is cancelled. It is unclean if no replica in sync is left."""
+
+    replicas: Replicas
+    isr: Replicas
+    unclean: bool
+
+
+def reassign(current: Replicas, target: Replicas) -> Reassignment:
+    """Return the first step of a reassignment from `current` to `target`."""
+    removing = tuple(sorted(set(current) - set(target)))
+    adding = tuple(sorted(set(target) - set(current)))
+    return Reassignment((*target, *removing), removing, adding)
+
+
+def revert(partition: PartitionRegistration) -> Revert:
+    """Cancel a reassignment: keep the replicas that were to be removed, and remove the added ones."""
+    replicas = without(partition.replicas, partition.adding_replicas)
+    isr = without(partition.isr, partition.adding_replicas)
+    if isr:
+        return Revert(replicas, isr, unclean=False)
+    if not replicas:
+        raise ApiError(
+            ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+            "Invalid replica assignment: addingReplicas contains all replicas.",
+        )
+    return Revert(replicas, replicas[:1], unclean=True)
+
+
+def without(replicas: Replicas, removed: Replicas) -> Replicas:
+    return tuple(replica for replica in replicas if replica not in removed)

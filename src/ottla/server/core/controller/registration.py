@@ -1,0 +1,207 @@
+"""BrokerRegistration (62) and UnregisterBroker (64): brokers join the cluster and leave it."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
+from ottla.protocol.wire.messages.broker_registration_request import BrokerRegistrationRequest
+from ottla.protocol.wire.messages.broker_registration_response import BrokerRegistrationResponse
+from ottla.protocol.wire.messages.register_broker_record import (
+    BrokerEndpoint,
+    BrokerFeature,
+    RegisterBrokerRecord,
+)
+from ottla.protocol.wire.messages.unregister_broker_record import UnregisterBrokerRecord
+from ottla.protocol.wire.messages.unregister_broker_response import UnregisterBrokerResponse
+from ottla.server.core.controller.context import ControllerContext, bounded, message_of
+from ottla.server.core.controller.heartbeats import session_timer
+from ottla.server.core.controller.leadership import leader_and_isr_updates
+from ottla.server.core.controller.partition_search import in_elr, in_isr, partitions_where
+from ottla.server.core.controller.sessions import BrokerSession
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.brokers import BrokerRegistration
+from ottla.server.core.metadata.features import DISABLED, KRAFT_VERSION, VersionRange
+from ottla.server.core.metadata.record import MetadataRecord
+
+
+class RegisterBroker(NamedTuple):
+    """Register an incarnation of a broker. From `version` 3 on, requests show if the last stop was clean."""
+
+    request: BrokerRegistrationRequest
+    version: int
+
+    def decide(self, context: ControllerContext) -> BrokerRegistrationResponse:
+        """The registration is the last record, so a broker that has read it has read the other changes."""
+        existing = context.image.brokers.get(self.request.broker_id)
+        _check_identity(context, self.request, existing)
+        if context.level >= metadata_version.DIRECTORY_ASSIGNMENT:
+            _check_directories(context, self.request)
+        _check_features(context, self.request)
+        amended = existing is not None and existing.incarnation_id == self.request.incarnation_id
+        before = [] if amended else self._clean_up(context, existing)
+        record = _registration(context, self.request, existing if amended else None)
+        epoch = record.broker_epoch
+        contact_ms = context.soft.session(record.broker_id, epoch).contact_ms
+        context.write(
+            *before, MetadataRecord(record, metadata_version.register_broker_version(context.level))
+        )
+        context.soft = context.soft.with_session(record.broker_id, BrokerSession(epoch, contact_ms))
+        context.log(_log_line(record, existing, amended=amended, cleaning=len(before)))
+        return BrokerRegistrationResponse(broker_epoch=epoch)
+
+    def refused(self, error: ApiError) -> BrokerRegistrationResponse:
+        return BrokerRegistrationResponse(error_code=error.code)
+
+    def _clean_up(
+        self, context: ControllerContext, existing: BrokerRegistration | None
+    ) -> list[MetadataRecord]:
+        """Return the changes of partitions that follow from the end of the previous incarnation."""
+        broker_id = self.request.broker_id
+        clean = (
+            self.version >= 3
+            and existing is not None
+            and existing.epoch == self.request.previous_broker_epoch
+        )
+        in_sync = partitions_where(context.image, in_isr(broker_id))
+        if clean or not context.image.features.elr_enabled:
+            return leader_and_isr_updates(context, in_sync, remove=broker_id)
+        eligible = partitions_where(context.image, in_elr(broker_id))
+        return leader_and_isr_updates(context, [*in_sync, *eligible], unclean_shutdown=broker_id)
+
+
+class UnregisterBroker(NamedTuple):
+    """Remove the registration of a broker that will not come back."""
+
+    broker_id: int
+
+    def decide(self, context: ControllerContext) -> UnregisterBrokerResponse:
+        broker = context.image.brokers.get(self.broker_id)
+        if broker is None:
+            raise ApiError(
+                ErrorCode.BROKER_ID_NOT_REGISTERED, f"Broker ID {self.broker_id} is not currently registered"
+            )
+        keys = [
+            *partitions_where(context.image, in_isr(self.broker_id)),
+            *partitions_where(context.image, in_elr(self.broker_id)),
+        ]
+        records = leader_and_isr_updates(context, keys, remove=self.broker_id)
+        record = UnregisterBrokerRecord(broker_id=broker.id, broker_epoch=broker.epoch)
+        context.write(*bounded([*records, MetadataRecord(record, 0)]))
+        context.soft = context.soft.without(self.broker_id)
+        context.cancel_timer(session_timer(self.broker_id))
+        return UnregisterBrokerResponse()
+
+    def refused(self, error: ApiError) -> UnregisterBrokerResponse:
+        return UnregisterBrokerResponse(error_code=error.code, error_message=message_of(error))
+
+
+def _log_line(
+    record: RegisterBrokerRecord, existing: BrokerRegistration | None, *, amended: bool, cleaning: int
+) -> str:
+    """Return Kafka's log line."""
+    broker, new = f"broker {record.broker_id}", uuid_text(Uuid(record.incarnation_id))
+    epoch = record.broker_epoch
+    cleaned = f"Generated {cleaning} record(s) to clean up previous incarnations."
+    if existing is None:
+        known = f"No previous registration found for {broker}. New incarnation ID is {new}."
+        return f"{known}  {cleaned} New broker epoch is {epoch}."
+    if amended:
+        return f"Amending registration of {broker}, incarnation ID {new}. Broker epoch remains {epoch}."
+    before = f"Previous incarnation ID was {uuid_text(existing.incarnation_id)}; new incarnation ID is {new}."
+    return f"Registering a new incarnation of {broker}. {before} {cleaned} Broker epoch will become {epoch}."
+
+
+def _check_identity(
+    context: ControllerContext, request: BrokerRegistrationRequest, existing: BrokerRegistration | None
+) -> None:
+    if request.cluster_id != context.config.cluster_id:
+        raise ApiError(
+            ErrorCode.INCONSISTENT_CLUSTER_ID,
+            f"Expected cluster ID {context.config.cluster_id}, but got cluster ID {request.cluster_id}",
+        )
+    if existing is not None and existing.incarnation_id != request.incarnation_id:
+        session = context.soft.session(existing.id, existing.epoch)
+        if session.is_valid(existing.epoch, context.now.mono_ms, context.config.broker_session_timeout_ms):
+            raise ApiError(
+                ErrorCode.DUPLICATE_BROKER_REGISTRATION,
+                "Another broker is registered with that broker id. If the broker was recently restarted this "
+                "should self-resolve once the heartbeat manager expires the broker's session.",
+            )
+    if request.is_migrating_zk_broker:
+        raise ApiError(
+            ErrorCode.BROKER_ID_NOT_REGISTERED, "Controller does not support registering ZK brokers."
+        )
+
+
+def _check_directories(context: ControllerContext, request: BrokerRegistrationRequest) -> None:
+    if not request.log_dirs:
+        raise ApiError(ErrorCode.INVALID_REGISTRATION, "No directories specified in request")
+    if any(map(is_reserved, request.log_dirs)):
+        raise ApiError(ErrorCode.INVALID_REGISTRATION, "Reserved directory ID in request")
+    if len(set(request.log_dirs)) != len(request.log_dirs):
+        raise ApiError(ErrorCode.INVALID_REGISTRATION, "Duplicate directory ID in request")
+    for broker in context.image.brokers.sorted():
+        for directory in request.log_dirs:
+            if broker.id != request.broker_id and directory in broker.directories:
+                raise ApiError(
+                    ErrorCode.INVALID_REGISTRATION,
+                    f"Broker {broker.id} is already registered with directory {uuid_text(directory)}",
+                )
+
+
+def _check_features(context: ControllerContext, request: BrokerRegistrationRequest) -> None:
+    """Raise ApiError unless the broker supports all finalized levels. Without a range it supports only 0."""
+    finalized = context.image.features.finalized() | {KRAFT_VERSION: context.config.kraft_version}
+    for name, supported in _supported_features(request):
+        _check_feature(name, finalized.get(name, 0), supported)
+    claimed = dict(_supported_features(request))
+    if metadata_version.FEATURE not in claimed:
+        raise ApiError(
+            ErrorCode.INVALID_REGISTRATION,
+            f"Request features do not contain '{metadata_version.FEATURE}'",
+        )
+    for name, level in finalized.items():
+        if name not in claimed:
+            _check_feature(name, level, DISABLED)
+
+
+def _supported_features(request: BrokerRegistrationRequest) -> Iterator[tuple[str, VersionRange]]:
+    for each in request.features:
+        yield each.name, VersionRange(each.min_supported_version, each.max_supported_version)
+
+
+def _check_feature(name: str, finalized: int, supported: VersionRange) -> None:
+    if finalized not in supported:
+        raise ApiError(
+            ErrorCode.UNSUPPORTED_VERSION,
+            f"Unable to register because the broker does not support finalized version {finalized} of {name}"
+            f". The broker wants a version between {supported.low} and {supported.high}, inclusive.",
+        )
+
+
+def _registration(
+    context: ControllerContext, request: BrokerRegistrationRequest, amended: BrokerRegistration | None
+) -> RegisterBrokerRecord:
+    """Return the registration. The same incarnation keeps its epoch: running brokers never change it."""
+    record = RegisterBrokerRecord(
+        broker_id=request.broker_id,
+        incarnation_id=request.incarnation_id,
+        broker_epoch=context.state.next_offset if amended is None else amended.epoch,
+        end_points=[
+            BrokerEndpoint(name=at.name, host=at.host, port=at.port, security_protocol=at.security_protocol)
+            for at in request.listeners
+        ],
+        features=[
+            BrokerFeature(
+                name=name, min_supported_version=supported.low, max_supported_version=supported.high
+            )
+            for name, supported in _supported_features(request)
+        ],
+        rack=request.rack,
+        fenced=amended is None or amended.fenced,
+        in_controlled_shutdown=amended is not None and amended.in_controlled_shutdown,
+    )
+    if context.level >= metadata_version.DIRECTORY_ASSIGNMENT:
+        record.log_dirs = list(request.log_dirs)
+    return record

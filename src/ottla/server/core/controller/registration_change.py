@@ -1,0 +1,28 @@
+"""Records that change the registration of a broker."""
+
+from collections.abc import Sequence
+
+from ottla.protocol.wire.messages.broker_registration_change_record import BrokerRegistrationChangeRecord
+from ottla.server.core.metadata.brokers import BrokerRegistration
+from ottla.server.core.metadata.metadata_version import registration_change_version
+from ottla.server.core.metadata.record import MetadataRecord
+
+
+def registration_change(
+    broker: BrokerRegistration,
+    *,
+    fenced: bool | None = None,
+    in_controlled_shutdown: bool = False,
+    log_dirs: Sequence[bytes] = (),
+    cordoned_log_dirs: Sequence[bytes] | None = None,
+) -> MetadataRecord:
+    """Return the record. Arguments that are None don't change. Only a new registration ends a shutdown."""
+    change = BrokerRegistrationChangeRecord(
+        broker_id=broker.id,
+        broker_epoch=broker.epoch,
+        fenced=0 if fenced is None else 1 if fenced else -1,
+        in_controlled_shutdown=int(in_controlled_shutdown),
+        log_dirs=list(log_dirs),
+        cordoned_log_dirs=None if cordoned_log_dirs is None else list(cordoned_log_dirs),
+    )
+    return MetadataRecord(change, registration_change_version(change))

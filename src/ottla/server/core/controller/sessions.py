@@ -1,0 +1,46 @@
+"""Sessions of brokers. Only the active controller has them, and they are never written to the log."""
+
+from typing import Final, NamedTuple
+
+from ottla.server.core.metadata.brokers import BrokersImage
+from ottla.server.core.state_machine.maps import PersistentMap
+
+NOT_SHUTTING_DOWN: Final = -1
+
+
+class BrokerSession(NamedTuple):
+    """The session of one incarnation of a broker."""
+
+    epoch: int
+    contact_ms: int | None = None
+    """Monotonic time of the last heartbeat. None before the first one, and after the session has ended."""
+    metadata_offset: int = -1
+    """Offset up to which the broker has read the metadata log, from its last heartbeat."""
+    shutdown_offset: int = NOT_SHUTTING_DOWN
+    """In controlled shutdown: offset that all other brokers must have read before this one may stop."""
+
+    def is_valid(self, epoch: int, now_ms: int, timeout_ms: int) -> bool:
+        return self.epoch == epoch and self.contact_ms is not None and now_ms <= self.contact_ms + timeout_ms
+
+
+class Soft(NamedTuple):
+    """The controller's soft state."""
+
+    sessions: PersistentMap[int, BrokerSession] = PersistentMap()
+
+    def session(self, broker_id: int, epoch: int) -> BrokerSession:
+        """Return the session of one incarnation, a new one if there was no heartbeat yet."""
+        session = self.sessions.get(broker_id)
+        return session if session is not None and session.epoch == epoch else BrokerSession(epoch)
+
+    def with_session(self, broker_id: int, session: BrokerSession) -> "Soft":
+        return Soft(self.sessions.set(broker_id, session))
+
+    def without(self, broker_id: int) -> "Soft":
+        return Soft(self.sessions.remove(broker_id))
+
+    def lowest_active_offset(self, brokers: BrokersImage) -> int | None:
+        """Return the lowest offset that an unfenced broker has read, or None. Ignores brokers in shutdown."""
+        sessions = (self.session(broker.id, broker.epoch) for broker in brokers.alive())
+        offsets = (each.metadata_offset for each in sessions if each.shutdown_offset == NOT_SHUTTING_DOWN)
+        return min(offsets, default=None)

@@ -1,0 +1,69 @@
+"""Settings of the controller, and its view of the definitions of configurations."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, Protocol
+
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.server.core.metadata.delegation_tokens import TokenSecret
+from ottla.server.core.metadata.features import SUPPORTED, VersionRange
+
+
+class EffectiveConfig(NamedTuple):
+    """The effective value of one configuration of a topic. `source` is the number of Kafka's ConfigSource."""
+
+    name: str
+    value: str | None
+    source: int
+    is_sensitive: bool = False
+    read_only: bool = False
+
+
+class ConfigRules(Protocol):
+    """The definitions of configurations."""
+
+    def validate(
+        self, resource: ConfigResource, configs: Mapping[str, str], existing: Mapping[str, str]
+    ) -> None:
+        """Raise ApiError if `configs` are not valid for the topic, group or client-metrics resource."""
+
+    def is_list(self, type_: ConfigResourceType, name: str) -> bool:
+        """Return whether the value is a list, to which APPEND and SUBTRACT apply."""
+
+    def default(self, type_: ConfigResourceType, name: str) -> str | None:
+        """Return the default value."""
+
+    def effective_topic_configs(
+        self, topic: Mapping[str, str], broker: Mapping[str, str], cluster: Mapping[str, str]
+    ) -> Sequence[EffectiveConfig]:
+        """Return all configurations of a topic by name, from the overrides of topic, node and cluster."""
+
+
+class ControllerConfig(NamedTuple):
+    """The static settings of one controller. Times in ms."""
+
+    node_id: int
+    cluster_id: str
+    rules: ConfigRules
+    voter_ids: tuple[int, ...]
+    """Ids of the quorum's voters, which must all support a feature before it is finalized."""
+    kraft_version: int = 0
+    """The level that the Raft layer uses."""
+    supported_features: Mapping[str, VersionRange] = SUPPORTED
+    """Levels that may be finalized. Other features have only level 0."""
+    delete_topic_enable: bool = True
+    default_replication_factor: int = 1
+    num_partitions: int = 1
+    min_insync_replicas: int = 1
+    unclean_leader_election_enable: bool = False
+    broker_session_timeout_ms: int = 9_000
+    max_idle_interval_ms: int = 500
+    """Interval of NoOpRecords, or 0 for none (metadata.max.idle.interval.ms)."""
+    auto_leader_rebalance_enable: bool = True
+    leader_imbalance_check_interval_ms: int = 300_000
+    unclean_leader_election_interval_ms: int = 300_000
+    token_secret: TokenSecret | None = None
+    """None if delegation tokens are disabled."""
+    delegation_token_max_lifetime_ms: int = 604_800_000
+    delegation_token_expiry_time_ms: int = 86_400_000
+    """Time after which a token must be renewed."""
+    delegation_token_expiry_check_interval_ms: int = 3_600_000

@@ -1,0 +1,110 @@
+"""The controller's durable state: the metadata image with all appended records, committed or not."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from ottla.protocol.topics import collision_key
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.register_broker_record import RegisterBrokerRecord
+from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
+from ottla.protocol.wire.messages.topic_record import TopicRecord
+from ottla.protocol.wire.messages.unregister_broker_record import UnregisterBrokerRecord
+from ottla.server.core.metadata import replay
+from ottla.server.core.metadata.image import EMPTY, MetadataImage
+from ottla.server.core.metadata.loader import LoadedMetadata
+from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.core.metadata.transactions import OpenTransaction, begin, close
+from ottla.server.core.state_machine.maps import PersistentMap
+
+
+class ControllerState(NamedTuple):
+    """The durable state. Immutable, so that a failed append can restore the previous one."""
+
+    image: MetadataImage = EMPTY
+    next_offset: int = 0
+    """Offset of the next record. It is also the epoch of a broker that registers now."""
+    registered_at: PersistentMap[int, int] = PersistentMap()
+    """By broker: offset of its last RegisterBrokerRecord. The broker must have read it to be unfenced."""
+    names: PersistentMap[str, tuple[str, ...]] = PersistentMap()
+    """Topic names by `collision_key`."""
+    transaction: OpenTransaction["ControllerState"] | None = None
+
+    @classmethod
+    def of(cls, loaded: LoadedMetadata, next_offset: int) -> "ControllerState":
+        """Return the state of a controller that becomes active when the log ends at `next_offset`.
+
+        All brokers count as registered at the last record, so they must have read everything to be unfenced.
+        """
+        image, transaction = loaded
+        return cls(
+            image=image,
+            next_offset=next_offset,
+            registered_at=PersistentMap(
+                (broker_id, next_offset - 1) for broker_id, _ in image.brokers.brokers.sorted_items()
+            ),
+            names=_names_in(image),
+            transaction=None
+            if transaction is None
+            else OpenTransaction(
+                transaction.offset, cls.of(LoadedMetadata(transaction.before, None), next_offset)
+            ),
+        )
+
+
+def apply_all(state: ControllerState, records: Sequence[MetadataRecord]) -> ControllerState:
+    """Replay `records`, which start at `next_offset`. Nothing else changes the state. Raises ReplayError."""
+    for topic_id, run in replay.group_new_partitions(record.message for record in records):
+        if topic_id is None:
+            for message in run:
+                state = _apply(state, message)
+        else:
+            image = replay.apply_all(state.image, run)
+            state = state._replace(image=image, next_offset=state.next_offset + len(run))
+    return state
+
+
+def _apply(state: ControllerState, message: Message) -> ControllerState:
+    match type(message).__name__:
+        case "BeginTransactionRecord":
+            opened = begin(state.transaction, message, state.next_offset, state)
+            after = state._replace(transaction=opened)
+        case "EndTransactionRecord":
+            close(state.transaction, message)
+            after = state._replace(transaction=None)
+        case "AbortTransactionRecord":
+            after = close(state.transaction, message).before
+        case _:
+            after = _replayed(state, message)
+    return after._replace(next_offset=state.next_offset + 1)
+
+
+def _replayed(state: ControllerState, record: Message) -> ControllerState:
+    after = state._replace(image=replay.apply(state.image, record))
+    match record:
+        case RegisterBrokerRecord():
+            return after._replace(registered_at=state.registered_at.set(record.broker_id, state.next_offset))
+        case UnregisterBrokerRecord():
+            return after._replace(registered_at=state.registered_at.remove(record.broker_id))
+        case TopicRecord():
+            key = collision_key(record.name)
+            return after._replace(names=state.names.set(key, (*state.names.get(key, ()), record.name)))
+        case RemoveTopicRecord():
+            return after._replace(names=_names_without(state, record.topic_id))
+        case _:
+            return after
+
+
+def _names_in(image: MetadataImage) -> PersistentMap[str, tuple[str, ...]]:
+    names: dict[str, tuple[str, ...]] = {}
+    for topic in image.topics.sorted_by_name():
+        key = collision_key(topic.name)
+        names[key] = (*names.get(key, ()), topic.name)
+    return PersistentMap(names.items())
+
+
+def _names_without(state: ControllerState, topic_id: bytes) -> PersistentMap[str, tuple[str, ...]]:
+    topic = state.image.topics.by_id(topic_id)
+    assert topic is not None, "the record was replayed, which finds the topic"
+    key = collision_key(topic.name)
+    left = tuple(name for name in state.names[key] if name != topic.name)
+    return state.names.set(key, left) if left else state.names.remove(key)

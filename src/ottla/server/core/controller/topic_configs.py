@@ -1,0 +1,45 @@
+"""The two configurations of a topic that affect elections of leaders."""
+
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.metadata.configs import ALL_BROKERS, Overrides
+from ottla.server.core.metadata.topics import Topic
+
+MIN_INSYNC_REPLICAS = "min.insync.replicas"
+UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable"
+
+
+def broker_overrides(context: ControllerContext) -> Overrides:
+    """Return the overrides of this node."""
+    return context.image.configs.get(ConfigResource(ConfigResourceType.BROKER, str(context.config.node_id)))
+
+
+def cluster_overrides(context: ControllerContext) -> Overrides:
+    """Return the overrides of all nodes."""
+    return context.image.configs.get(ALL_BROKERS)
+
+
+def unclean_election_enabled(context: ControllerContext, topic: str) -> bool:
+    """Return whether a replica that may lack committed records can become leader if there is no other."""
+    static = str(context.config.unclean_leader_election_enable)
+    return _effective_value(context, topic, UNCLEAN_LEADER_ELECTION_ENABLE, static).lower() == "true"
+
+
+def effective_min_isr(context: ControllerContext, topic: Topic) -> int:
+    """Return the number of in-sync replicas for a commit, at most the number of replicas."""
+    configured = int(
+        _effective_value(context, topic.name, MIN_INSYNC_REPLICAS, str(context.config.min_insync_replicas))
+    )
+    return min(configured, len(topic.partitions[0].replicas))
+
+
+def _effective_value(context: ControllerContext, topic: str, name: str, static: str) -> str:
+    for overrides in (
+        context.image.configs.topic(topic),
+        broker_overrides(context),
+        cluster_overrides(context),
+    ):
+        value = overrides.get(name)
+        if value is not None:
+            return value
+    return static

@@ -1,0 +1,187 @@
+"""JoinGroup: join the next generation of a group, or request a rebalance."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.classic.rebalance import (
+    end_session,
+    joined,
+    rebalance_or_complete_join,
+    start_session,
+)
+from ottla.server.core.groups.classic.responses import Joined, remove_member, wait_for_join
+from ottla.server.core.groups.classic.static_members import replace_static_member
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.types.classic import (
+    ClassicGroup,
+    ClassicGroupState,
+    GroupMetadata,
+    Member,
+    Protocol,
+)
+from ottla.server.core.groups.types.classic_records import group_metadata
+
+_S = ClassicGroupState
+
+
+class JoinGroup(NamedTuple):
+    """Join the group. The response is sent when the next generation is complete."""
+
+    group_id: str
+    member_id: str
+    """Empty for a new member."""
+    instance_id: str | None
+    new_member_id: str
+    """The id for a new member, otherwise empty. The caller creates it, because decisions have no randomness.
+    """
+    client_id: str
+    client_host: str
+    session_timeout_ms: int
+    rebalance_timeout_ms: int
+    protocol_type: str
+    protocols: tuple[Protocol, ...]
+    """In the order of preference."""
+    requires_known_member_id: bool
+    """Whether a new member must join again with the id that it is given (KIP-394)."""
+    supports_skipping_assignment: bool
+    """Whether the client supports `skip_assignment` in the response (KIP-814)."""
+    reason: str = ""
+
+    def decide(self, context: GroupsContext) -> Joined | None:
+        group = context.find_classic_group(self.group_id)
+        if group is None:
+            replaced = context.find_group(self.group_id)
+            if replaced is not None and not replaced.can_become_classic:
+                return Joined(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+            if self.member_id:
+                return self._refusal(ErrorCode.UNKNOWN_MEMBER_ID)
+            if replaced is not None:
+                context.delete_group(self.group_id, replaced)
+                context.log(
+                    f"[GroupId {self.group_id}] Converted the empty {replaced.type} group to a classic group."
+                )
+            group = ClassicGroup(self.group_id, state_since_ms=context.now.wall_ms)
+            # The group is written even if this member is refused.
+            context.write(group_metadata(group.id, GroupMetadata(state_since_ms=group.state_since_ms)))
+        return self._join(context, group)
+
+    def refused(self, error: ApiError) -> Joined:
+        return Joined(error.code)
+
+    @property
+    def client_reason(self) -> str:
+        """The client's reason, for the log."""
+        return self.reason or "not provided"
+
+    def updated(self, member: Member) -> Member:
+        """Return the member with the settings of this request."""
+        return member._replace(
+            protocols=self.protocols,
+            rebalance_timeout_ms=self.rebalance_timeout_ms,
+            session_timeout_ms=self.session_timeout_ms,
+        )
+
+    def _refusal(self, error: ErrorCode) -> Joined:
+        return Joined(error, member_id=self.member_id)
+
+    def _join(self, context: GroupsContext, group: ClassicGroup) -> Joined | None:
+        if not _has_room(group, self.member_id, context.config.group_max_size):
+            return self._refuse_full_group(context, group)
+        if not group.supports(self.protocol_type, self.protocols):
+            return self._refusal(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+        if not self.member_id:
+            return self._join_new(context, group)
+        if self.member_id in group.pending_join:
+            if self.instance_id is not None:
+                # Clients don't do this: only dynamic members are given ids. Kafka fails with the same error.
+                return self._refusal(ErrorCode.UNKNOWN_SERVER_ERROR)
+            return self._add_member(context, group, self.member_id)
+        error = group.member_error(self.member_id, self.instance_id)
+        if error is not None:
+            return self._refusal(error)
+        return self._join_again(context, group, group.members[self.member_id])
+
+    def _refuse_full_group(self, context: GroupsContext, group: ClassicGroup) -> Joined:
+        if self.member_id in group.members or self.member_id in group.pending_join:
+            end_session(context, group.id, self.member_id)
+            context.keep(remove_member(context, group, self.member_id))
+        return Joined(ErrorCode.GROUP_MAX_SIZE_REACHED)
+
+    def _join_new(self, context: GroupsContext, group: ClassicGroup) -> Joined | None:
+        if self.instance_id is not None:
+            known = group.static_members.get(self.instance_id)
+            if known is not None:
+                context.keep(replace_static_member(context, group, self, group.members[known]))
+                return None
+        elif self.requires_known_member_id:
+            return self._assign_member_id(context, group)
+        return self._add_member(context, group, self.new_member_id)
+
+    def _assign_member_id(self, context: GroupsContext, group: ClassicGroup) -> Joined:
+        """Let the client join again with its id, so that lost responses leave no unused members (KIP-394)."""
+        member_id = self.new_member_id
+        context.log(
+            f"Dynamic member with unknown member id joins group {group.id} in {group.state.value} state. "
+            f"Created a new member id {member_id} and requesting the member to rejoin with this id."
+        )
+        start_session(context, group.id, member_id, self.session_timeout_ms)
+        context.keep(group._replace(pending_join=group.pending_join.set(member_id, None)))
+        return Joined(ErrorCode.MEMBER_ID_REQUIRED, member_id=member_id)
+
+    def _add_member(self, context: GroupsContext, group: ClassicGroup, member_id: str) -> None:
+        member = Member(
+            id=member_id,
+            instance_id=self.instance_id,
+            client_id=self.client_id,
+            client_host=self.client_host,
+            rebalance_timeout_ms=self.rebalance_timeout_ms,
+            session_timeout_ms=self.session_timeout_ms,
+            protocols=self.protocols,
+            is_new=True,
+        )
+        if group.is_initial_rebalance:
+            group = group._replace(new_member_added=True)
+        if not len(group.members):
+            group = group._replace(protocol_type=self.protocol_type)
+        group = wait_for_join(context, group.with_member(member), member_id, context.ticket)
+        # The client sends no heartbeats before it has the response, and while the request waits a closed
+        # connection is not noticed. A client that still lives will join again.
+        start_session(context, group.id, member_id, context.config.new_member_join_timeout_ms)
+        reason = (
+            f"Adding new member {member_id} with group instance id {self.instance_id or 'null'}; "
+            f"client reason: {self.client_reason}"
+        )
+        context.keep(rebalance_or_complete_join(context, group, reason))
+
+    def _join_again(self, context: GroupsContext, group: ClassicGroup, member: Member) -> Joined | None:
+        in_state, has_changed = f"during {group.state.value}", member.protocols != self.protocols
+        if group.is_in(_S.EMPTY):
+            return self._refusal(ErrorCode.UNKNOWN_MEMBER_ID)
+        if group.is_in(_S.PREPARING_REBALANCE):
+            return self._rejoin(context, group, member, f"Member {member.id} is joining group {in_state}")
+        if group.is_in(_S.STABLE) and group.leader == member.id:
+            # The leader may have seen a change that its metadata does not show, such as new partitions.
+            return self._rejoin(context, group, member, f"Leader {member.id} re-joining group {in_state}")
+        if has_changed:
+            reason = f"Updating metadata for member {member.id} {in_state}"
+            return self._rejoin(context, group, member, reason)
+        # The member is in the generation. It has sent the request again, perhaps because it got no response.
+        return joined(group, member)
+
+    def _rejoin(self, context: GroupsContext, group: ClassicGroup, member: Member, reason: str) -> None:
+        group = group.with_changed(self.updated(member))
+        group = wait_for_join(context, group, member.id, context.ticket)
+        reason = f"{reason}; client reason: {self.client_reason}"
+        context.keep(rebalance_or_complete_join(context, group, reason))
+
+
+def _has_room(group: ClassicGroup, member_id: str, size_max: int) -> bool:
+    """Return whether the member fits into the group (group.max.size). Members may stay until they rejoin."""
+    match group.state:
+        case _S.EMPTY:
+            return True
+        case _S.PREPARING_REBALANCE:
+            # Members that have joined again count. So a group above the limit loses those that join last.
+            return member_id in group.joining or len(group.joining) < size_max
+        case _S.COMPLETING_REBALANCE | _S.STABLE:
+            return member_id in group.members or len(group.members) < size_max

@@ -1,0 +1,74 @@
+"""LeaveGroup: members leave, or an administrator removes them."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.classic.rebalance import (
+    complete_join_if_all_joined,
+    end_session,
+    rebalance_or_complete_join,
+)
+from ottla.server.core.groups.classic.responses import remove_member
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.types.classic import ClassicGroup, ClassicGroupState
+from ottla.server.core.state_machine.decision import Refused
+
+_S = ClassicGroupState
+
+
+class Leaving(NamedTuple):
+    """A member to remove. An administrator gives only the instance id, and an empty member id."""
+
+    member_id: str
+    instance_id: str | None
+    reason: str | None = None
+
+
+class LeaveGroup(NamedTuple):
+    """Remove members. The response has one error code for each, in the same order."""
+
+    group_id: str
+    members: tuple[Leaving, ...]
+
+    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | Refused:
+        group = context.find_classic_group(self.group_id)
+        if group is None:
+            return (ErrorCode.UNKNOWN_MEMBER_ID,) * len(self.members)
+        errors: list[ErrorCode] = []
+        left: list[str] = []
+        for leaving in self.members:
+            member_id, error = _find_member(group, leaving)
+            errors.append(error)
+            if error is ErrorCode.NONE:
+                context.log(
+                    f"[Group {group.id}] Member {member_id} has left group through explicit `LeaveGroup` "
+                    f"request; client reason: {leaving.reason or 'not provided'}"
+                )
+                end_session(context, group.id, member_id)
+                group = remove_member(context, group, member_id)
+                left.append(leaving.member_id)
+        context.keep(_rebalance(context, group, left))
+        return tuple(errors)
+
+    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | Refused:
+        return Refused.with_error(error)
+
+
+def _find_member(group: ClassicGroup, leaving: Leaving) -> tuple[str, ErrorCode]:
+    """Return the id of the member to remove, and the error code for the response."""
+    if not leaving.member_id:
+        known = group.static_members.get(leaving.instance_id) if leaving.instance_id is not None else None
+        return (known, ErrorCode.NONE) if known is not None else ("", ErrorCode.UNKNOWN_MEMBER_ID)
+    if leaving.member_id in group.pending_join:
+        return leaving.member_id, ErrorCode.NONE
+    error = group.member_error(leaving.member_id, leaving.instance_id)
+    return leaving.member_id, error or ErrorCode.NONE
+
+
+def _rebalance(context: GroupsContext, group: ClassicGroup, left: list[str]) -> ClassicGroup:
+    if not left:
+        return group
+    if group.is_in(_S.STABLE, _S.COMPLETING_REBALANCE):
+        reason = f"explicit `LeaveGroup` request for ({', '.join(left)}) members."
+        return rebalance_or_complete_join(context, group, reason)
+    return complete_join_if_all_joined(context, group)

@@ -1,0 +1,94 @@
+"""SyncGroup: the leader sends the assignments of all members, and each member gets its own."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.classic.rebalance import renew_session, sync_timer
+from ottla.server.core.groups.classic.responses import Synced, respond_to_sync, wait_for_sync
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.types.classic import ClassicGroup, ClassicGroupState
+from ottla.server.core.groups.types.classic_records import group_metadata
+
+_S = ClassicGroupState
+
+
+class SyncGroup(NamedTuple):
+    """Return the member's assignment when the leader has sent it."""
+
+    group_id: str
+    generation: int
+    member_id: str
+    instance_id: str | None
+    protocol_type: str | None
+    protocol: str | None
+    assignments: tuple[tuple[str, bytes], ...]
+    """By member id. Only the leader sends them."""
+
+    def decide(self, context: GroupsContext) -> Synced | None:
+        group = context.find_classic_group(self.group_id)
+        if group is None:
+            return Synced(ErrorCode.UNKNOWN_MEMBER_ID)
+        error = self._error(group)
+        if error is not None:
+            return Synced(error)
+        group = group._replace(pending_sync=group.pending_sync.remove(self.member_id))
+        if not len(group.pending_sync):
+            context.cancel_timer(sync_timer(group.id))
+        if group.is_in(_S.STABLE):
+            context.keep(group)
+            return _sync_response(group, self.member_id)
+        group = wait_for_sync(context, group, self.member_id, context.ticket)
+        if group.leader == self.member_id:
+            group = _assign(context, group, dict(self.assignments))
+        context.keep(group)
+        return None
+
+    def refused(self, error: ApiError) -> Synced:
+        return Synced(error.code)
+
+    def _error(self, group: ClassicGroup) -> ErrorCode | None:
+        if group.is_in(_S.EMPTY):
+            return ErrorCode.UNKNOWN_MEMBER_ID
+        error = group.member_error(self.member_id, self.instance_id)
+        if error is not None:
+            return error
+        if self.generation != group.generation:
+            return ErrorCode.ILLEGAL_GENERATION
+        if _differ(self.protocol_type, group.protocol_type) or _differ(self.protocol, group.protocol):
+            return ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+        return ErrorCode.REBALANCE_IN_PROGRESS if group.is_in(_S.PREPARING_REBALANCE) else None
+
+
+def _differ(sent: str | None, known: str | None) -> bool:
+    """Return whether two names differ. Requests before version 5 don't send any."""
+    return sent is not None and known is not None and sent != known
+
+
+def _assign(context: GroupsContext, group: ClassicGroup, assignments: dict[str, bytes]) -> ClassicGroup:
+    """Write the generation with its assignments, and respond to all members that wait.
+
+    Members without an assignment get an empty one. Assignments of unknown members are ignored.
+    """
+    context.log(
+        f"Assignment received from leader {group.leader} for group {group.id} for generation "
+        f"{group.generation}. The group has {len(group.members)} members, {len(group.static_members)} of "
+        "which are static."
+    )
+    for member in group.all_members():
+        assignment = assignments.get(member.id, b"")
+        if assignment != member.assignment:
+            group = group.with_changed(member._replace(assignment=assignment))
+    context.write(group_metadata(group.id, group.metadata()))
+    for member in group.all_members():
+        if member.id in group.syncing:
+            group = respond_to_sync(context, group, member.id, _sync_response(group, member.id))
+            renew_session(context, group.id, member)
+    return group.moved_to(_S.STABLE, context.now.wall_ms)
+
+
+def _sync_response(group: ClassicGroup, member_id: str) -> Synced:
+    return Synced(
+        protocol_type=group.protocol_type,
+        protocol=group.protocol,
+        assignment=group.members[member_id].assignment,
+    )

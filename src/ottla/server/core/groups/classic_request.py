@@ -1,0 +1,34 @@
+"""Requests of the classic protocol to consumer groups, whose members are being upgraded one by one."""
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final, NamedTuple
+
+from ottla.protocol.errors import ApiError
+from ottla.server.core.groups.classic.heartbeat import Heartbeat
+from ottla.server.core.groups.classic.join import JoinGroup
+from ottla.server.core.groups.classic.leave import LeaveGroup
+from ottla.server.core.groups.classic.sync import SyncGroup
+from ottla.server.core.groups.consumer import classic_members
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.types.consumer import ConsumerGroup
+
+IN_CONSUMER_GROUPS: Final[Mapping[type, Callable[[GroupsContext, ConsumerGroup, Any], Any]]] = {
+    JoinGroup: classic_members.join,
+    SyncGroup: classic_members.sync,
+    Heartbeat: classic_members.heartbeat,
+    LeaveGroup: classic_members.leave,
+}
+"""What a command of `groups/classic/` does in a consumer group with members."""
+
+
+class RequestToConsumerGroup(NamedTuple):
+    """A command of `groups/classic/` for a consumer group with members."""
+
+    group: ConsumerGroup
+    command: Any
+
+    def decide(self, context: GroupsContext) -> Any:
+        return IN_CONSUMER_GROUPS[type(self.command)](context, self.group, self.command)
+
+    def refused(self, error: ApiError) -> Any:
+        return self.command.refused(error)

@@ -1,0 +1,21 @@
+"""ConsumerGroupDescribe: returns a consumer group with its members and their assignments."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError
+from ottla.server.core.groups.consumer.members import find_consumer_group
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.types.consumer import ConsumerGroup
+from ottla.server.core.state_machine.decision import Refused
+
+
+class DescribeConsumerGroup(NamedTuple):
+    """Return the group, which is immutable."""
+
+    group_id: str
+
+    def decide(self, context: GroupsContext) -> ConsumerGroup | Refused:
+        return find_consumer_group(context, self.group_id)
+
+    def refused(self, error: ApiError) -> ConsumerGroup | Refused:
+        return Refused.with_error(error)

@@ -1,0 +1,63 @@
+"""Regular expressions of consumers: which topics they match (`SubscribedTopicRegex`).
+
+Each heartbeat looks up at most one expression, and `re2` always takes linear time. So neither many
+expressions nor a bad one can delay other clients for long.
+"""
+
+from typing import Final
+
+from ottla.protocol.authorization import Authorize, Operation, Resource, ResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.consumer.members import Editor, increment_epoch
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.state import TopicNames
+from ottla.server.core.groups.types.consumer import ResolvedExpression
+from ottla.server.core.groups.types.consumer_records import expression_record
+
+_REFRESH_MIN_MS: Final = 10_000
+"""Shortest time between two lookups of one expression. Many topics may be created one after the other."""
+
+
+def refresh(editor: Editor, expression: str, authorize: Authorize) -> bool:
+    """Look up the topics of an expression unless they are known, and return whether they have changed."""
+    context, known = editor.context, editor.group.expressions.get(expression)
+    if known is not None and not _is_outdated(context, known):
+        return False
+    topics = _matching_topics(context, expression, authorize)
+    version, now_ms = context.image.provenance.offset, context.now.wall_ms
+    editor.write(expression_record(editor.id, expression, ResolvedExpression(topics, version, now_ms)))
+    if topics == (frozenset() if known is None else known.topics):
+        return False
+    increment_epoch(editor)
+    return True
+
+
+def _is_outdated(context: GroupsContext, resolved: ResolvedExpression) -> bool:
+    """Return whether topics were created since, or permissions may have changed."""
+    names, ids = context.soft.topic_names, context.image.topics.ids
+    if names is None or names.ids is not ids:
+        names = TopicNames(ids, context.image.provenance.offset)
+        context.soft = context.soft._replace(topic_names=names)
+    age_ms = context.now.wall_ms - resolved.resolved_at_ms
+    if age_ms <= _REFRESH_MIN_MS:
+        return False
+    return resolved.version < names.offset or age_ms > context.config.group_consumer_regex_refresh_interval_ms
+
+
+def _matching_topics(context: GroupsContext, expression: str, authorize: Authorize) -> frozenset[str]:
+    """Return the topics whose whole name matches, and that the client may describe."""
+    import re2
+
+    options = re2.Options()
+    options.log_errors = False  # clients must not be able to fill the log with invalid expressions
+    try:
+        pattern = re2.compile(expression, options)
+    except re2.error as error:
+        raise ApiError(
+            ErrorCode.INVALID_REGULAR_EXPRESSION,
+            f"SubscribedTopicRegex `{expression}` is not a valid regular expression: {error}.",
+        ) from error
+    matching = [name for name, _ in context.image.topics.ids.sorted_items() if pattern.fullmatch(name)]
+    return frozenset(
+        [name for name in matching if authorize(Operation.DESCRIBE, Resource(ResourceType.TOPIC, name))]
+    )

@@ -1,0 +1,45 @@
+"""Time limits for members with the classic protocol, which must join again to get new partitions."""
+
+from typing import NamedTuple
+
+from ottla.server.core.groups.consumer.members import fence_member
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.types.consumer import ConsumerGroup
+
+
+def limit_join(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
+    """Remove the member unless it joins again within its rebalance timeout. Calls do not extend it."""
+    key = group_id, member_id
+    if key in context.soft.rejoining:
+        return
+    context.soft = context.soft._replace(rejoining=context.soft.rejoining.set(key, None))
+    reason = "the classic member failed to join within the rebalance timeout"
+    timeout_ms = group.members[member_id].rebalance_timeout_ms
+    context.set_timer(("join", *key), timeout_ms, MissedRebalance(*key, reason))
+
+
+def stop_waiting_for_join(context: GroupsContext, group_id: str, member_id: str) -> None:
+    context.soft = context.soft._replace(rejoining=context.soft.rejoining.remove((group_id, member_id)))
+    context.cancel_timer(("join", group_id, member_id))
+
+
+def limit_sync(context: GroupsContext, group_id: str, member_id: str, timeout_ms: int) -> None:
+    """Remove the member unless it sends SyncGroup in time."""
+    event = MissedRebalance(group_id, member_id, "the member failed to sync within timeout")
+    context.set_timer(("sync", group_id, member_id), timeout_ms, event)
+
+
+def stop_waiting_for_sync(context: GroupsContext, group_id: str, member_id: str) -> None:
+    context.cancel_timer(("sync", group_id, member_id))
+
+
+class MissedRebalance(NamedTuple):
+    """A member has not sent JoinGroup or SyncGroup in time."""
+
+    group_id: str
+    member_id: str
+    reason: str
+
+    def decide(self, context: GroupsContext) -> None:
+        stop_waiting_for_join(context, self.group_id, self.member_id)
+        fence_member(context, self.group_id, self.member_id, self.reason)

@@ -1,0 +1,86 @@
+"""The subscriptions and assignments that consumers of the classic protocol exchange, as bytes.
+
+The coordinator reads them only to show them, and for groups with members of both protocols.
+"""
+
+from collections.abc import Iterable
+from itertools import groupby
+from operator import itemgetter
+from typing import NamedTuple
+
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages import consumer_protocol_assignment
+from ottla.protocol.wire.messages.consumer_protocol_assignment import ConsumerProtocolAssignment
+from ottla.protocol.wire.messages.consumer_protocol_subscription import ConsumerProtocolSubscription
+from ottla.protocol.wire.primitives import ProtocolError, Reader, pack_int16
+
+_LATEST = 3
+
+
+class Subscription(NamedTuple):
+    """The topics that a consumer reads, and what it has."""
+
+    topics: frozenset[str]
+    owned: tuple[TopicPartition, ...]
+    rack_id: str | None
+
+
+class Assignment(NamedTuple):
+    """The partitions of a consumer."""
+
+    partitions: tuple[TopicPartition, ...]
+    user_data: bytes
+    """Only custom assignors use this."""
+
+
+def topics_subscribed_to(metadata: bytes) -> list[str] | None:
+    """Return the topics, or None for other metadata: only consumers send a subscription.
+
+    Every version starts like version 0, so newer ones can be read, too.
+    """
+    source = Reader(metadata)
+    try:
+        if source.int16() < 0:
+            return None
+        return ConsumerProtocolSubscription.read(source, 0).topics
+    except ProtocolError:
+        return None
+
+
+def decode_subscription(metadata: bytes) -> Subscription:
+    """Raises ProtocolError."""
+    source = Reader(metadata)
+    read = ConsumerProtocolSubscription.read(source, _version(source))
+    owned = [TopicPartition(each.topic, index) for each in read.owned_partitions for index in each.partitions]
+    return Subscription(frozenset(read.topics), tuple(owned), read.rack_id)
+
+
+def decode_assignment(assignment: bytes) -> Assignment:
+    """Raises ProtocolError."""
+    if not assignment:
+        return Assignment((), b"")
+    source = Reader(assignment)
+    read = ConsumerProtocolAssignment.read(source, _version(source))
+    partitions = [
+        TopicPartition(each.topic, index) for each in read.assigned_partitions for index in each.partitions
+    ]
+    return Assignment(tuple(partitions), bytes(read.user_data or b""))
+
+
+def encode_assignment(partitions: Iterable[TopicPartition], subscription: bytes) -> bytes:
+    """Return the assignment in the version of the consumer's subscription."""
+    version = _version(Reader(subscription))
+    topics = [
+        consumer_protocol_assignment.TopicPartition(topic=topic, partitions=[index for _, index in of_topic])
+        for topic, of_topic in groupby(sorted(partitions), itemgetter(0))
+    ]
+    out = bytearray(pack_int16(version))
+    ConsumerProtocolAssignment(assigned_partitions=topics).write(out, version)
+    return bytes(out)
+
+
+def _version(source: Reader) -> int:
+    version = source.int16()
+    if version < 0:
+        raise ProtocolError("not the metadata of a consumer")
+    return min(version, _LATEST)

@@ -1,0 +1,63 @@
+"""The context of decisions on groups, with methods that find and change groups."""
+
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.ids import Ticket
+from ottla.protocol.now import Now
+from ottla.server.core.groups.config import GroupsConfig, GroupSetting
+from ottla.server.core.groups.last_rebalance import LastRebalance
+from ottla.server.core.groups.records import LogEntry
+from ottla.server.core.groups.state import GroupsState, Soft
+from ottla.server.core.groups.types.classic import ClassicGroup, GroupMetadata
+from ottla.server.core.groups.types.group import Group
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.state_machine.decision import Context
+
+
+class GroupsContext(Context[LogEntry, Soft]):
+    """The input of a decision (state, time, cluster metadata and configuration), and its results."""
+
+    __slots__ = ("config", "image", "state")
+
+    def __init__(
+        self,
+        state: GroupsState,
+        soft: Soft,
+        ticket: Ticket,
+        now: Now,
+        image: MetadataImage,
+        config: GroupsConfig,
+    ) -> None:
+        super().__init__(soft, ticket, now)
+        self.state, self.image, self.config = state, image, config
+
+    def find_group(self, group_id: str) -> Group | None:
+        """Return a group of any type, or None."""
+        group = self.soft.groups.get(group_id)
+        if group is not None:
+            return group
+        durable = self.state.groups.get(group_id)
+        return ClassicGroup.loaded(group_id, durable) if isinstance(durable, GroupMetadata) else durable
+
+    def find_classic_group(self, group_id: str) -> ClassicGroup | None:
+        """Return the group if it is a classic one."""
+        group = self.find_group(group_id)
+        return group if isinstance(group, ClassicGroup) else None
+
+    def setting(self, group_id: str, setting: GroupSetting) -> int:
+        """Return the value of a setting for a group, which may override it."""
+        overrides = self.image.configs.get(ConfigResource(ConfigResourceType.GROUP, group_id))
+        return setting.value(overrides.get(setting.key))
+
+    def keep(self, group: ClassicGroup) -> None:
+        """Store the changed group in the soft state."""
+        self.soft = self.soft.keep(group)
+
+    def remember_rebalance(self, group_id: str, reason: str) -> None:
+        """Let clients see why the members of the group get a new assignment."""
+        rebalance = LastRebalance(self.now.wall_ms, reason)
+        self.soft = self.soft._replace(rebalances=self.soft.rebalances.set(group_id, rebalance))
+
+    def delete_group(self, group_id: str, group: Group) -> None:
+        """Delete a group without members. Its offsets are deleted separately."""
+        self.write(*group.tombstones(group_id))
+        self.soft = self.soft.drop(group_id)

@@ -1,0 +1,39 @@
+"""Changes a group in several steps of one decision."""
+
+from collections.abc import Callable
+from typing import Generic, TypeVar
+
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.last_rebalance import TOPICS_CHANGED
+from ottla.server.core.groups.records import GroupRecord
+
+GroupType = TypeVar("GroupType")
+
+
+class GroupEditor(Generic[GroupType]):
+    """Writes records of a group and applies them immediately, so that the next steps see the result."""
+
+    __slots__ = ("_apply", "_first_event", "context", "group", "id")
+
+    def __init__(
+        self,
+        context: GroupsContext,
+        group_id: str,
+        group: GroupType,
+        apply: Callable[[GroupType, GroupRecord], GroupType],
+    ) -> None:
+        self.context, self.id, self.group, self._apply = context, group_id, group, apply
+        self._first_event: str | None = None
+
+    def write(self, *records: GroupRecord) -> None:
+        self.context.write(*records)
+        for record in records:
+            self.group = self._apply(self.group, record)
+
+    def log(self, line: str) -> None:
+        self.context.log(f"[GroupId {self.id}] {line}")
+        self._first_event = self._first_event or line
+
+    def remember_rebalance(self) -> None:
+        """Let clients see why the group needs a new assignment: the first event that was logged."""
+        self.context.remember_rebalance(self.id, self._first_event or TOPICS_CHANGED)

@@ -1,0 +1,135 @@
+"""The group coordinator as a replicated state machine. Each command is in the file of its subject."""
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import reduce
+from typing import Any, Final, NamedTuple
+
+from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, Ticket
+from ottla.protocol.now import Now
+from ottla.protocol.wire.messages.group_metadata_value import GroupMetadataValue
+from ottla.server.core.groups.apply import apply, apply_marker, skip_to
+from ottla.server.core.groups.classic.rebalance import prepare_rebalance, renew_session
+from ottla.server.core.groups.classic_request import IN_CONSUMER_GROUPS, RequestToConsumerGroup
+from ottla.server.core.groups.config import GroupsConfig
+from ottla.server.core.groups.consumer.members import start_timers
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.offsets.expire import schedule_expiry
+from ottla.server.core.groups.records import GroupRecord, LogEntry, decode_record, encode_record
+from ottla.server.core.groups.share.members import start_sessions
+from ottla.server.core.groups.state import GroupsState, Soft
+from ottla.server.core.groups.streams.members import start_timers as start_streams_timers
+from ottla.server.core.groups.types.classic import ClassicGroup, GroupMetadata
+from ottla.server.core.groups.types.consumer import ConsumerGroup
+from ottla.server.core.groups.types.share import ShareGroup
+from ottla.server.core.groups.types.streams import StreamsGroup
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.state_machine.decision import NO_TICKET, Command, Event
+
+
+class GroupMachine(NamedTuple):
+    """Decides on the groups in one partition of `__consumer_offsets`."""
+
+    config: GroupsConfig
+    image: MetadataImage
+    """The cluster metadata that decisions may use."""
+
+    # Loading
+
+    def initial_state(self, offset: int) -> GroupsState:
+        """Return the state before the first record, which is at `offset` or later."""
+        return GroupsState(next_offset=offset)
+
+    def replay(
+        self, state: GroupsState, key: bytes, value: bytes | None, offset: int, producer_id: int
+    ) -> GroupsState:
+        """Apply a record of the log."""
+        record = decode_record(key, value)
+        if producer_id != NO_PRODUCER.id:
+            record = record._replace(producer=ProducerIdAndEpoch(producer_id, 0))
+        return apply(state, record, offset)
+
+    def replay_marker(
+        self, state: GroupsState, producer_id: int, offset: int, *, is_committed: bool
+    ) -> GroupsState:
+        """Apply the end of a transaction."""
+        return apply_marker(state, producer_id, is_committed, offset)
+
+    def skip_to(self, state: GroupsState, offset: int) -> GroupsState:
+        """Continue at `offset`, because there are no records before it."""
+        return skip_to(state, offset)
+
+    def start(self, state: GroupsState, now: Now) -> GroupsContext:
+        """Return the soft state and the timers after loading.
+
+        Members get a new session. A group above group.max.size, which may have been lowered, rebalances.
+        """
+        context = GroupsContext(state, Soft(), NO_TICKET, now, self.image, self.config)
+        for group_id, durable in state.groups.sorted_items():
+            _START_BY_TYPE[type(durable)](context, group_id, durable)
+        schedule_expiry(context)
+        return context
+
+    # Running
+
+    def decide(
+        self,
+        state: GroupsState,
+        soft: Soft,
+        command: Command[GroupsContext, Any] | Event[GroupsContext],
+        ticket: Ticket,
+        now: Now,
+    ) -> GroupsContext:
+        """Run `command`, and return the context with its results."""
+        context = GroupsContext(state, soft, ticket, now, self.image, self.config)
+        if type(command) in IN_CONSUMER_GROUPS:
+            group = state.groups.get(command.group_id)  # type: ignore[union-attr]  # all of them have it
+            if isinstance(group, ConsumerGroup) and not group.is_empty:
+                command = RequestToConsumerGroup(group, command)
+        context.run(command)
+        return context
+
+    def apply_all(self, state: GroupsState, records: Sequence[LogEntry]) -> GroupsState:
+        return reduce(apply, records, state)
+
+    def forget(self, soft: Soft, tickets: frozenset[Ticket]) -> Soft:
+        return soft.forget(tickets)
+
+    def encode(self, record: LogEntry) -> tuple[bytes, bytes | None]:
+        assert isinstance(record, GroupRecord), "the log writes markers itself"
+        return encode_record(record)
+
+    def producer_of(self, record: LogEntry) -> ProducerIdAndEpoch:
+        return record.producer
+
+    def is_larger(self, record: LogEntry, size_max: int) -> bool:
+        """Return whether a record may not fit into a batch. Records of offsets have limited metadata."""
+        return (
+            isinstance(record, GroupRecord)
+            and isinstance(record.value, GroupMetadataValue)
+            and (len(encode_record(record)[1] or b"") > size_max)
+        )
+
+
+def _start_classic_group(context: GroupsContext, group_id: str, durable: GroupMetadata) -> None:
+    if not durable.members:
+        return
+    group = ClassicGroup.loaded(group_id, durable)
+    for member in group.all_members():
+        renew_session(context, group.id, member)
+    size_max = context.config.group_max_size
+    if len(group.members) > size_max:
+        reason = (
+            f"Freshly-loaded group {group.id} (size {len(group.members)}) is over capacity {size_max}. "
+            "Rebalancing in order to give a chance for consumers to commit offsets"
+        )
+        group = prepare_rebalance(context, group, reason)
+    context.keep(group)
+
+
+_START_BY_TYPE: Final[Mapping[type, Callable[[GroupsContext, str, Any], None]]] = {
+    GroupMetadata: _start_classic_group,
+    ConsumerGroup: start_timers,
+    ShareGroup: start_sessions,
+    StreamsGroup: start_streams_timers,
+}
+"""For each type of group, the function that starts the timers of its members after loading."""

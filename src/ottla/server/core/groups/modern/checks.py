@@ -1,0 +1,62 @@
+"""Checks of heartbeats, which groups of several types have in common. Each raises ApiError."""
+
+from typing import Protocol
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.state_machine.maps import PersistentMap
+
+
+class _Assignment(Protocol):
+    """The current assignment of a member."""
+
+    @property
+    def epoch(self) -> int: ...
+
+    @property
+    def previous_epoch(self) -> int: ...
+
+
+def check_size(group_type: str, size: int, size_max: int) -> None:
+    """Check that a group of `size` members can get another one."""
+    if size >= size_max:
+        raise ApiError(
+            ErrorCode.GROUP_MAX_SIZE_REACHED,
+            f"The {group_type} group has reached its maximum capacity of {size_max} members.",
+        )
+
+
+def check_instance(static_members: PersistentMap[str, str], member_id: str, instance_id: str | None) -> None:
+    """Check that the member with this id is the current one of the instance."""
+    known = static_members.get(instance_id or "")
+    if known is None:
+        raise ApiError(ErrorCode.UNKNOWN_MEMBER_ID, f"Instance id {instance_id} is unknown.")
+    if known != member_id:
+        raise ApiError(
+            ErrorCode.FENCED_INSTANCE_ID,
+            f"Static member {member_id} with instance id {instance_id} was fenced by member {known}.",
+        )
+
+
+def check_epoch(group_type: str, member_epoch: int, assignment: _Assignment, *, owns_assigned: bool) -> None:
+    """Check the epoch that a member knows.
+
+    The previous epoch is accepted if the member may have missed the response with the current one. This is
+    possible if it owns only what is assigned to it (`owns_assigned`).
+    """
+    has_missed_response = member_epoch == assignment.previous_epoch and owns_assigned
+    is_greater = member_epoch > assignment.epoch
+    if member_epoch != assignment.epoch and (is_greater or not has_missed_response):
+        raise ApiError(
+            ErrorCode.FENCED_MEMBER_EPOCH,
+            f"The {group_type} group member has a {'greater' if is_greater else 'smaller'} member epoch "
+            f"({member_epoch}) than the one known by the group coordinator ({assignment.epoch}). "
+            "The member must abandon all its partitions and rejoin.",
+        )
+
+
+def has_recent_target(target_since_ms: int, now_ms: int, interval_ms: int) -> bool:
+    """Return whether targets are younger than `interval_ms`.
+
+    They are not if they are from the future: the clock of their coordinator was wrong.
+    """
+    return target_since_ms > 0 and 0 <= now_ms - target_since_ms < interval_ms

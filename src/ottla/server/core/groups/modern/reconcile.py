@@ -1,0 +1,93 @@
+"""Moves a member towards its target assignment (`CurrentAssignmentBuilder`).
+
+A member gets a partition only after the previous owner has released it, so a partition never has two owners.
+"""
+
+from collections.abc import Callable, Collection
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicIdPartition
+from ottla.server.core.groups.modern.member_assignment import MemberAssignment, MemberState, Partitions
+
+
+class Target(NamedTuple):
+    """The partitions that a member should have, and the epoch in which it should have them."""
+
+    epoch: int
+    partitions: Partitions
+
+
+class Heartbeat(NamedTuple):
+    """The part of a heartbeat that decides on the assignment."""
+
+    topic_ids: Collection[bytes]
+    """Topics to which the member is subscribed."""
+    has_new_subscription: bool
+    owned: Partitions | None
+    """The partitions that the member still uses, or None if it does not report them."""
+
+    def may_use(self, partitions: Collection[TopicIdPartition]) -> bool:
+        """Return whether the member may still use one of the partitions."""
+        return bool(partitions) and (self.owned is None or not self.owned.isdisjoint(partitions))
+
+
+def reconcile(
+    current: MemberAssignment,
+    target: Target,
+    heartbeat: Heartbeat,
+    is_taken: Callable[[TopicIdPartition], bool],
+) -> MemberAssignment:
+    """Return the next assignment of a member.
+
+    `is_taken` returns whether another member still has a partition. Raises ApiError if the member must join
+    again.
+    """
+    if current.state is MemberState.UNKNOWN:
+        if heartbeat.owned is None or heartbeat.owned:
+            raise ApiError(
+                ErrorCode.FENCED_MEMBER_EPOCH,
+                "The consumer group member is in a unknown state. The member must abandon all its partitions "
+                "and rejoin.",
+            )
+        current = current._replace(epoch=target.epoch)
+    elif current.is_reconciled(target.epoch) or (
+        current.state is MemberState.UNREVOKED_PARTITIONS and heartbeat.may_use(current.revoking)
+    ):
+        return _revoke_unsubscribed(current, heartbeat) if heartbeat.has_new_subscription else current
+    return _follow(current, target, heartbeat, is_taken)
+
+
+def _revoke_unsubscribed(current: MemberAssignment, heartbeat: Heartbeat) -> MemberAssignment:
+    """Revoke the partitions of topics that the member no longer reads. The next target comes later."""
+    kept: dict[TopicIdPartition, int] = {}
+    dropped: dict[TopicIdPartition, int] = {}
+    for partition, epoch in current.assigned.items():
+        (kept if partition.topic_id in heartbeat.topic_ids else dropped)[partition] = epoch
+    if not dropped:
+        return current
+    changed = current._replace(previous_epoch=current.epoch, assigned=kept)
+    revoking = {**current.revoking, **dropped}
+    if not heartbeat.may_use(revoking):
+        return changed
+    return changed._replace(state=MemberState.UNREVOKED_PARTITIONS, revoking=revoking)
+
+
+def _follow(
+    current: MemberAssignment,
+    target: Target,
+    heartbeat: Heartbeat,
+    is_taken: Callable[[TopicIdPartition], bool],
+) -> MemberAssignment:
+    """Revoke what is not in the target. If nothing is left to revoke, add what others have released."""
+    wanted = {each for each in target.partitions if each.topic_id in heartbeat.topic_ids}
+    kept = {each: epoch for each, epoch in current.assigned.items() if each in wanted}
+    revoking = {each: epoch for each, epoch in current.assigned.items() if each not in wanted}
+    if heartbeat.may_use(revoking):
+        unrevoked = MemberState.UNREVOKED_PARTITIONS
+        return MemberAssignment(current.epoch, current.epoch, unrevoked, kept, revoking)
+    missing = wanted - kept.keys()
+    free = [each for each in missing if not is_taken(each)]
+    state = MemberState.STABLE if len(free) == len(missing) else MemberState.UNRELEASED_PARTITIONS
+    assigned = kept | dict.fromkeys(free, target.epoch)
+    return MemberAssignment(target.epoch, current.epoch, state, assigned)

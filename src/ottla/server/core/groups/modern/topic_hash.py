@@ -1,0 +1,64 @@
+"""A hash of the topics that a group reads, to notice changes that need a new assignment (KIP-1101).
+
+Kafka stores the same value in the group's record, so a group does not rebalance when its coordinator moves
+between Ottla and Kafka.
+"""
+
+from collections.abc import Iterable
+from functools import lru_cache
+from struct import Struct
+from typing import Generic, TypeVar
+
+from ottla.server.core.groups.modern.xxh3 import xxh3_64
+from ottla.server.core.metadata.brokers import BrokersImage
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.topics import Topic
+
+Value = TypeVar("Value")
+_VERSION = 0
+_INT, _LONG = Struct("<i"), Struct("<Q")
+
+
+class _Identity(Generic[Value]):
+    """A cache key that compares immutable values by identity, because comparing topics takes long."""
+
+    __slots__ = ("value",)
+
+    def __init__(self, value: Value) -> None:
+        self.value = value
+
+    def __hash__(self) -> int:
+        return id(self.value)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Identity) and self.value is other.value
+
+
+def hash_of_topics(names: Iterable[str], image: MetadataImage) -> int:
+    """Return the hash of partition counts, replicas' racks and ids of the existing topics, or 0."""
+    topics = [topic for topic in map(image.topics.by_name, sorted(names)) if topic is not None]
+    if not topics:
+        return 0
+    brokers = _Identity(image.brokers)
+    return xxh3_64(b"".join([_LONG.pack(_hash_of_topic(_Identity(topic), brokers)) for topic in topics]))
+
+
+@lru_cache(maxsize=10_000)
+def _hash_of_topic(topic: _Identity[Topic], brokers: _Identity[BrokersImage]) -> int:
+    racks = {broker.id: broker.rack for broker in brokers.value.sorted() if broker.rack is not None}
+    name, topic_id, partitions = topic.value
+    parts = [bytes([_VERSION]), topic_id[7::-1], topic_id[:7:-1], *_text(name), _INT.pack(len(partitions))]
+    for index, partition in topic.value.sorted_partitions():
+        parts.append(_INT.pack(index))
+        for rack in sorted([racks[replica] for replica in partition.replicas if replica in racks]):
+            parts += [_INT.pack(_length(rack)), *_text(rack)]
+    return xxh3_64(b"".join(parts))
+
+
+def _text(text: str) -> tuple[bytes, bytes]:
+    return text.encode("utf-16-le"), _INT.pack(_length(text))
+
+
+def _length(text: str) -> int:
+    """Return the length in UTF-16 units, as in Java."""
+    return len(text.encode("utf-16-le")) // 2

@@ -1,0 +1,105 @@
+"""OffsetCommit: store the offsets of a group."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, TopicPartition
+from ottla.server.core.groups.classic.rebalance import start_session
+from ottla.server.core.groups.committed_offset import CommittedOffset
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.records import offset_commit
+from ottla.server.core.groups.types.group import Group
+from ottla.server.core.state_machine.decision import Refused
+
+_GROUP_ID_NOT_FOUND_FROM = 9
+_LONG_MAX = 2**63 - 1
+_NOT_APPLIED = -1
+"""Offset of a record that is not in the log yet."""
+
+
+class OffsetToCommit(NamedTuple):
+    """The offset for one partition. The caller has checked that the topic exists."""
+
+    topic: str
+    topic_id: bytes
+    partition: int
+    offset: int
+    leader_epoch: int
+    metadata: str | None
+
+
+class CommitOffsets(NamedTuple):
+    """Write offsets. The response has one error code for each, in the same order."""
+
+    group_id: str
+    generation: int
+    """The generation or the member epoch, or -1 from clients that are not members."""
+    member_id: str
+    instance_id: str | None
+    retention_ms: int
+    """Retention that the client requests, or -1 for that of the broker."""
+    offsets: tuple[OffsetToCommit, ...]
+    version: int
+    """The version of the request, on which some errors depend."""
+    producer: ProducerIdAndEpoch = NO_PRODUCER
+    """The producer in whose transaction the offsets are committed."""
+
+    @property
+    def is_transactional(self) -> bool:
+        return self.producer != NO_PRODUCER
+
+    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | Refused:
+        group = context.find_group(self.group_id)
+        self._check(group)
+        session_ms = None if group is None else group.session_after_commit(self.member_id)
+        if session_ms is not None and not self.is_transactional:
+            start_session(context, self.group_id, self.member_id, session_ms)
+        now_ms = context.now.wall_ms
+        expires_at_ms = -1 if self.retention_ms == -1 else _bounded(now_ms + self.retention_ms)
+        errors: list[ErrorCode] = []
+        for requested in self.offsets:
+            if _is_longer(requested.metadata, context.config.offset_metadata_max_bytes):
+                errors.append(ErrorCode.OFFSET_METADATA_TOO_LARGE)
+                continue
+            errors.append(ErrorCode.NONE)
+            partition = TopicPartition(requested.topic, requested.partition)
+            committed = _committed(requested, now_ms, expires_at_ms)
+            record = offset_commit(self.group_id, partition, committed)
+            context.write(record._replace(producer=self.producer) if self.is_transactional else record)
+        return tuple(errors)
+
+    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | Refused:
+        return Refused.with_error(error)
+
+    def _check(self, group: Group | None) -> None:
+        if group is not None:
+            group.check_commit(self)
+        elif self.generation >= 0:
+            # Only clients that are not members create a group by committing.
+            if self.version >= _GROUP_ID_NOT_FOUND_FROM and not self.is_transactional:
+                raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {self.group_id} not found.")
+            raise ApiError(ErrorCode.ILLEGAL_GENERATION)
+
+
+def _bounded(wall_ms: int) -> int:
+    """Limit a time to what a record can hold. Some clients ask for an endless retention."""
+    return min(max(0, wall_ms), _LONG_MAX)
+
+
+def _committed(requested: OffsetToCommit, wall_ms: int, expires_at_ms: int) -> CommittedOffset:
+    return CommittedOffset(
+        requested.offset,
+        requested.leader_epoch,
+        requested.metadata or "",
+        wall_ms,
+        expires_at_ms,
+        requested.topic_id,
+        _NOT_APPLIED,
+    )
+
+
+def _is_longer(metadata: str | None, length_max: int) -> bool:
+    """Return whether the metadata has more UTF-16 units than allowed. A character has one or two."""
+    if metadata is None or len(metadata) * 2 <= length_max:
+        return False
+    return len(metadata) + sum(character > "\uffff" for character in metadata) > length_max

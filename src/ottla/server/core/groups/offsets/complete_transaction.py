@@ -1,0 +1,22 @@
+"""Ends a transaction: the offsets that were committed in it become valid, or are discarded."""
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.state_machine.transaction_marker import TransactionMarker
+
+if TYPE_CHECKING:
+    from ottla.server.core.groups.context import GroupsContext
+
+
+class CompleteTransaction(NamedTuple):
+    """Write the marker of a producer's transaction."""
+
+    marker: TransactionMarker
+
+    def decide(self, context: "GroupsContext") -> ErrorCode:
+        context.write(self.marker)
+        return ErrorCode.NONE
+
+    def refused(self, error: ApiError) -> ErrorCode:
+        return error.code

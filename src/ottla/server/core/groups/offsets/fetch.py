@@ -1,0 +1,64 @@
+"""OffsetFetch: return the committed offsets of a group."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import ZERO
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.state import GroupsState
+from ottla.server.core.state_machine.decision import Refused
+
+
+class RequestedOffset(NamedTuple):
+    """One partition of an OffsetFetch request."""
+
+    topic: str
+    topic_id: bytes
+    partition: int
+
+
+class FetchedOffset(NamedTuple):
+    """One partition of the response. The offset is -1 if none is committed."""
+
+    topic: str
+    topic_id: bytes
+    partition: int
+    offset: int = -1
+    leader_epoch: int = -1
+    metadata: str = ""
+    error: ErrorCode = ErrorCode.NONE
+
+
+class FetchOffsets(NamedTuple):
+    """Return the offsets in the order of `requested`, or all by topic and partition."""
+
+    group_id: str
+    member_id: str | None
+    member_epoch: int
+    requested: tuple[RequestedOffset, ...] | None
+    """None for all offsets of the group."""
+    require_stable: bool
+
+    def decide(self, context: GroupsContext) -> tuple[FetchedOffset, ...] | Refused:
+        group = context.find_group(self.group_id)
+        if group is None or not group.has_offsets:
+            return tuple(FetchedOffset(*each) for each in self.requested or ())
+        group.check_fetch(self)
+        requested = self.requested
+        if requested is None:
+            offsets = context.state.offsets_of(self.group_id).sorted_items()
+            requested = tuple(RequestedOffset(topic, ZERO, index) for (topic, index), _ in offsets)
+        return tuple(self._fetch(context.state, each) for each in requested)
+
+    def refused(self, error: ApiError) -> tuple[FetchedOffset, ...] | Refused:
+        return Refused.with_error(error)
+
+    def _fetch(self, state: GroupsState, requested: RequestedOffset) -> FetchedOffset:
+        partition = TopicPartition(requested.topic, requested.partition)
+        if self.require_stable and partition in state.transactions_of(self.group_id):
+            return FetchedOffset(*requested, error=ErrorCode.UNSTABLE_OFFSET_COMMIT)
+        committed = state.offsets_of(self.group_id).get(partition)
+        if committed is None or not committed.is_of(requested.topic_id):
+            return FetchedOffset(*requested)
+        return FetchedOffset(*requested, committed.offset, committed.leader_epoch, committed.metadata)

@@ -1,0 +1,21 @@
+"""ShareGroupDescribe: returns a share group with its members and their assignments."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.share.members import find_share_group
+from ottla.server.core.groups.types.share import ShareGroup
+from ottla.server.core.state_machine.decision import Refused
+
+
+class DescribeShareGroup(NamedTuple):
+    """Return the group, which is immutable."""
+
+    group_id: str
+
+    def decide(self, context: GroupsContext) -> ShareGroup | Refused:
+        return find_share_group(context, self.group_id)
+
+    def refused(self, error: ApiError) -> ShareGroup | Refused:
+        return Refused.with_error(error)

@@ -1,0 +1,195 @@
+"""ShareGroupHeartbeat: joins a share group, keeps the session, and returns the partitions to read."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.last_rebalance import new_topics
+from ottla.server.core.groups.modern.assignor import Subscriber
+from ottla.server.core.groups.modern.checks import check_size, has_recent_target
+from ottla.server.core.groups.modern.member_assignment import (
+    JOINING,
+    LEAVING,
+    MemberAssignment,
+    MemberState,
+    Partitions,
+)
+from ottla.server.core.groups.modern.topic_hash import hash_of_topics
+from ottla.server.core.groups.share.initialize import UninitializedPartition, uninitialized_partitions
+from ottla.server.core.groups.share.members import (
+    ShareEditor,
+    edit,
+    find_share_group,
+    increment_epoch,
+    remove_member,
+    start_session,
+)
+from ottla.server.core.groups.share.simple import assign_shared
+from ottla.server.core.groups.types.share import ShareGroup, ShareMember
+from ottla.server.core.groups.types.share_records import (
+    assignment_record,
+    member_record,
+    target_epoch_record,
+    target_record,
+)
+from ottla.server.core.metadata.topics import TopicsImage
+from ottla.server.core.state_machine.decision import Refused
+
+
+class ShareHeartbeatResponse(NamedTuple):
+    """The response to a heartbeat of a share consumer."""
+
+    member_id: str
+    member_epoch: int
+    interval_ms: int = 0
+    """Time until the next heartbeat."""
+    assignment: Partitions | None = None
+    """None if the member knows it already."""
+    uninitialized: tuple[UninitializedPartition, ...] = ()
+    """Partitions that the caller must initialize. Afterwards another heartbeat returns them."""
+
+
+class ShareHeartbeat(NamedTuple):
+    """A heartbeat of a share consumer. Fields are None if they have not changed since the last one."""
+
+    group_id: str
+    member_id: str
+    member_epoch: int
+    """The last epoch that the member knows, or JOINING or LEAVING."""
+    rack_id: str | None
+    topics: frozenset[str] | None
+    client_id: str
+    client_host: str
+
+    def decide(self, context: GroupsContext) -> ShareHeartbeatResponse | Refused:
+        if self.member_epoch == LEAVING:
+            editor = edit(context, self.group_id, find_share_group(context, self.group_id))
+            editor.group.member(self.group_id, self.member_id)
+            editor.log(f"Member {self.member_id} left the share group.")
+            remove_member(editor, self.member_id)
+            return ShareHeartbeatResponse(self.member_id, self.member_epoch)
+        editor = edit(context, self.group_id, self._find_or_create_group(context))
+        self._check_size(editor)
+        self._check_member(editor)
+        before = editor.group.assignment(self.member_id)
+        has_new_topics = self._update_member(editor)
+        _update_epoch(editor)
+        uninitialized = uninitialized_partitions(editor)
+        if not uninitialized:
+            _update_target(editor)
+        after = self._reconcile(editor, has_new_topics=has_new_topics)
+        start_session(context, self.group_id, self.member_id)
+        is_complete = self.member_epoch == JOINING or self.topics is not None
+        return ShareHeartbeatResponse(
+            self.member_id,
+            after.epoch,
+            context.setting(self.group_id, context.config.group_share.heartbeat_interval_ms),
+            frozenset(after.assigned) if is_complete or after.assigned != before.assigned else None,
+            tuple(uninitialized),
+        )
+
+    def refused(self, error: ApiError) -> ShareHeartbeatResponse | Refused:
+        return Refused.with_error(error)
+
+    def _find_or_create_group(self, context: GroupsContext) -> ShareGroup:
+        if self.member_epoch == JOINING and context.find_group(self.group_id) is None:
+            return ShareGroup()
+        return find_share_group(context, self.group_id)
+
+    def _check_size(self, editor: ShareEditor) -> None:
+        if self.member_id not in editor.group.members:
+            check_size("share", len(editor.group.members), editor.context.config.group_share.max_size)
+
+    def _check_member(self, editor: ShareEditor) -> None:
+        """Accept the previous epoch, because the member may have missed the response with the current one."""
+        if self.member_epoch == JOINING:
+            editor.log(f"Member {self.member_id} joins the share group using the share protocol.")
+            return
+        editor.group.member(self.group_id, self.member_id)
+        assignment = editor.group.assignment(self.member_id)
+        known = f"({self.member_epoch}) than the one known by the group coordinator ({assignment.epoch})"
+        rejoin = "The member must abandon all its partitions and rejoin."
+        if self.member_epoch > assignment.epoch:
+            message = f"The share group member has a greater member epoch {known}. {rejoin}"
+            raise ApiError(ErrorCode.FENCED_MEMBER_EPOCH, message)
+        if self.member_epoch not in (assignment.epoch, assignment.previous_epoch):
+            raise ApiError(
+                ErrorCode.FENCED_MEMBER_EPOCH,
+                f"The share group member has a smaller member epoch {known}, and it does not match the "
+                f"previous member epoch ({assignment.previous_epoch}). {rejoin}",
+            )
+
+    def _update_member(self, editor: ShareEditor) -> bool:
+        """Store what has changed, and return whether the member reads other topics now."""
+        before = editor.group.members.get(self.member_id, ShareMember())
+        after = ShareMember(
+            before.rack_id if self.rack_id is None else self.rack_id,
+            self.client_id,
+            self.client_host,
+            before.topics if self.topics is None else self.topics,
+        )
+        if after != before:
+            editor.write(member_record(self.group_id, self.member_id, after))
+        if after.topics != before.topics:
+            editor.log(new_topics(self.member_id, after.topics))
+            increment_epoch(editor)
+        return after.topics != before.topics
+
+    def _reconcile(self, editor: ShareEditor, *, has_new_topics: bool) -> MemberAssignment:
+        """Give the member its target immediately: several members can read a partition."""
+        group, member_id = editor.group, self.member_id
+        before = group.assignment(member_id)
+        if before.epoch == group.target_epoch and not has_new_topics:
+            return before
+        topic_ids = _topic_ids(group.members[member_id], editor.context.image.topics)
+        assigned = [each for each in group.target(member_id) if each.topic_id in topic_ids]
+        epoch = group.target_epoch
+        after = MemberAssignment(epoch, before.epoch, MemberState.STABLE, dict.fromkeys(assigned, epoch))
+        editor.write(assignment_record(self.group_id, member_id, after))
+        return after
+
+
+def _update_epoch(editor: ShareEditor) -> None:
+    """Increment the epoch if topics of the group have changed since its last heartbeat."""
+    context, topics = editor.context, editor.context.image.topics
+    if context.soft.checked_topics.get(editor.id) is topics:
+        return
+    topic_hash = hash_of_topics(editor.group.subscribed_topics(), context.image)
+    if topic_hash != editor.group.topic_hash:
+        increment_epoch(editor, topic_hash)
+    checked = context.soft.checked_topics.set(editor.id, topics)
+    context.soft = context.soft._replace(checked_topics=checked)
+
+
+def _topic_ids(member: ShareMember, topics: TopicsImage) -> frozenset[bytes]:
+    """Return the ids of the existing topics that a member reads."""
+    found = [topics.ids.get(name) for name in member.topics]
+    return frozenset([topic_id for topic_id in found if topic_id is not None])
+
+
+def _update_target(editor: ShareEditor) -> None:
+    """Compute the targets for the epoch of the group, unless the last ones are too recent."""
+    group, context = editor.group, editor.context
+    interval_ms = context.setting(editor.id, context.config.group_share.assignment_interval_ms)
+    if group.target_epoch >= group.epoch or has_recent_target(
+        group.target_since_ms, context.now.wall_ms, interval_ms
+    ):
+        return
+    partition_counts = {
+        topic_id: len(topic.partitions) for topic_id, topic in group.initialized.sorted_items()
+    }
+    subscribers = [
+        Subscriber(
+            member_id,
+            None,
+            _topic_ids(member, context.image.topics).intersection(partition_counts),
+            group.target(member_id),
+        )
+        for member_id, member in group.members.sorted_items()
+    ]
+    targets = assign_shared(subscribers, partition_counts)
+    for member_id, _ in group.members.sorted_items():
+        if targets[member_id] != group.targets.get(member_id):
+            editor.write(target_record(editor.id, member_id, targets[member_id]))
+    editor.write(target_epoch_record(editor.id, group.epoch, context.now.wall_ms))
+    editor.log(f"Computed a new target assignment for epoch {group.epoch} with 'simple' assignor.")

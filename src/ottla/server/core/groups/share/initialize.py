@@ -1,0 +1,79 @@
+"""Finds partitions that the share coordinator must initialize before members of the group read them."""
+
+from typing import Final, NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicIdPartition
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.modern.member_assignment import Partitions
+from ottla.server.core.groups.share.members import ShareEditor, edit, increment_epoch
+from ottla.server.core.groups.types.share import InitializedTopic, ShareGroup
+from ottla.server.core.groups.types.share_records import initialized_record
+
+_FROM_START: Final = 0
+_BY_POLICY: Final = -1
+"""The group starts where `share.auto.offset.reset` says, when the first member reads the partition."""
+
+
+class UninitializedPartition(NamedTuple):
+    """A partition without a state, and the state that it should get."""
+
+    partition: TopicIdPartition
+    state_epoch: int
+    start_offset: int
+
+
+def uninitialized_partitions(editor: ShareEditor) -> list[UninitializedPartition]:
+    """Return the partitions of the group's topics that the caller must initialize.
+
+    Return none while another request does this.
+    """
+    context, group = editor.context, editor.group
+    if context.soft.initializing.get(editor.id, 0) > context.now.mono_ms:
+        return []
+    found = []
+    for name in sorted(group.subscribed_topics()):
+        topic = context.image.topics.by_name(name)
+        if topic is not None:
+            known = group.initialized.get(topic.id)
+            # If a topic gets more partitions, the group reads them from the start.
+            start_offset = _BY_POLICY if known is None else _FROM_START
+            found += [
+                UninitializedPartition(TopicIdPartition(topic.id, index), group.epoch, start_offset)
+                for index in range(len(topic.partitions))
+                if known is None or index not in known.partitions
+            ]
+    if found:
+        until_ms = context.now.mono_ms + context.config.group_share_initialize_retry_interval_ms
+        initializing = context.soft.initializing.set(editor.id, until_ms)
+        context.soft = context.soft._replace(initializing=initializing)
+    return found
+
+
+class PartitionsInitialized(NamedTuple):
+    """The share coordinator has stored the states of these partitions. If some failed, try them again."""
+
+    group_id: str
+    partitions: Partitions
+
+    def decide(self, context: GroupsContext) -> ErrorCode:
+        context.soft = context.soft._replace(initializing=context.soft.initializing.remove(self.group_id))
+        group = context.find_group(self.group_id)
+        if isinstance(group, ShareGroup) and self.partitions:
+            editor = edit(context, self.group_id, group)
+            initialized = group.initialized
+            for topic_id, _ in initialized.sorted_items():
+                if context.image.topics.by_id(topic_id) is None:
+                    initialized = initialized.remove(topic_id)
+            for topic_id, index in sorted(self.partitions):
+                topic = context.image.topics.by_id(topic_id)
+                if topic is not None:
+                    known = initialized.get(topic_id, InitializedTopic(topic.name, frozenset()))
+                    known = known._replace(partitions=known.partitions | {index})
+                    initialized = initialized.set(topic_id, known)
+            editor.write(initialized_record(self.group_id, initialized))
+            increment_epoch(editor)
+        return ErrorCode.NONE
+
+    def refused(self, error: ApiError) -> ErrorCode:
+        return error.code

@@ -1,0 +1,30 @@
+"""StreamsGroupDescribe: returns a streams group with its members and their tasks."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.streams.members import find_streams_group
+from ottla.server.core.groups.tasks.progress import StreamsProgress
+from ottla.server.core.groups.types.streams import StreamsGroup
+from ottla.server.core.state_machine.decision import Refused
+
+
+class DescribedStreamsGroup(NamedTuple):
+    """The group, and how far its members have restored their state."""
+
+    group: StreamsGroup
+    progress: StreamsProgress
+
+
+class DescribeStreamsGroup(NamedTuple):
+    """Return the group, which is immutable."""
+
+    group_id: str
+
+    def decide(self, context: GroupsContext) -> DescribedStreamsGroup | Refused:
+        group = find_streams_group(context, self.group_id)
+        return DescribedStreamsGroup(group, context.soft.streams.get(self.group_id, StreamsProgress()))
+
+    def refused(self, error: ApiError) -> DescribedStreamsGroup | Refused:
+        return Refused.with_error(error)

@@ -1,0 +1,47 @@
+"""The addresses at which members answer queries. Other members use them to find the state of a key."""
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from ottla.server.core.groups.tasks.task import TaskId, by_subtopology
+from ottla.server.core.groups.types.streams import StreamsGroup
+from ottla.server.core.metadata.image import MetadataImage
+
+TopicPartitions = tuple[str, tuple[int, ...]]
+"""A topic with some of its partitions."""
+
+
+class EndpointTasks(NamedTuple):
+    """The address of a member that answers queries, and the input partitions whose state it has."""
+
+    host: str
+    port: int
+    active: tuple[TopicPartitions, ...]
+    standby: tuple[TopicPartitions, ...]
+
+
+def endpoint_tasks(group: StreamsGroup, image: MetadataImage) -> tuple[EndpointTasks, ...]:
+    """Return the addresses and partitions of all members that answer queries."""
+    found = []
+    for member_id, member in group.members.sorted_items():
+        if member.endpoint is not None:
+            active, standby, warmup = group.assignment(member_id).assigned
+            replicas = _sources(standby | warmup, group, image)
+            found.append(EndpointTasks(*member.endpoint, _sources(active, group, image), replicas))
+    return tuple(found)
+
+
+def _sources(
+    tasks: Iterable[TaskId], group: StreamsGroup, image: MetadataImage
+) -> tuple[TopicPartitions, ...]:
+    """Return the input partitions of tasks."""
+    assert group.topology is not None, "there are no tasks without a topology"
+    subtopologies = {each.id: each for each in group.topology.subtopologies}
+    found = []
+    for subtopology_id, partitions in by_subtopology(tasks):
+        for name in sorted(subtopologies[subtopology_id].sources):
+            topic = image.topics.by_name(name)
+            read = tuple([each for each in partitions if topic is not None and each < len(topic.partitions)])
+            if read:
+                found.append((name, read))
+    return tuple(found)

@@ -1,0 +1,300 @@
+"""StreamsGroupHeartbeat: joins a streams group, keeps the session, and returns the tasks."""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.modern.checks import check_epoch, check_instance, check_size
+from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING_FOR_RESTART
+from ottla.server.core.groups.modern.topic_hash import hash_of_topics
+from ottla.server.core.groups.streams.assignment import update_assignment
+from ottla.server.core.groups.streams.endpoints import EndpointTasks, endpoint_tasks
+from ottla.server.core.groups.streams.leave import leave
+from ottla.server.core.groups.streams.members import (
+    Editor,
+    edit,
+    find_streams_group,
+    increment_epoch,
+    replace_member,
+    start_session,
+)
+from ottla.server.core.groups.streams.target import delay_first_target, update_target
+from ottla.server.core.groups.streams.topology_description import request_description
+from ottla.server.core.groups.tasks.progress import NO_REPORT
+from ottla.server.core.groups.tasks.task import TaskAssignment, TaskId, Tasks
+from ottla.server.core.groups.tasks.topic_plan import Problem, Status, plan_topics
+from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
+from ottla.server.core.groups.types.streams import NO_EPOCH, StreamsGroup, StreamsMember
+from ottla.server.core.groups.types.streams_records import member_record, topology_record
+from ottla.server.core.state_machine.decision import Refused
+
+
+class HeartbeatResponse(NamedTuple):
+    """The response to a heartbeat of a member."""
+
+    member_id: str
+    member_epoch: int
+    interval_ms: int = 0
+    """Time until the next heartbeat."""
+    task_offset_interval_ms: int = 0
+    acceptable_recovery_lag: int = -1
+    tasks: Tasks | None = None
+    """None if the member knows them already."""
+    problems: tuple[Problem, ...] = ()
+    endpoint_epoch: int = 0
+    endpoints: tuple[EndpointTasks, ...] | None = None
+    """None if the member knows them already."""
+    missing_topics: tuple[InternalTopic, ...] = ()
+    """Topics that the broker must create for the application."""
+    needs_description: bool = False
+    """Whether the member should send the description of the topology."""
+
+
+class StreamsHeartbeat(NamedTuple):
+    """A heartbeat of a member. Fields are None if they have not changed since the last one."""
+
+    group_id: str
+    member_id: str
+    member_epoch: int
+    """The last epoch that the member knows, or one of JOINING, LEAVING and LEAVING_FOR_RESTART."""
+    endpoint_epoch: int
+    instance_id: str | None
+    rack_id: str | None
+    rebalance_timeout_ms: int | None
+    topology: Topology | None
+    owned: Tasks | None
+    """The tasks that the member runs."""
+    process_id: str | None
+    endpoint: tuple[str, int] | None
+    client_tags: tuple[tuple[str, str], ...] | None
+    restored_offsets: Mapping[TaskId, int] | None
+    end_offsets: Mapping[TaskId, int] | None
+    stops_application: bool
+    can_describe: bool
+    """Whether the member understands a request for the description of the topology."""
+    client_id: str
+    client_host: str
+
+    def decide(self, context: GroupsContext) -> HeartbeatResponse | Refused:
+        if self.member_epoch < JOINING:
+            editor = edit(context, self.group_id, find_streams_group(context, self.group_id))
+            if self.stops_application:
+                editor.progress = editor.progress._replace(stopped_by=self.member_id)
+            leave(editor, self.member_id, self.instance_id, self.member_epoch)
+            return HeartbeatResponse(self.member_id, self.member_epoch)
+        editor = edit(context, self.group_id, self._find_or_create_group(context))
+        self._check_size(editor)
+        self._find_or_replace_member(editor)
+        before = editor.group
+        needs_target = self._update_member(editor) | self._update_topology(editor)
+        self._update_plan(editor)
+        self._update_progress(editor)
+        if before.is_empty:
+            delay_first_target(editor)
+        _update_epoch(editor, needs_target=needs_target)
+        delayed = update_target(editor)
+        assignment = update_assignment(editor, self.member_id, self.owned)
+        start_session(context, self.group_id, self.member_id)
+        has_new_tasks = assignment.assigned != before.assignment(self.member_id).assigned
+        self._update_endpoint_epoch(editor, before, has_new_tasks=has_new_tasks)
+        return self._response(editor, assignment, delayed, has_new_tasks=has_new_tasks)
+
+    def refused(self, error: ApiError) -> HeartbeatResponse | Refused:
+        return Refused.with_error(error)
+
+    def _response(
+        self, editor: Editor, assignment: TaskAssignment, delayed: Problem | None, *, has_new_tasks: bool
+    ) -> HeartbeatResponse:
+        context, config, progress = editor.context, editor.context.config.group_streams, editor.progress
+        stale = _stale(editor, self.member_id)
+        problems = [stale, delayed, progress.plan.problem]
+        if progress.stopped_by is not None:
+            detail = (
+                f"Streams group member {progress.stopped_by} encountered a fatal error and requested a "
+                "shutdown for the entire application."
+            )
+            problems.append(Problem(Status.SHUTDOWN_APPLICATION, detail))
+        # A member that runs other tasks has missed a response. Apache Kafka does not repeat the tasks.
+        knows_tasks = not has_new_tasks and self.owned in (None, assignment.assigned)
+        knows_endpoints = self.endpoint_epoch == progress.endpoint_epoch
+        return HeartbeatResponse(
+            self.member_id,
+            assignment.epoch,
+            context.setting(self.group_id, config.heartbeat_interval_ms),
+            context.setting(self.group_id, config.task_offset_interval_ms),
+            context.setting(self.group_id, config.acceptable_recovery_lag),
+            None if knows_tasks and self.member_epoch != JOINING else assignment.assigned,
+            tuple([problem for problem in problems if problem is not None]),
+            progress.endpoint_epoch,
+            None if knows_endpoints else endpoint_tasks(editor.group, context.image),
+            progress.plan.missing,
+            self.can_describe and stale is None and request_description(editor),
+        )
+
+    # Membership
+
+    def _find_or_create_group(self, context: GroupsContext) -> StreamsGroup:
+        group = context.find_group(self.group_id)
+        if group is None:
+            if self.member_epoch == JOINING:
+                return StreamsGroup()
+            raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Streams group {self.group_id} not found.")
+        if self.member_epoch == JOINING and group.type == "classic" and group.is_empty:
+            context.delete_group(self.group_id, group)
+            context.log(f"[GroupId {self.group_id}] Converted the empty classic group to a streams group.")
+            return StreamsGroup()
+        return find_streams_group(context, self.group_id)
+
+    def _check_size(self, editor: Editor) -> None:
+        group = editor.group
+        if self.member_id not in group.members and (self.instance_id or "") not in group.static_members:
+            check_size("streams", len(group.members), editor.context.config.group_streams.max_size)
+
+    def _find_or_replace_member(self, editor: Editor) -> None:
+        """Check whether the member may join or continue. A static member that returns gets its new id."""
+        if self.member_epoch != JOINING:
+            if self.instance_id is not None:
+                check_instance(editor.group.static_members, self.member_id, self.instance_id)
+            editor.group.member(self.group_id, self.member_id)
+            self._check_epoch(editor.group.assignment(self.member_id))
+            return
+        known = None if self.instance_id is None else editor.group.static_members.get(self.instance_id)
+        if known is None:
+            editor.log(f"Member {self.member_id} joins the streams group.")
+            return
+        if editor.group.assignment(known).epoch != LEAVING_FOR_RESTART:
+            raise ApiError(
+                ErrorCode.UNRELEASED_INSTANCE_ID,
+                f"Static member {self.member_id} with instance id {self.instance_id} cannot join the group "
+                f"because the instance id is owned by {known} member.",
+            )
+        replace_member(editor, known, self.member_id)
+        editor.log(
+            f"Static member with instance id {self.instance_id} re-joins the streams group using the streams "
+            f"protocol. Created a new member {self.member_id} to replace the existing member {known}."
+        )
+
+    def _check_epoch(self, assignment: TaskAssignment) -> None:
+        owns_assigned = self.owned is not None and all(
+            owned <= assigned for owned, assigned in zip(self.owned, assignment.assigned, strict=True)
+        )
+        check_epoch("streams", self.member_epoch, assignment, owns_assigned=owns_assigned)
+
+    def _update_member(self, editor: Editor) -> bool:
+        """Store the changed properties of the member. Return whether a new target assignment is needed."""
+        before = editor.group.members.get(self.member_id, StreamsMember())
+        after = StreamsMember(
+            before.instance_id if self.instance_id is None else self.instance_id,
+            before.rack_id if self.rack_id is None else self.rack_id,
+            self.client_id,
+            self.client_host,
+            before.rebalance_timeout_ms if self.rebalance_timeout_ms is None else self.rebalance_timeout_ms,
+            before.topology_epoch if self.topology is None else self.topology.epoch,
+            before.process_id if self.process_id is None else self.process_id,
+            self.endpoint if self.member_epoch == JOINING else self.endpoint or before.endpoint,
+            before.client_tags if self.client_tags is None else self.client_tags,
+        )
+        if after == before:
+            return False
+        editor.write(member_record(self.group_id, self.member_id, after))
+        return after.instance_id is None or _relevant(after) != _relevant(before)
+
+    # Topology
+
+    def _update_topology(self, editor: Editor) -> bool:
+        """Store the topology of the first member. Return whether it is new."""
+        known = editor.group.topology
+        if self.topology is None or (known is not None and known.epoch > self.topology.epoch):
+            assert known is not None, "a member sends the topology when it joins"
+            return False
+        if known is None:
+            editor.log(f"Member initialized the topology with epoch {self.topology.epoch}")
+            editor.write(topology_record(self.group_id, self.topology))
+            return True
+        if known != self.topology:
+            raise ApiError(ErrorCode.INVALID_REQUEST, "Topology updates are not supported yet.")
+        return False
+
+    def _update_plan(self, editor: Editor) -> None:
+        """Plan the tasks and internal topics again if the topics of the cluster have changed."""
+        progress, topics, topology = editor.progress, editor.context.image.topics, editor.group.topology
+        assert topology is not None, "stored before"
+        if progress.topics is not topics:
+
+            def count(name: str) -> int | None:
+                topic = topics.by_name(name)
+                return None if topic is None else len(topic.partitions)
+
+            editor.progress = progress._replace(
+                topics=topics,
+                topic_hash=hash_of_topics(topology.topics, editor.context.image),
+                plan=plan_topics(topology, count),
+            )
+        plan = editor.progress.plan
+        if plan.problem is None and self.owned is not None:
+            for task in sorted(frozenset().union(*self.owned)):
+                _check_task(task, plan.task_counts)
+
+    def _update_progress(self, editor: Editor) -> None:
+        group, progress = editor.group, editor.progress
+        warming_up = group.assignment(self.member_id).assigned.copied & group.target(self.member_id).active
+        known = progress.offsets.get(self.member_id)
+        offsets = (known or NO_REPORT).after_heartbeat(
+            self.restored_offsets, self.end_offsets, warming_up, editor.context.now.mono_ms
+        )
+        if offsets != known:
+            progress = progress._replace(offsets=progress.offsets.set(self.member_id, offsets))
+        if self.stops_application and progress.stopped_by is None:
+            progress = progress._replace(stopped_by=self.member_id)
+        editor.progress = progress
+
+    def _update_endpoint_epoch(self, editor: Editor, before: StreamsGroup, *, has_new_tasks: bool) -> None:
+        """Increment the epoch if others must learn a new address or new tasks of this member."""
+        old = before.members.get(self.member_id, StreamsMember()).endpoint
+        new = editor.group.members[self.member_id].endpoint
+        if before.topology is not None and (new != old or (has_new_tasks and new is not None)):
+            progress = editor.progress
+            editor.progress = progress._replace(endpoint_epoch=progress.endpoint_epoch + 1)
+
+
+def _relevant(member: StreamsMember) -> tuple[object, ...]:
+    """Return the fields of a static member on which the target assignment depends."""
+    return member.topology_epoch, member.rack_id, member.client_tags, member.process_id
+
+
+def _stale(editor: Editor, member_id: str) -> Problem | None:
+    epoch, topology = editor.group.members[member_id].topology_epoch, editor.group.topology
+    if topology is None or epoch >= topology.epoch:
+        return None
+    detail = f"The member's topology epoch {epoch} is behind the group's topology epoch {topology.epoch}."
+    return Problem(Status.STALE_TOPOLOGY, detail)
+
+
+def _check_task(task: TaskId, task_counts: Mapping[str, int]) -> None:
+    """Raise ApiError if a member runs a task that does not exist."""
+    count = task_counts.get(task.subtopology)
+    if count is None:
+        raise ApiError(
+            ErrorCode.INVALID_REQUEST, f"Subtopology {task.subtopology} does not exist in the topology."
+        )
+    if not 0 <= task.partition < count:
+        raise ApiError(
+            ErrorCode.INVALID_REQUEST,
+            f"Task {task.partition} for subtopology {task.subtopology} is invalid. Number of tasks for this "
+            f"subtopology: {count}",
+        )
+
+
+def _update_epoch(editor: Editor, *, needs_target: bool) -> None:
+    """Increment the epoch if members, topics or settings have changed."""
+    group, context, plan = editor.group, editor.context, editor.progress.plan
+    assert group.topology is not None, "stored before"
+    replicas = context.setting(editor.id, context.config.group_streams.standby_replicas)
+    epochs = group.epochs._replace(
+        topic_hash=editor.progress.topic_hash,
+        validated_topology=group.topology.epoch if plan.problem is None else NO_EPOCH,
+        assignment_configs=(("num.standby.replicas", str(replicas)),),
+    )
+    if needs_target or epochs != group.epochs:
+        increment_epoch(editor, epochs)

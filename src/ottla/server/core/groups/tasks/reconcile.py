@@ -1,0 +1,88 @@
+"""Moves a member towards its target tasks (`CurrentAssignmentBuilder` of streams groups).
+
+A member starts a task only after the previous owner has stopped it. Two members of one process never have the
+same task in any role, because they would share its state directory.
+"""
+
+from collections.abc import Callable
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.tasks.task import MemberState, TaskAssignment, TaskId, Tasks
+
+
+def reconcile(
+    current: TaskAssignment,
+    target_epoch: int,
+    target: Tasks,
+    owned: Tasks | None,
+    is_taken: Callable[[TaskId, bool], bool],
+) -> TaskAssignment:
+    """Return the next assignment of a member.
+
+    `owned` are the tasks that the member runs, or None if it did not report them. `is_taken(task, is_active)`
+    returns whether the member must wait for another member before it starts the task. Raises ApiError if the
+    member must join again.
+    """
+    epoch = current.epoch
+    match current.state:
+        case MemberState.STABLE if epoch == target_epoch and current.assigned == target:
+            return current
+        case MemberState.UNREVOKED_TASKS:
+            if _may_run(current.revoking, owned):
+                return current
+            epoch += 1
+        case MemberState.UNKNOWN:
+            if owned is None or not owned.is_empty:
+                raise ApiError(
+                    ErrorCode.FENCED_MEMBER_EPOCH,
+                    "The streams group member is in a unknown state. The member must abandon all its tasks "
+                    "and rejoin.",
+                )
+            epoch = target_epoch
+    return _next_assignment(current, epoch, target_epoch, target, owned, is_taken)
+
+
+def _may_run(tasks: Tasks, owned: Tasks | None) -> bool:
+    """Return whether the member may still run one of the tasks."""
+    return not tasks.is_empty and (owned is None or owned.contains_any(tasks))
+
+
+def _next_assignment(
+    current: TaskAssignment,
+    epoch: int,
+    target_epoch: int,
+    target: Tasks,
+    owned: Tasks | None,
+    is_taken: Callable[[TaskId, bool], bool],
+) -> TaskAssignment:
+    """Revoke the tasks that are not in `target`. When the member has stopped them, assign new ones."""
+    before = current.assigned
+    missing = Tasks(*(wanted - has for wanted, has in zip(target, before, strict=True)))
+    free = Tasks(
+        *(
+            frozenset([task for task in tasks if not is_taken(task, is_active)])
+            for tasks, is_active in zip(missing, (True, False, False), strict=True)
+        )
+    )
+    # A member that already has the state of a task can change its role immediately.
+    standby = (before.standby & target.standby) | (free.standby & (before.active | before.warmup))
+    warmup = (before.warmup & target.warmup) | (free.warmup & before.standby)
+    revoking = Tasks(
+        before.active - target.active,
+        before.standby - target.standby - target.active - warmup,
+        before.warmup - target.warmup - target.active - standby,
+    )
+    has_to_revoke = _may_run(revoking, owned)
+    starting = frozenset[TaskId]() if has_to_revoke else free.active
+    kept = Tasks(
+        before.active & target.active,
+        standby | ((before.standby & target.active) - starting),
+        warmup | ((before.warmup & target.active) - starting),
+    )
+    if has_to_revoke:
+        epochs = {task: current.epochs[task] for task in kept.active | revoking.active}
+        return TaskAssignment(epoch, current.epoch, MemberState.UNREVOKED_TASKS, kept, revoking, epochs)
+    assigned = Tasks(*(has | new for has, new in zip(kept, free, strict=True)))
+    state = MemberState.STABLE if free == missing else MemberState.UNRELEASED_TASKS
+    epochs = {task: current.epochs[task] if task in kept.active else target_epoch for task in assigned.active}
+    return TaskAssignment(target_epoch, current.epoch, state, assigned, epochs=epochs)

@@ -1,0 +1,145 @@
+"""The `sticky` assignor: spreads tasks evenly, but prefers members that already have their state."""
+
+import heapq
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from ottla.server.core.groups.tasks.task import NO_TASKS, TaskId, Tasks
+
+
+class StreamsClient(NamedTuple):
+    """A member, as the assignor sees it."""
+
+    member_id: str
+    process_id: str
+    """Members of one process share their state, so they never have the same task."""
+    tasks: Tasks = NO_TASKS
+    """Its current tasks."""
+
+
+class Demand(NamedTuple):
+    """The tasks of a topology."""
+
+    task_counts: Mapping[str, int]
+    """Number of tasks by subtopology id."""
+    stateful: frozenset[str]
+    """Ids of the subtopologies with state."""
+    standby_replicas: int
+    """How many copies of its state each task has."""
+
+    def tasks(self, subtopologies: Iterable[str]) -> list[TaskId]:
+        return [
+            TaskId(each, number) for each in sorted(subtopologies) for number in range(self.task_counts[each])
+        ]
+
+
+def assign(clients: Sequence[StreamsClient], demand: Demand) -> dict[str, Tasks]:
+    """Return the target of each member by id."""
+    assignment = _Assignment(clients)
+    active = demand.tasks(demand.task_counts)
+    assignment.add_active(active)
+    if demand.standby_replicas:
+        stateful = demand.tasks(demand.stateful & demand.task_counts.keys())
+        assignment.add_standby(stateful, demand.standby_replicas)
+    return {each.member_id: assignment.tasks_of(each.member_id) for each in clients}
+
+
+class _Quota:
+    """Limits the tasks of each member, so that the numbers of two members differ by at most one."""
+
+    def __init__(self, tasks: int, members: int) -> None:
+        self._each, self._with_one_more = divmod(tasks, max(1, members))
+
+    def allows_one_more(self, load: int) -> bool:
+        return load < self._each or (load == self._each and self._with_one_more > 0)
+
+    def count_task(self, load: int) -> None:
+        """Called when a member with `load` tasks gets another one."""
+        self._with_one_more -= load == self._each
+
+
+class _Assignment:
+    """A target that is being computed."""
+
+    def __init__(self, clients: Sequence[StreamsClient]) -> None:
+        self._process_of = {each.member_id: each.process_id for each in clients}
+        self._members_of: dict[str, list[str]] = defaultdict(list)
+        self._last_active: dict[TaskId, str] = {}
+        self._last_standby: dict[TaskId, list[str]] = defaultdict(list)
+        self._active: dict[str, set[TaskId]] = {each.member_id: set() for each in clients}
+        self._standby: dict[str, set[TaskId]] = {each.member_id: set() for each in clients}
+        self._tasks_of_process: dict[str, set[TaskId]] = defaultdict(set)
+        for member_id, process_id, tasks in clients:
+            self._members_of[process_id].append(member_id)
+            self._last_active |= dict.fromkeys(tasks.active, member_id)
+            for task in tasks.copied:
+                self._last_standby[task].append(member_id)
+
+    def tasks_of(self, member_id: str) -> Tasks:
+        return Tasks(frozenset(self._active[member_id]), frozenset(self._standby[member_id]))
+
+    def add_active(self, tasks: Sequence[TaskId]) -> None:
+        """Keep each task at its member, or assign it to one with a copy of its state. Spread the rest."""
+        quota = _Quota(len(tasks), len(self._active))
+        left = [
+            task for task in tasks if not self._give([self._last_active.get(task)], task, self._active, quota)
+        ]
+        left = [task for task in left if not self._give(self._last_standby[task], task, self._active, quota)]
+        self._give_to_least_loaded(left, self._active)
+
+    def add_standby(self, tasks: Sequence[TaskId], replicas: int) -> None:
+        """Assign standby tasks to processes without the active task, if there are enough."""
+        left, total = [], sum(map(len, self._active.values())) + len(tasks) * replicas
+        quota = _Quota(total, len(self._active))
+        for task in tasks:
+            for _ in range(replicas):
+                last = [self._last_active.get(task), *self._last_standby[task]]
+                if not self._give(last, task, self._standby, quota):
+                    left.append(task)
+        self._give_to_least_loaded(left, self._standby)
+
+    def _give(
+        self, candidates: Iterable[str | None], task: TaskId, role: Mapping[str, set[TaskId]], quota: _Quota
+    ) -> bool:
+        """Assign a task to the candidate with the fewest tasks. Return False if there is none.
+
+        Candidates are skipped if their quota is full, or if their process already has the task.
+        """
+        free = [
+            (self._load(member_id), member_id)
+            for member_id in candidates
+            if member_id is not None
+            and quota.allows_one_more(self._load(member_id))
+            and task not in self._tasks_of_process[self._process_of[member_id]]
+        ]
+        if free:
+            load, member_id = min(free)
+            quota.count_task(load)
+            self._add(member_id, task, role)
+        return bool(free)
+
+    def _give_to_least_loaded(self, tasks: Iterable[TaskId], role: Mapping[str, set[TaskId]]) -> None:
+        """Assign each task to the process that has the fewest tasks per member, and not this task."""
+        processes = [(self._process_load(each), each) for each in self._members_of]
+        heapq.heapify(processes)
+        for task in tasks:
+            skipped = []
+            while processes and task in self._tasks_of_process[processes[0][1]]:
+                skipped.append(heapq.heappop(processes))
+            if processes:
+                _, process_id = processes[0]
+                self._add(min(self._members_of[process_id], key=self._load), task, role)
+                heapq.heapreplace(processes, (self._process_load(process_id), process_id))
+            for each in skipped:
+                heapq.heappush(processes, each)
+
+    def _add(self, member_id: str, task: TaskId, role: Mapping[str, set[TaskId]]) -> None:
+        role[member_id].add(task)
+        self._tasks_of_process[self._process_of[member_id]].add(task)
+
+    def _load(self, member_id: str) -> int:
+        return len(self._active[member_id]) + len(self._standby[member_id])
+
+    def _process_load(self, process_id: str) -> float:
+        return len(self._tasks_of_process[process_id]) / len(self._members_of[process_id])

@@ -1,0 +1,188 @@
+"""Decides how many tasks and internal topics a topology needs (`InternalTopicManager`)."""
+
+from collections.abc import Callable, Iterable, Mapping
+from enum import IntEnum
+from typing import Final, NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
+
+_SHOWN_TOPICS: Final = 3
+PartitionCount = Callable[[str], int | None]
+"""Returns the number of partitions of an existing topic."""
+
+
+class Status(IntEnum):
+    """Problems of an application, with the numbers in Kafka's responses."""
+
+    STALE_TOPOLOGY = 0
+    MISSING_SOURCE_TOPICS = 1
+    INCORRECTLY_PARTITIONED_TOPICS = 2
+    MISSING_INTERNAL_TOPICS = 3
+    SHUTDOWN_APPLICATION = 4
+    ASSIGNMENT_DELAYED = 5
+    MISSING_CLIENT_TAGS = 6
+
+
+class Problem(NamedTuple):
+    """Why the application can't work yet."""
+
+    status: Status
+    detail: str
+
+
+class TopicPlan(NamedTuple):
+    """The tasks and internal topics that a topology needs."""
+
+    task_counts: Mapping[str, int]
+    """Number of tasks by subtopology id, sorted. Empty if there is a problem with existing topics."""
+    missing: tuple[InternalTopic, ...] = ()
+    """Topics to create, with their numbers of partitions."""
+    partition_counts: Mapping[str, int] = {}  # a Mapping is not changed
+    """Numbers of partitions of the internal topics, if all of them exist."""
+    problem: Problem | None = None
+
+
+class _WrongTopics(Exception):
+    """The existing topics don't fit the topology."""
+
+    def __init__(self, status: Status, detail: str) -> None:
+        super().__init__(detail)
+        self.problem = Problem(status, detail)
+
+
+def plan_topics(topology: Topology, existing: PartitionCount) -> TopicPlan:
+    """Return the plan for a topology. Raises ApiError (STREAMS_INVALID_TOPOLOGY) if it can never work."""
+    try:
+        return _plan(topology, existing)
+    except _WrongTopics as wrong:
+        return TopicPlan({}, problem=wrong.problem)
+
+
+def _plan(topology: Topology, existing: PartitionCount) -> TopicPlan:
+    _check_structure(topology)
+    sources = {name for each in topology.subtopologies for name in each.source_topics}
+    absent = sorted(name for name in sources if existing(name) is None)
+    if absent:
+        raise _WrongTopics(Status.MISSING_SOURCE_TOPICS, f"Source topics {_names(absent)} are missing.")
+    decided = _repartition_counts(topology, existing)
+
+    def count(name: str) -> int:
+        found = existing(name)
+        return decided[name] if found is None else found
+
+    for subtopology in topology.subtopologies:
+        for topics in subtopology.copartitioned():
+            decided |= _copartitioned(topics, topology, count)
+    task_counts = {each.id: max(map(count, each.sources)) for each in topology.subtopologies}
+    needed = {
+        topic.name: topic._replace(partitions=partitions)
+        for each in topology.subtopologies
+        for topics, partitions in (
+            *(
+                ((topic,), topic.partitions or decided[topic.name])
+                for topic in each.repartition_source_topics
+            ),
+            (each.state_changelog_topics, task_counts[each.id]),
+        )
+        for topic in topics
+    }
+    missing = _missing(needed.values(), existing)
+    if missing:
+        names = _names(topic.name for topic in missing)
+        problem = Problem(Status.MISSING_INTERNAL_TOPICS, f"Internal topics are missing: {names}")
+        return TopicPlan(task_counts, missing, problem=problem)
+    return TopicPlan(
+        task_counts, partition_counts={topic.name: topic.partitions for topic in needed.values()}
+    )
+
+
+def _check_structure(topology: Topology) -> None:
+    """Raise ApiError for a topology that no correct client sends."""
+    if len({each.id for each in topology.subtopologies}) < len(topology.subtopologies):
+        raise _invalid("Several subtopologies have the same id.")
+    for subtopology in topology.subtopologies:
+        if not subtopology.sources:
+            raise _invalid(f"No source topics found for subtopology {subtopology.id}")
+        if any(topic.partitions < 0 for topic in subtopology.repartition_source_topics):
+            raise _invalid("Number of partitions must be at least 1.")
+        if not subtopology.has_valid_positions:
+            raise _invalid(f"A copartition group of subtopology {subtopology.id} has an unknown topic.")
+
+
+def _repartition_counts(topology: Topology, existing: PartitionCount) -> dict[str, int]:
+    """Return the number of partitions of each repartition topic.
+
+    By default, this is the largest number among the sources of the subtopology that writes the topic.
+    """
+    repartitioned = [topic for each in topology.subtopologies for topic in each.repartition_source_topics]
+    counts = {topic.name: topic.partitions for topic in repartitioned if topic.partitions}
+    waiting = [(sink, each) for each in topology.subtopologies for sink in each.repartition_sink_topics]
+    while waiting := [(sink, each) for sink, each in waiting if sink not in counts]:
+        found = {}
+        for sink, subtopology in waiting:
+            known = [counts[name] if name in counts else existing(name) for name in subtopology.sources]
+            numbers = [number for number in known if number is not None]
+            if numbers:
+                found[sink] = max(numbers)
+        if not found:
+            raise _invalid(
+                "Failed to compute number of partitions for all repartition topics. There may be loops in "
+                "the topology that cannot be resolved."
+            )
+        counts |= found
+    if any(topic.name not in counts for topic in repartitioned):
+        raise _invalid(
+            "Failed to compute number of partitions for all repartition topics, because a repartition source "
+            "topic is never used as a sink topic."
+        )
+    return counts
+
+
+def _copartitioned(topics: set[str], topology: Topology, count: Callable[[str], int]) -> dict[str, int]:
+    """Return the common number of partitions for the repartition topics among `topics`."""
+    repartitioned = {topic for each in topology.subtopologies for topic in each.repartition_source_topics}
+    fixed = {topic.name for topic in repartitioned if topic.partitions and topic.name in topics}
+    flexible = {topic.name for topic in repartitioned if not topic.partitions and topic.name in topics}
+    others = {name: count(name) for name in sorted(topics - fixed - flexible)}
+    given = others or {name: count(name) for name in sorted(fixed)}
+    if len(set(given.values())) > 1:
+        listed = ", ".join(f"{name}={number}" for name, number in given.items())
+        raise _WrongTopics(
+            Status.INCORRECTLY_PARTITIONED_TOPICS,
+            f"Following topics do not have the same number of partitions: [{{{listed}}}]",
+        )
+    common = max(given.values() or map(count, flexible))
+    for name in sorted(fixed):
+        if count(name) != common:
+            raise _WrongTopics(
+                Status.INCORRECTLY_PARTITIONED_TOPICS,
+                f"Number of partitions [{count(name)}] of repartition topic [{name}] doesn't match number of "
+                f"partitions [{common}] of the source topic.",
+            )
+    return dict.fromkeys(fixed | flexible, common)
+
+
+def _missing(needed: Iterable[InternalTopic], existing: PartitionCount) -> tuple[InternalTopic, ...]:
+    missing = []
+    for topic in needed:
+        found = existing(topic.name)
+        if found is None:
+            missing.append(topic)
+        elif found != topic.partitions:
+            raise _WrongTopics(
+                Status.INCORRECTLY_PARTITIONED_TOPICS,
+                f"Existing topic {topic.name} has different number of partitions: expected "
+                f"{topic.partitions}, found {found}",
+            )
+    return tuple(sorted(missing))
+
+
+def _names(names: Iterable[str]) -> str:
+    listed = list(names)
+    more = len(listed) - _SHOWN_TOPICS
+    return ", ".join(listed[:_SHOWN_TOPICS]) + (f" and {more} additional topics" if more > 0 else "")
+
+
+def _invalid(message: str) -> ApiError:
+    return ApiError(ErrorCode.STREAMS_INVALID_TOPOLOGY, message)

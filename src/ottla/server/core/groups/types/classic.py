@@ -1,0 +1,430 @@
+"""Classic groups. Their members get assignments that one of them computes (JoinGroup, SyncGroup).
+
+`ClassicGroup` is the group in memory, with everything that a rebalance in progress needs. Only the
+`GroupMetadata` of a complete generation is written. The rest is lost with the leadership: members join again.
+"""
+
+from collections.abc import Collection
+from enum import Enum
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import Ticket
+from ottla.server.core.groups.consumer_protocol import topics_subscribed_to
+from ottla.server.core.groups.records import GroupRecord, group_tombstone
+from ottla.server.core.state_machine.maps import PersistentMap
+
+if TYPE_CHECKING:
+    from ottla.server.core.groups.offsets.commit import CommitOffsets
+    from ottla.server.core.groups.offsets.fetch import FetchOffsets
+
+CONSUMER_PROTOCOL_TYPE = "consumer"
+_EMPTY: PersistentMap[Any, Any] = PersistentMap()
+MemberIds = PersistentMap[str, None]
+Tickets = PersistentMap[str, Ticket]
+"""By member id."""
+
+
+class Protocol(NamedTuple):
+    """An assignor that a member supports, and the member's metadata for it, such as its subscription."""
+
+    name: str
+    metadata: bytes
+
+
+class Member(NamedTuple):
+    """A member of a classic group."""
+
+    id: str
+    instance_id: str | None
+    """Set for static members (KIP-345)."""
+    client_id: str
+    client_host: str
+    rebalance_timeout_ms: int
+    session_timeout_ms: int
+    protocols: tuple[Protocol, ...]
+    """In the member's order of preference. After loading only the selected one is known."""
+    assignment: bytes = b""
+    is_new: bool = False
+    """Whether the member has not been in a generation yet. Its client does not send heartbeats until then."""
+
+    @property
+    def is_static(self) -> bool:
+        return self.instance_id is not None
+
+    def metadata(self, protocol: str | None) -> bytes:
+        """Return the member's metadata for a protocol that it supports."""
+        for name, metadata in self.protocols:
+            if name == protocol:
+                return metadata
+        raise AssertionError(f"member {self.id} does not support protocol {protocol}")
+
+    def vote(self, candidates: Collection[str]) -> str:
+        """Return the candidate that the member prefers."""
+        return next(name for name, _ in self.protocols if name in candidates)
+
+
+class GroupMetadata(NamedTuple):
+    """The last generation that was written, without a rebalance in progress (`GroupMetadataValue`).
+
+    The defaults describe a simple group: one that only commits offsets and has no record of its own.
+    """
+
+    protocol_type: str | None = None
+    protocol: str | None = None
+    generation: int = 0
+    leader: str | None = None
+    state_since_ms: int | None = None
+    """Wall-clock time of the last change of state. Old records don't have it."""
+    members: tuple[Member, ...] = ()
+    """Members with the selected protocol only."""
+
+    @property
+    def type(self) -> str:
+        return "classic"
+
+    @property
+    def state_name(self) -> str:
+        """Return Empty, because groups with members are in the soft state, which has their real state."""
+        return "Empty"
+
+    @property
+    def is_simple(self) -> bool:
+        return self.protocol_type is None and not self.members
+
+
+class ClassicGroupState(Enum):
+    """The values are Kafka's names of the states."""
+
+    EMPTY = "Empty"
+    PREPARING_REBALANCE = "PreparingRebalance"
+    COMPLETING_REBALANCE = "CompletingRebalance"
+    STABLE = "Stable"
+
+
+_PREVIOUS_STATES = {
+    ClassicGroupState.EMPTY: (ClassicGroupState.PREPARING_REBALANCE,),
+    ClassicGroupState.PREPARING_REBALANCE: (
+        ClassicGroupState.STABLE,
+        ClassicGroupState.COMPLETING_REBALANCE,
+        ClassicGroupState.EMPTY,
+    ),
+    ClassicGroupState.COMPLETING_REBALANCE: (ClassicGroupState.PREPARING_REBALANCE,),
+    ClassicGroupState.STABLE: (ClassicGroupState.COMPLETING_REBALANCE,),
+}
+
+
+class ClassicGroup(NamedTuple):
+    """A classic group. Immutable: methods return a changed copy."""
+
+    id: str
+    state: ClassicGroupState = ClassicGroupState.EMPTY
+    previous_state: ClassicGroupState | None = None
+    state_since_ms: int | None = None
+    """Wall-clock time, or None if the group was loaded from an old record."""
+    protocol_type: str | None = None
+    protocol: str | None = None
+    generation: int = 0
+    leader: str | None = None
+    members: PersistentMap[str, Member] = _EMPTY
+    static_members: PersistentMap[str, str] = _EMPTY
+    """Member ids by instance id."""
+    supporters: PersistentMap[str, int] = _EMPTY
+    """Number of members that support each protocol."""
+    joining: Tickets = _EMPTY
+    """JoinGroup requests that wait for the next generation."""
+    syncing: Tickets = _EMPTY
+    """SyncGroup requests that wait for the leader's assignments."""
+    pending_join: MemberIds = _EMPTY
+    """Ids of new members that have not yet joined with them."""
+    pending_sync: MemberIds = _EMPTY
+    """Members of the generation that have not sent SyncGroup yet."""
+    subscribed_topics: frozenset[str] | None = None
+    """Topics of the generation, or None if the members don't use the consumer protocol."""
+    new_member_added: bool = False
+    """Whether a member joined during the current delay of the initial rebalance, which is then extended."""
+
+    @classmethod
+    def loaded(cls, group_id: str, metadata: GroupMetadata) -> "ClassicGroup":
+        """Create the group from its record."""
+        group = cls(
+            group_id,
+            ClassicGroupState.STABLE if metadata.members else ClassicGroupState.EMPTY,
+            None,
+            metadata.state_since_ms,
+            metadata.protocol_type,
+            metadata.protocol,
+            metadata.generation,
+            metadata.leader if metadata.leader in [member.id for member in metadata.members] else None,
+        )
+        for member in metadata.members:
+            group = group.with_member(member)
+        return group.with_subscribed_topics()
+
+    def metadata(self) -> GroupMetadata:
+        """Return the part of the group that is written to the log."""
+        protocol = self.protocol or ""
+        return GroupMetadata(
+            protocol_type=self.protocol_type,
+            protocol=self.protocol,
+            generation=self.generation,
+            leader=self.leader,
+            state_since_ms=self.state_since_ms,
+            members=tuple(
+                member._replace(protocols=(Protocol(protocol, member.metadata(self.protocol)),), is_new=False)
+                for member in self.all_members()
+            ),
+        )
+
+    # State
+
+    def all_members(self) -> list[Member]:
+        """Return the members in the order of their ids."""
+        return [member for _, member in self.members.sorted_items()]
+
+    def is_in(self, *states: ClassicGroupState) -> bool:
+        return self.state in states
+
+    @property
+    def is_initial_rebalance(self) -> bool:
+        return (
+            self.state is ClassicGroupState.PREPARING_REBALANCE
+            and self.previous_state is ClassicGroupState.EMPTY
+        )
+
+    @property
+    def has_all_joined(self) -> bool:
+        return len(self.joining) == len(self.members) and not len(self.pending_join)
+
+    @property
+    def rebalance_timeout_ms(self) -> int:
+        """The longest rebalance timeout of all members."""
+        return max((member.rebalance_timeout_ms for member in self.all_members()), default=0)
+
+    @property
+    def uses_consumer_protocol(self) -> bool:
+        return self.protocol_type == CONSUMER_PROTOCOL_TYPE
+
+    def member_error(self, member_id: str, instance_id: str | None) -> ErrorCode | None:
+        """Return the error for a request that does not come from a current member (KIP-345), or None."""
+        if instance_id is not None:
+            known = self.static_members.get(instance_id)
+            if known is None:
+                return ErrorCode.UNKNOWN_MEMBER_ID
+            if known != member_id:
+                return ErrorCode.FENCED_INSTANCE_ID
+        return None if member_id in self.members else ErrorCode.UNKNOWN_MEMBER_ID
+
+    # Protocols
+
+    def supports(self, protocol_type: str, protocols: tuple[Protocol, ...]) -> bool:
+        """Return whether a member with these protocols can join."""
+        if self.state is ClassicGroupState.EMPTY:
+            return bool(protocol_type and protocols)
+        return self.protocol_type == protocol_type and any(
+            self.supporters.get(name, 0) == len(self.members) for name, _ in protocols
+        )
+
+    def select_protocol(self) -> str:
+        """Return the protocol with most votes. Each member votes for the first that all members support.
+
+        In a tie, the first by name wins. In Kafka, it depends on a hash function.
+        """
+        members = self.all_members()
+        assert members, "an empty group has no protocol"
+        candidates = {name for name, count in self.supporters.sorted_items() if count == len(members)}
+        votes = [member.vote(candidates) for member in members]
+        return max(sorted(set(votes)), key=votes.count)
+
+    # The interface of all group types
+
+    @property
+    def type(self) -> str:
+        return "classic"
+
+    @property
+    def state_name(self) -> str:
+        return self.state.value
+
+    @property
+    def is_empty(self) -> bool:
+        return self.state is ClassicGroupState.EMPTY
+
+    @property
+    def can_become_classic(self) -> bool:
+        return True
+
+    @property
+    def has_offsets(self) -> bool:
+        return True
+
+    @property
+    def has_expiring_offsets(self) -> bool:
+        """Offsets are kept if the members are not consumers, because their subscriptions are unknown."""
+        if self.protocol_type is None or self.is_empty:
+            return True
+        return (
+            self.state is ClassicGroupState.STABLE
+            and self.uses_consumer_protocol
+            and self.subscribed_topics is not None
+        )
+
+    @property
+    def empty_since_ms(self) -> int | None:
+        """Retention starts when the last member leaves, because members may read without committing."""
+        return self.state_since_ms if self.is_empty and self.protocol_type is not None else None
+
+    def is_subscribed_to(self, topic: str) -> bool:
+        """Return whether the group reads the topic. True for consumers whose subscription is not known."""
+        if self.subscribed_topics is None:
+            return self.uses_consumer_protocol
+        return topic in self.subscribed_topics
+
+    def session_after_commit(self, member_id: str) -> int | None:
+        member = self.members.get(member_id)
+        if member is None or self.state is ClassicGroupState.COMPLETING_REBALANCE:
+            return None
+        return member.session_timeout_ms
+
+    def check_commit(self, command: "CommitOffsets") -> None:
+        """Members commit in their own generation, other clients only while the group is empty."""
+        if command.generation < 0 and self.is_empty:
+            return
+        if command.generation < 0 and not command.member_id and command.instance_id is None:
+            if command.is_transactional:
+                return  # older producers don't send the member id
+            raise ApiError(ErrorCode.UNKNOWN_MEMBER_ID)
+        error = self.member_error(command.member_id, command.instance_id)
+        if error is not None:
+            raise ApiError(error)
+        if command.generation != self.generation:
+            raise ApiError(ErrorCode.ILLEGAL_GENERATION)
+        if self.state is ClassicGroupState.COMPLETING_REBALANCE and not command.is_transactional:
+            # The member knows its generation, but not yet its assignment.
+            raise ApiError(ErrorCode.REBALANCE_IN_PROGRESS)
+
+    def check_fetch(self, command: "FetchOffsets") -> None:
+        """Any client may fetch."""
+
+    def check_offset_delete(self, group_id: str) -> None:
+        """Refuse while there are members whose subscriptions are not known."""
+        if not self.is_empty and not self.uses_consumer_protocol:
+            raise ApiError(ErrorCode.NON_EMPTY_GROUP)
+
+    def check_delete(self) -> None:
+        if not self.is_empty:
+            raise ApiError(ErrorCode.NON_EMPTY_GROUP)
+
+    def tombstones(self, group_id: str) -> tuple[GroupRecord, ...]:
+        return (group_tombstone(group_id),)
+
+    # Changes
+
+    def with_member(self, member: Member) -> "ClassicGroup":
+        """Add a new member. The first one becomes the leader."""
+        assert member.id not in self.members, "a member joins once"
+        static = self.static_members
+        if member.instance_id is not None:
+            assert member.instance_id not in static, "an instance has one member"
+            static = static.set(member.instance_id, member.id)
+        return self._replace(
+            leader=self.leader if self.leader is not None else member.id,
+            members=self.members.set(member.id, member),
+            static_members=static,
+            supporters=_count_supporters(self.supporters, member, 1),
+            pending_join=self.pending_join.remove(member.id),
+        )
+
+    def with_changed(self, member: Member) -> "ClassicGroup":
+        """Replace a member by its changed value."""
+        before, supporters = self.members[member.id], self.supporters
+        if _names(member) != _names(before):
+            supporters = _count_supporters(_count_supporters(supporters, before, -1), member, 1)
+        return self._replace(members=self.members.set(member.id, member), supporters=supporters)
+
+    def without(self, member_id: str) -> "ClassicGroup":
+        """Remove a member, or a new one that has not joined yet. It must have no pending requests."""
+        assert member_id not in self.joining, "a removed member has no pending requests"
+        assert member_id not in self.syncing, "a removed member has no pending requests"
+        group, member = self, self.members.get(member_id)
+        if member is not None:
+            static = self.static_members
+            if member.instance_id is not None:
+                static = static.remove(member.instance_id)
+            group = self._replace(
+                members=self.members.remove(member_id),
+                static_members=static,
+                supporters=_count_supporters(self.supporters, member, -1),
+            )
+        if group.leader == member_id:
+            rest = group.all_members()
+            group = group._replace(leader=rest[0].id if rest else None)
+        return group._replace(
+            pending_join=group.pending_join.remove(member_id),
+            pending_sync=group.pending_sync.remove(member_id),
+        )
+
+    def with_id_replaced(self, old: Member, new_id: str) -> "ClassicGroup":
+        """Give a static member that has restarted its new id."""
+        assert old.instance_id is not None, "only static members keep their place"
+        assert old.id not in self.joining, "a replaced member id has no pending requests"
+        assert old.id not in self.syncing, "a replaced member id has no pending requests"
+        pending_sync = self.pending_sync
+        if old.id in pending_sync:
+            pending_sync = pending_sync.remove(old.id).set(new_id, None)
+        return self._replace(
+            members=self.members.remove(old.id).set(new_id, old._replace(id=new_id, is_new=False)),
+            static_members=self.static_members.set(old.instance_id, new_id),
+            leader=new_id if self.leader == old.id else self.leader,
+            pending_sync=pending_sync,
+        )
+
+    def with_subscribed_topics(self) -> "ClassicGroup":
+        """Update the subscribed topics from the current members."""
+        topics = self._subscribed_topics()
+        return self if topics == self.subscribed_topics else self._replace(subscribed_topics=topics)
+
+    def moved_to(self, state: ClassicGroupState, wall_ms: int) -> "ClassicGroup":
+        assert self.state in _PREVIOUS_STATES[state], f"group {self.id} can't go from {self.state} to {state}"
+        return self._replace(state=state, previous_state=self.state, state_since_ms=wall_ms)
+
+    def without_tickets(self, tickets: frozenset[Ticket]) -> "ClassicGroup":
+        """Remove requests that were refused after the decision. Returns this group if it has none of them."""
+        joining, syncing = _remove_tickets(self.joining, tickets), _remove_tickets(self.syncing, tickets)
+        if joining is self.joining and syncing is self.syncing:
+            return self
+        return self._replace(joining=joining, syncing=syncing)
+
+    def _subscribed_topics(self) -> frozenset[str] | None:
+        if not self.uses_consumer_protocol:
+            return None
+        members = self.all_members()
+        if members and self.protocol is None:
+            return None
+        found: set[str] = set()
+        for member in members:
+            topics = topics_subscribed_to(member.metadata(self.protocol))
+            if topics is None:
+                return None
+            found.update(topics)
+        return frozenset(found)
+
+
+def _remove_tickets(waiting: Tickets, tickets: frozenset[Ticket]) -> Tickets:
+    for member_id, ticket in waiting.sorted_items():
+        if ticket in tickets:
+            waiting = waiting.remove(member_id)
+    return waiting
+
+
+def _names(member: Member) -> list[str]:
+    return [name for name, _ in member.protocols]
+
+
+def _count_supporters(
+    supporters: PersistentMap[str, int], member: Member, by: int
+) -> PersistentMap[str, int]:
+    for name in dict.fromkeys(_names(member)):  # a member may name a protocol twice
+        count = supporters.get(name, 0) + by
+        supporters = supporters.set(name, count) if count else supporters.remove(name)
+    return supporters

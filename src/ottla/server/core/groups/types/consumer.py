@@ -1,0 +1,278 @@
+"""Consumer groups: the coordinator assigns the partitions (ConsumerGroupHeartbeat, KIP-848)."""
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicIdPartition
+from ottla.protocol.wire.messages.consumer_group_current_member_assignment_key import (
+    ConsumerGroupCurrentMemberAssignmentKey,
+)
+from ottla.protocol.wire.messages.consumer_group_member_metadata_key import ConsumerGroupMemberMetadataKey
+from ottla.protocol.wire.messages.consumer_group_metadata_key import ConsumerGroupMetadataKey
+from ottla.protocol.wire.messages.consumer_group_partition_metadata_key import (
+    ConsumerGroupPartitionMetadataKey,
+)
+from ottla.protocol.wire.messages.consumer_group_regular_expression_key import (
+    ConsumerGroupRegularExpressionKey,
+)
+from ottla.protocol.wire.messages.consumer_group_target_assignment_member_key import (
+    ConsumerGroupTargetAssignmentMemberKey,
+)
+from ottla.protocol.wire.messages.consumer_group_target_assignment_metadata_key import (
+    ConsumerGroupTargetAssignmentMetadataKey,
+)
+from ottla.server.core.groups.modern.group import ModernGroup
+from ottla.server.core.groups.modern.member_assignment import MemberAssignment
+from ottla.server.core.groups.records import GroupRecord, tombstone
+from ottla.server.core.groups.types.classic import Protocol
+from ottla.server.core.state_machine.maps import PersistentMap
+
+if TYPE_CHECKING:
+    from ottla.server.core.groups.offsets.commit import CommitOffsets
+    from ottla.server.core.groups.offsets.fetch import FetchOffsets
+
+_EMPTY: PersistentMap[Any, Any] = PersistentMap()
+_COMMIT_BY_EPOCH_FROM = 9
+
+
+class ClassicMetadata(NamedTuple):
+    """Additional fields of a member that uses the classic protocol."""
+
+    session_timeout_ms: int
+    protocols: tuple[Protocol, ...]
+
+
+class Consumer(NamedTuple):
+    """What a member has sent about itself."""
+
+    instance_id: str | None = None
+    """Set for static members (KIP-345)."""
+    rack_id: str | None = None
+    client_id: str = ""
+    client_host: str = ""
+    topics: frozenset[str] = frozenset()
+    expression: str = ""
+    """A regular expression for the names of further topics, or empty."""
+    rebalance_timeout_ms: int = -1
+    assignor: str | None = None
+    """The assignor that the member prefers."""
+    classic: ClassicMetadata | None = None
+
+
+class ResolvedExpression(NamedTuple):
+    """The topics that match a regular expression."""
+
+    topics: frozenset[str]
+    version: int
+    """Offset of the cluster metadata in which the topics were looked up."""
+    resolved_at_ms: int
+
+
+@dataclass(frozen=True, slots=True)
+class ConsumerGroup(ModernGroup[Consumer]):
+    """A consumer group. Immutable: methods return a changed copy."""
+
+    expressions: PersistentMap[str, ResolvedExpression] = _EMPTY
+    has_old_metadata: bool = False
+    """Whether the log has a record that Kafka wrote before 4.1, and that is deleted with the next change."""
+    static_members: PersistentMap[str, str] = _EMPTY
+    """Member ids by instance id."""
+    owners: PersistentMap[TopicIdPartition, str] = _EMPTY
+    """The member that has each partition, or has not released it yet."""
+    subscribers: PersistentMap[str, int] = _EMPTY
+    """Number of members that have subscribed to each topic by its name."""
+    expression_users: PersistentMap[str, int] = _EMPTY
+    """Number of members with each regular expression."""
+    assignor_votes: PersistentMap[str, int] = _EMPTY
+    """Number of members that prefer each assignor."""
+    classic_members: int = 0
+    """Number of members with the classic protocol."""
+    classic_protocols: PersistentMap[str, int] = _EMPTY
+    """Number of those members that support each assignor of the classic protocol."""
+
+    def subscribed_topics(self) -> set[str]:
+        """Return the names of all topics that members read."""
+        names = {name for name, _ in self.subscribers.sorted_items()}
+        return names.union(*[resolved.topics for _, resolved in self.expressions.sorted_items()])
+
+    def topics_of(self, consumer: Consumer) -> frozenset[str]:
+        """Return the names of the topics that a member reads."""
+        resolved = self.expressions.get(consumer.expression)
+        return consumer.topics if resolved is None else consumer.topics | resolved.topics
+
+    # Changes
+
+    def with_member(self, member_id: str, subscription: Consumer | None) -> Self:
+        group = super(ConsumerGroup, self).with_member(member_id, subscription)
+        before, after = self.members.get(member_id, Consumer()), subscription or Consumer()
+        static = self.static_members
+        if before.instance_id is not None and static.get(before.instance_id) == member_id:
+            static = static.remove(before.instance_id)
+        if after.instance_id is not None:
+            static = static.set(after.instance_id, member_id)
+        return replace(
+            group,
+            static_members=static,
+            subscribers=_recount(self.subscribers, before.topics, after.topics),
+            expression_users=_recount(
+                self.expression_users, _optional(before.expression), _optional(after.expression)
+            ),
+            assignor_votes=_recount(
+                self.assignor_votes, _optional(before.assignor), _optional(after.assignor)
+            ),
+            classic_members=self.classic_members + (after.classic is not None) - (before.classic is not None),
+            classic_protocols=_recount(self.classic_protocols, _protocols(before), _protocols(after)),
+        )
+
+    def with_assignment(self, member_id: str, assignment: MemberAssignment | None) -> Self:
+        group = super(ConsumerGroup, self).with_assignment(member_id, assignment)
+        before, after = _held(self.assignments.get(member_id)), _held(assignment)
+        if before == after:
+            return group
+        owners = self.owners
+        for partition in before - after:
+            if owners.get(partition) == member_id:
+                owners = owners.remove(partition)
+        return replace(group, owners=owners.updated((partition, member_id) for partition in after - before))
+
+    def with_old_metadata(self, has_old_metadata: bool) -> Self:
+        return replace(self, has_old_metadata=has_old_metadata)
+
+    def with_expression(self, expression: str, resolved: ResolvedExpression | None) -> Self:
+        """Set the topics of a regular expression. None removes it."""
+        expressions = self.expressions
+        if resolved is None:
+            return replace(self, expressions=expressions.remove(expression))
+        return replace(self, expressions=expressions.set(expression, resolved))
+
+    # The interface of all group types
+
+    @property
+    def type(self) -> str:
+        return "consumer"
+
+    @property
+    def protocol_type(self) -> str:
+        return "consumer"
+
+    @property
+    def can_become_classic(self) -> bool:
+        return self.is_empty
+
+    @property
+    def has_offsets(self) -> bool:
+        return True
+
+    @property
+    def has_expiring_offsets(self) -> bool:
+        return True
+
+    @property
+    def empty_since_ms(self) -> int | None:
+        return None
+
+    def is_subscribed_to(self, topic: str) -> bool:
+        return topic in self.subscribers or any(
+            topic in resolved.topics for _, resolved in self.expressions.sorted_items()
+        )
+
+    def session_after_commit(self, member_id: str) -> int | None:
+        """Return None: only heartbeats renew sessions."""
+
+    def check_commit(self, command: "CommitOffsets") -> None:
+        """Members commit in an epoch in which they have the partition. Others need an empty group."""
+        if command.generation < 0 and self.is_empty:
+            return
+        if command.is_transactional and command.generation < 0 and not command.member_id:
+            return  # older producers don't send the member id
+        member = self.member(command.group_id, command.member_id)
+        if (
+            command.version < _COMMIT_BY_EPOCH_FROM
+            and member.classic is None
+            and not command.is_transactional
+        ):
+            raise ApiError(
+                ErrorCode.UNSUPPORTED_VERSION,
+                "OffsetCommit version 9 or above must be used by members using the consumer group protocol",
+            )
+        assignment = self.assignment(command.member_id)
+        if command.generation == assignment.epoch:
+            return
+        held = {**assignment.revoking, **assignment.assigned}
+        for offset in command.offsets:
+            since = held.get(TopicIdPartition(offset.topic_id, offset.partition))
+            if command.generation > assignment.epoch or since is None or command.generation < since:
+                raise _stale(member)
+
+    def check_fetch(self, command: "FetchOffsets") -> None:
+        """A client that names a member must use the member's epoch."""
+        if command.member_id is None and command.member_epoch < 0:
+            return
+        member_id = command.member_id or ""
+        member = self.member(command.group_id, member_id)
+        if command.member_epoch != self.assignment(member_id).epoch:
+            raise _stale(member)
+
+    def check_offset_delete(self, group_id: str) -> None:
+        """Offsets of topics without subscription can always be deleted."""
+
+    def check_delete(self) -> None:
+        if not self.is_empty:
+            raise ApiError(ErrorCode.NON_EMPTY_GROUP)
+
+    def tombstones(self, group_id: str) -> list[GroupRecord]:
+        """Return tombstones in the order that Kafka's replay needs."""
+        members = [member_id for member_id, _ in self.members.sorted_items()]
+        return [
+            *[tombstone(group_id, ConsumerGroupCurrentMemberAssignmentKey.KEY, each) for each in members],
+            *[tombstone(group_id, ConsumerGroupTargetAssignmentMemberKey.KEY, each) for each in members],
+            tombstone(group_id, ConsumerGroupTargetAssignmentMetadataKey.KEY),
+            *[tombstone(group_id, ConsumerGroupMemberMetadataKey.KEY, each) for each in members],
+            *[
+                tombstone(group_id, ConsumerGroupRegularExpressionKey.KEY, expression)
+                for expression, _ in self.expressions.sorted_items()
+            ],
+            tombstone(group_id, ConsumerGroupPartitionMetadataKey.KEY),
+            tombstone(group_id, ConsumerGroupMetadataKey.KEY),
+        ]
+
+    def member(self, group_id: str, member_id: str) -> Consumer:
+        """Return a member. Raises ApiError if it does not exist."""
+        member = self.members.get(member_id)
+        if member is None:
+            raise ApiError(
+                ErrorCode.UNKNOWN_MEMBER_ID, f"Member {member_id} is not a member of group {group_id}."
+            )
+        return member
+
+
+def _stale(member: Consumer) -> ApiError:
+    return ApiError(ErrorCode.STALE_MEMBER_EPOCH if member.classic is None else ErrorCode.ILLEGAL_GENERATION)
+
+
+def _held(assignment: MemberAssignment | None) -> frozenset[TopicIdPartition]:
+    return frozenset() if assignment is None else frozenset((*assignment.assigned, *assignment.revoking))
+
+
+def _optional(name: str | None) -> frozenset[str]:
+    return frozenset([name]) if name else frozenset()
+
+
+def _protocols(consumer: Consumer) -> frozenset[str]:
+    return (
+        frozenset()
+        if consumer.classic is None
+        else frozenset([name for name, _ in consumer.classic.protocols])
+    )
+
+
+def _recount(
+    counts: PersistentMap[str, int], before: frozenset[str], after: frozenset[str]
+) -> PersistentMap[str, int]:
+    """Return how many members have each name, after one of them has changed its names."""
+    for names, change in ((before - after, -1), (after - before, 1)):
+        for name in names:
+            count = counts.get(name, 0) + change
+            counts = counts.set(name, count) if count else counts.remove(name)
+    return counts

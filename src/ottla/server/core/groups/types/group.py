@@ -1,0 +1,65 @@
+"""The interface that all group types share, for commands that work with any of them."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Protocol
+
+from ottla.server.core.groups.records import GroupRecord
+
+if TYPE_CHECKING:
+    from ottla.server.core.groups.offsets.commit import CommitOffsets
+    from ottla.server.core.groups.offsets.fetch import FetchOffsets
+
+
+class ListableGroup(Protocol):
+    """The part of a group that ListGroups needs."""
+
+    @property
+    def type(self) -> str:
+        """Kafka's name of the type: classic, consumer, share or streams."""
+
+    @property
+    def protocol_type(self) -> str | None: ...
+
+    @property
+    def state_name(self) -> str:
+        """Kafka's name of the group's state."""
+
+
+class Group(ListableGroup, Protocol):
+    """A group of any type. The `check_` methods raise ApiError if the request must be refused."""
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether the group has no members."""
+
+    @property
+    def can_become_classic(self) -> bool:
+        """Whether the group is replaced by a classic group when a classic member joins."""
+
+    @property
+    def has_offsets(self) -> bool:
+        """Whether groups of this type commit offsets. Share groups don't."""
+
+    @property
+    def has_expiring_offsets(self) -> bool:
+        """Whether offsets may expire while the group is in its current state."""
+
+    @property
+    def empty_since_ms(self) -> int | None:
+        """Wall-clock time at which the retention of all offsets starts, or None if each has its own time."""
+
+    def is_subscribed_to(self, topic: str) -> bool: ...
+
+    def session_after_commit(self, member_id: str) -> int | None:
+        """Return the timeout in ms of the session that a commit of the member starts, or None."""
+
+    def check_commit(self, command: "CommitOffsets") -> None: ...
+
+    def check_fetch(self, command: "FetchOffsets") -> None: ...
+
+    def check_offset_delete(self, group_id: str) -> None: ...
+
+    def check_delete(self) -> None: ...
+
+    def tombstones(self, group_id: str) -> Sequence[GroupRecord]:
+        """Return the records that delete the group. Its offsets have tombstones of their own."""

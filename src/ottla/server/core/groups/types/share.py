@@ -1,0 +1,139 @@
+"""Share groups: members read the same partitions together, and acknowledge each record (KIP-932)."""
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.share_group_current_member_assignment_key import (
+    ShareGroupCurrentMemberAssignmentKey,
+)
+from ottla.protocol.wire.messages.share_group_member_metadata_key import ShareGroupMemberMetadataKey
+from ottla.protocol.wire.messages.share_group_metadata_key import ShareGroupMetadataKey
+from ottla.protocol.wire.messages.share_group_state_partition_metadata_key import (
+    ShareGroupStatePartitionMetadataKey,
+)
+from ottla.protocol.wire.messages.share_group_target_assignment_member_key import (
+    ShareGroupTargetAssignmentMemberKey,
+)
+from ottla.protocol.wire.messages.share_group_target_assignment_metadata_key import (
+    ShareGroupTargetAssignmentMetadataKey,
+)
+from ottla.server.core.groups.modern.group import ModernGroup
+from ottla.server.core.groups.records import GroupRecord, tombstone
+from ottla.server.core.state_machine.maps import PersistentMap
+
+if TYPE_CHECKING:
+    from ottla.server.core.groups.offsets.commit import CommitOffsets
+    from ottla.server.core.groups.offsets.fetch import FetchOffsets
+
+_EMPTY: PersistentMap[Any, Any] = PersistentMap()
+
+
+class ShareMember(NamedTuple):
+    """What a member has sent about itself."""
+
+    rack_id: str | None = None
+    client_id: str = ""
+    client_host: str = ""
+    topics: frozenset[str] = frozenset()
+
+
+class InitializedTopic(NamedTuple):
+    """The partitions of a topic for which the share coordinator has a state."""
+
+    name: str
+    partitions: frozenset[int]
+
+
+@dataclass(frozen=True, slots=True)
+class ShareGroup(ModernGroup[ShareMember]):
+    """A share group. Immutable: methods return a changed copy."""
+
+    initialized: PersistentMap[bytes, InitializedTopic] = _EMPTY
+    """By topic id. Only these partitions are assigned to members."""
+
+    def subscribed_topics(self) -> set[str]:
+        """Return the names of all topics that members read."""
+        return set().union(*[member.topics for _, member in self.members.sorted_items()])
+
+    def with_initialized(self, topics: PersistentMap[bytes, InitializedTopic]) -> Self:
+        return replace(self, initialized=topics)
+
+    def member(self, group_id: str, member_id: str) -> ShareMember:
+        """Return a member. Raises ApiError if it does not exist."""
+        member = self.members.get(member_id)
+        if member is None:
+            raise ApiError(
+                ErrorCode.UNKNOWN_MEMBER_ID, f"Member {member_id} is not a member of group {group_id}."
+            )
+        return member
+
+    # The interface of all group types
+
+    @property
+    def type(self) -> str:
+        return "share"
+
+    @property
+    def protocol_type(self) -> str:
+        return "share"
+
+    @property
+    def state_name(self) -> str:
+        return "Empty" if self.is_empty else "Stable"
+
+    @property
+    def can_become_classic(self) -> bool:
+        return False
+
+    @property
+    def has_offsets(self) -> bool:
+        return False
+
+    @property
+    def has_expiring_offsets(self) -> bool:
+        return False
+
+    @property
+    def empty_since_ms(self) -> int | None:
+        return None
+
+    def is_subscribed_to(self, topic: str) -> bool:
+        """Return False: this protects committed offsets, which share groups don't have."""
+        del topic
+        return False
+
+    def session_after_commit(self, member_id: str) -> int | None:
+        """Return None: only heartbeats renew sessions."""
+
+    def check_commit(self, command: "CommitOffsets") -> None:
+        raise _not_a_consumer_group(command.group_id)
+
+    def check_fetch(self, command: "FetchOffsets") -> None:
+        raise _not_a_consumer_group(command.group_id)
+
+    def check_offset_delete(self, group_id: str) -> None:
+        raise _not_a_consumer_group(group_id)
+
+    def check_delete(self) -> None:
+        """Refuse while the share coordinator has a state, which would be left behind."""
+        if not self.is_empty:
+            raise ApiError(ErrorCode.NON_EMPTY_GROUP)
+        if len(self.initialized):
+            raise ApiError(ErrorCode.INVALID_REQUEST)
+
+    def tombstones(self, group_id: str) -> list[GroupRecord]:
+        """Return tombstones in the order that Kafka's replay needs."""
+        members = [member_id for member_id, _ in self.members.sorted_items()]
+        return [
+            *[tombstone(group_id, ShareGroupCurrentMemberAssignmentKey.KEY, each) for each in members],
+            *[tombstone(group_id, ShareGroupTargetAssignmentMemberKey.KEY, each) for each in members],
+            tombstone(group_id, ShareGroupTargetAssignmentMetadataKey.KEY),
+            *[tombstone(group_id, ShareGroupMemberMetadataKey.KEY, each) for each in members],
+            tombstone(group_id, ShareGroupStatePartitionMetadataKey.KEY),
+            tombstone(group_id, ShareGroupMetadataKey.KEY),
+        ]
+
+
+def _not_a_consumer_group(group_id: str) -> ApiError:
+    return ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} is not a consumer group.")

@@ -1,0 +1,22 @@
+"""The error for records that a log refuses."""
+
+from collections.abc import Sequence
+
+from ottla.protocol.errors import ErrorCode
+
+
+class AppendRefused(Exception):
+    """The log refuses to append. Nothing was written, and the client gets `error`.
+
+    `record_errors` are pairs of record index and message (KIP-467). As in Kafka, the response contains
+    `message` only if there are record errors. Otherwise only the broker logs it.
+    """
+
+    def __init__(self, error: ErrorCode, message: str, record_errors: Sequence[tuple[int, str]] = ()) -> None:
+        super().__init__(message)
+        self.error, self.message, self.record_errors = error, message, record_errors
+
+    @property
+    def client_message(self) -> str | None:
+        """The message for the response, or None."""
+        return self.message if self.record_errors else None

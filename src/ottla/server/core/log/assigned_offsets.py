@@ -1,0 +1,78 @@
+"""Checks batches whose offsets and epochs were already assigned, by the partition's or the Raft leader."""
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import ATTRIBUTES_AT, batches
+from ottla.protocol.records.crc32c import crc32c
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.segment import BatchAt
+
+
+class UnexpectedOffset(Exception):
+    """The batches start before the end of the log. An empty log can start again at `first_offset`."""
+
+    def __init__(self, message: str, first_offset: int, last_offset: int) -> None:
+        super().__init__(message)
+        self.first_offset, self.last_offset = first_offset, last_offset
+
+
+class OffsetsOutOfOrder(Exception):
+    """The offsets of the batches do not ascend."""
+
+
+def check_assigned(
+    data: memoryview | bytearray | bytes,
+    leader_epoch: int,
+    log_end: int,
+    log_start: int,
+    origin: Origin,
+    max_bytes: int,
+    partition: TopicPartition,
+) -> list[BatchAt]:
+    """Return the batches in `data` that can be appended. An incomplete last batch is ignored.
+
+    A follower also ignores all batches from the first one on whose epoch is above `leader_epoch`. It is the
+    response of an earlier fetch, and the leader has changed since (KAFKA-18723).
+
+    Raises AppendRefused, CorruptBatch, UnexpectedOffset and OffsetsOutOfOrder.
+    """
+    found: list[BatchAt] = []
+    view, last = memoryview(data), -1
+    is_copied, is_raft_leaders = origin is Origin.REPLICATION, origin is Origin.RAFT_LEADER
+    for position, header in batches(data):
+        if is_raft_leaders and header.leader_epoch != leader_epoch:
+            raise AppendRefused(
+                ErrorCode.INVALID_RECORD,
+                "Append from Raft leader did not set the batch epoch correctly, expected "
+                f"{leader_epoch} but the batch has {header.leader_epoch}",
+            )
+        if is_copied and header.leader_epoch > leader_epoch:
+            break
+        if not is_copied and header.size > max_bytes:
+            raise AppendRefused(
+                ErrorCode.MESSAGE_TOO_LARGE,
+                f"The record batch size in the append to {partition} is {header.size} bytes "
+                f"which exceeds the maximum configured value of {max_bytes}).",
+            )
+        if crc32c(view[position + ATTRIBUTES_AT : position + header.size]) != header.crc:
+            raise CorruptBatch(
+                f"Record is corrupt (stored crc = {header.crc}) in topic partition {partition}."
+            )
+        found.append(BatchAt(position, header))
+        before, last = last, header.last_offset
+        if not before < header.base_offset <= last:
+            offsets = ",".join(str(at.header.base_offset) for at in found)
+            raise OffsetsOutOfOrder(f"Out of order offsets found in append to {partition}: {offsets}")
+    if found and found[0].header.base_offset < log_end:
+        first = found[0].header.base_offset
+        offsets = ", ".join(str(at.header.base_offset) for at in found[:10])
+        raise UnexpectedOffset(
+            f"Unexpected offset in append to {partition}. First offset {first} is less than the next offset "
+            f"{log_end}. First 10 offsets in append: {offsets}, last offset in append: {last}. "
+            f"Log start offset = {log_start}",
+            first,
+            last,
+        )
+    return found

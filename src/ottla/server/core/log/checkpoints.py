@@ -1,0 +1,98 @@
+"""Checkpoint and metadata files of a log directory, in Kafka's formats.
+
+A log directory has one file each for the recovery points, log start offsets, high watermarks and cleaner
+offsets of its partitions (`OffsetCheckpointFile`). After a clean shutdown it also has a marker file
+(`CleanShutdownFileHandler`). The folder of each log has a file with the topic id (`PartitionMetadataFile`).
+"""
+
+import json
+from collections.abc import Mapping
+
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.ports import Disk
+from ottla.protocol.uuid import ZERO, Uuid, parse_uuid, uuid_text
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged, checkpoint_lines, checkpoint_text
+
+RECOVERY_POINTS = "recovery-point-offset-checkpoint"
+LOG_STARTS = "log-start-offset-checkpoint"
+HIGH_WATERMARKS = "replication-offset-checkpoint"
+CLEANED_OFFSETS = "cleaner-offset-checkpoint"
+CLEAN_SHUTDOWN = ".kafka_cleanshutdown"
+PARTITION_METADATA = "partition.metadata"
+_METADATA_VERSION = 0
+
+
+def read_offsets(disk: Disk, path: str) -> dict[TopicPartition, int]:
+    """Return the offset of each partition, or an empty dict if there is no file. Raises CheckpointDamaged."""
+    offsets: dict[TopicPartition, int] = {}
+    if disk.exists(path):
+        for topic, partition, offset in checkpoint_lines(path, disk.read_all(path), 3):
+            try:
+                offsets[TopicPartition(topic, int(partition))] = int(offset)
+            except ValueError:
+                raise CheckpointDamaged(path, f"{topic} {partition} {offset}") from None
+    return offsets
+
+
+def offsets_text(offsets: Mapping[TopicPartition, int]) -> bytes:
+    """Return the content of the file that `read_offsets` reads."""
+    return checkpoint_text(
+        [f"{name.topic} {name.partition} {offset}" for name, offset in sorted(offsets.items())]
+    )
+
+
+def write_clean_shutdown(disk: Disk, directory: str, broker_epoch: int) -> None:
+    """Write the marker of a clean shutdown to `directory`, as the last step of the shutdown."""
+    content = {"version": 0, "brokerEpoch": broker_epoch}
+    disk.replace(f"{directory}/{CLEAN_SHUTDOWN}", json.dumps(content, separators=(",", ":")).encode())
+    assert disk.exists(f"{directory}/{CLEAN_SHUTDOWN}"), "the marker is written before the process ends"
+
+
+def delete_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]:
+    """Delete the marker of a clean shutdown. Return whether there was one, and its broker epoch or None.
+
+    Call this before writing to any log, because the node may crash later.
+    """
+    clean, epoch = read_clean_shutdown(disk, directory)
+    if clean:
+        disk.remove(f"{directory}/{CLEAN_SHUTDOWN}")
+        disk.sync_dir(directory)
+    assert not disk.exists(f"{directory}/{CLEAN_SHUTDOWN}"), "a later crash does not look like a clean stop"
+    return clean, epoch
+
+
+def read_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]:
+    """Return whether `directory` has the marker of a clean shutdown, and its broker epoch or None."""
+    path = f"{directory}/{CLEAN_SHUTDOWN}"
+    return (True, _broker_epoch(disk.read_all(path))) if disk.exists(path) else (False, None)
+
+
+def _broker_epoch(data: bytes) -> int | None:
+    """Return the broker epoch. Older versions of Kafka leave the file empty."""
+    try:
+        epoch = json.loads(data)["brokerEpoch"]
+    except (ValueError, KeyError, TypeError):
+        return None
+    return epoch if isinstance(epoch, int) else None
+
+
+def partition_metadata(topic_id: bytes) -> bytes:
+    """Return the content of `partition.metadata`."""
+    return f"version: {_METADATA_VERSION}\ntopic_id: {uuid_text(topic_id)}".encode()
+
+
+def read_partition_metadata(disk: Disk, folder: str) -> Uuid | None:
+    """Return the topic id of the log in `folder`, or None if it has no file. Raises CheckpointDamaged."""
+    path = f"{folder}/{PARTITION_METADATA}"
+    try:
+        text = disk.read_all(path).decode(errors="replace")
+    except FileNotFoundError:
+        return None
+    fields = dict(line.partition(":")[::2] for line in text.splitlines())
+    try:
+        version, topic_id = int(fields["version"]), parse_uuid(fields["topic_id"].strip())
+    except (KeyError, ValueError):
+        raise CheckpointDamaged(path, text) from None
+    if version < _METADATA_VERSION or topic_id == ZERO:
+        raise CheckpointDamaged(path, text)
+    return topic_id

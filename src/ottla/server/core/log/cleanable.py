@@ -1,0 +1,96 @@
+"""Decides which part of a log can be compacted, and which log first (`LogCleanerManager`)."""
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from ottla.protocol.ids import Offset
+from ottla.protocol.now import Now
+from ottla.server.core.log.config import FOREVER
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.segment import Segment
+
+
+class Cleanable(NamedTuple):
+    """A log and the range of its offsets that can be compacted.
+
+    Records below `first_dirty_offset` are already compacted. Records from `first_uncleanable_offset` on are
+    too young, belong to an open transaction, or are in the active segment.
+    """
+
+    log: PartitionLog
+    first_dirty_offset: int
+    first_uncleanable_offset: int
+    clean_bytes: int
+    cleanable_bytes: int
+    must_clean: bool
+    """Whether a record has been dirty for longer than `max.compaction.lag.ms`."""
+    checkpoint_invalid: bool
+    """Whether the checkpointed offset lies outside the log and must be replaced by `first_dirty_offset`."""
+
+    @property
+    def ratio(self) -> float:
+        total = self.clean_bytes + self.cleanable_bytes
+        return self.cleanable_bytes / total if total else 0.0
+
+    @property
+    def is_due(self) -> bool:
+        if self.must_clean and self.cleanable_bytes > 0:
+            return True
+        return self.ratio > self.log.config.min_cleanable_dirty_ratio
+
+
+def cleanable(log: PartitionLog, checkpoint: int | None, high_watermark: Offset, now: Now) -> Cleanable:
+    """Return the dirty part of `log`, which is compacted up to `checkpoint`."""
+    start = log.log_start_offset if checkpoint is None else checkpoint
+    invalid = not log.log_start_offset <= start <= log.log_end_offset
+    first_dirty = log.log_start_offset if invalid else start
+    bound = min(
+        log.last_stable_offset(high_watermark),
+        log.segments.active.base_offset,
+        _first_young(log, first_dirty, now.wall_ms),
+    )
+    first_uncleanable = _segment_with(log, max(first_dirty, bound)).base_offset
+    dirty = log.segments.between(min(first_dirty, first_uncleanable), first_uncleanable)
+    clean = log.segments.between(-1, first_dirty) if first_dirty > log.segments.first.base_offset else []
+    return Cleanable(
+        log,
+        first_dirty,
+        first_uncleanable,
+        clean_bytes=sum(segment.size for segment in clean),
+        cleanable_bytes=sum(segment.size for segment in dirty),
+        must_clean=_waited_too_long(log, first_dirty, now.wall_ms),
+        checkpoint_invalid=invalid,
+    )
+
+
+def filthiest(candidates: Iterable[Cleanable]) -> Cleanable | None:
+    """Return the log with the largest dirty ratio among those that need compaction."""
+    return max((one for one in candidates if one.is_due), key=lambda one: one.ratio, default=None)
+
+
+def _inactive_from(log: PartitionLog, offset: int) -> Iterator[Segment]:
+    """Return the inactive segments from the one with `offset` on."""
+    active = log.segments.active
+    return (segment for segment in log.segments.between(offset, active.base_offset) if segment is not active)
+
+
+def _segment_with(log: PartitionLog, offset: int) -> Segment:
+    """Return the segment that contains `offset`."""
+    return next(_inactive_from(log, offset), log.segments.active)
+
+
+def _first_young(log: PartitionLog, first_dirty: int, now_ms: int) -> int:
+    lag = log.config.min_compaction_lag_ms
+    if lag <= 0:
+        return FOREVER
+    for segment in _inactive_from(log, first_dirty):
+        if segment.largest_timestamp > now_ms - lag:
+            return segment.base_offset
+    return FOREVER
+
+
+def _waited_too_long(log: PartitionLog, first_dirty: int, now_ms: int) -> bool:
+    oldest = min(
+        (s.first_timestamp for s in _inactive_from(log, first_dirty) if s.first_timestamp > 0), default=None
+    )
+    return oldest is not None and oldest < now_ms - max(log.config.max_compaction_lag_ms, 0)

@@ -1,0 +1,251 @@
+"""Compaction: a log keeps at least the last record of every key (`Cleaner`).
+
+A round first reads the dirty part of the log and stores the latest offset of each key. Then it copies all
+segments up to there without the superseded records. Adjacent small segments are merged. New files have the
+suffix `.cleaned`. When they are complete and synced, they are renamed to `.swap`, and then replace the old
+ones. After a crash at any point the log therefore has either the old segments or the new ones (see
+`leftovers`).
+"""
+
+from collections.abc import Generator, Iterator, Sequence
+from typing import NamedTuple
+
+from ottla.protocol.now import Now
+from ottla.protocol.ports import File
+from ottla.protocol.records.batch import HEADER_SIZE, BatchHeader, batch_size, batches, read_header, validate
+from ottla.protocol.records.control import end_transaction
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
+from ottla.protocol.records.records import record_bytes, spans
+from ottla.server.core.log.batch_filter import BatchFilter
+from ottla.server.core.log.cleanable import Cleanable
+from ottla.server.core.log.cleaned_transactions import CleanedTransactions
+from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchSummary, Segment, summary_of
+
+_CHUNK_BYTES = 256 * 1024
+_STEP_RECORDS = 2000
+
+
+class Cleaned(NamedTuple):
+    """The result of a round. The next round starts at `end_offset`."""
+
+    start_offset: int
+    end_offset: int
+    bytes_read: int
+    bytes_written: int
+    records_read: int
+    records_written: int
+    invalid_records: int
+
+
+class CleaningAborted(Exception):
+    """The log was truncated or deleted during a round. The round has changed nothing."""
+
+
+Cleaning = Generator[Sequence[File] | None, None, Cleaned]
+
+
+def clean(cleanable: Cleanable, offsets: OffsetMap, now: Now) -> Cleaning:
+    """Clean a log in short steps.
+
+    A step yields None, or files that must be synced before the next step. Raises CleaningAborted,
+    CorruptBatch, InvalidRecord and OSError. Then the log has not changed.
+    """
+    return (yield from _Round(cleanable, offsets, now).run())
+
+
+class _Round:
+    """One round of one log."""
+
+    def __init__(self, cleanable: Cleanable, offsets: OffsetMap, now: Now) -> None:
+        self._cleanable, self._log, self._offsets, self._now = cleanable, cleanable.log, offsets, now
+        self._truncations = self._log.truncations
+        self._transactions = CleanedTransactions()
+        self._bytes_read = self._bytes_written = self._records_read = self._records_written = 0
+        self._filter = BatchFilter(
+            offsets,
+            self._transactions,
+            {producer.producer_id: producer for producer in self._log.producers()},
+            end_offset=cleanable.first_uncleanable_offset,
+            now_ms=now.wall_ms,
+            delete_retention_ms=self._log.config.delete_retention_ms,
+        )
+
+    def run(self) -> Cleaning:
+        yield from self._map_keys()
+        end = self._offsets.latest_offset + 1
+        for group in group_segments(self._log, end, self._cleanable.first_uncleanable_offset):
+            yield from self._clean_group(group)
+        return Cleaned(
+            self._cleanable.first_dirty_offset,
+            end,
+            self._bytes_read,
+            self._bytes_written,
+            self._records_read,
+            self._records_written,
+            self._filter.invalid_records,
+        )
+
+    # The keys
+
+    def _map_keys(self) -> Iterator[None]:
+        start, end = self._cleanable.first_dirty_offset, self._cleanable.first_uncleanable_offset
+        self._offsets.advance_to(start - 1)
+        transactions = CleanedTransactions()
+        transactions.add_aborted(self._log.segments.aborted_transactions(start, end))
+        for segment in self._log.segments.between(start, end):
+            following = self._log.segments.higher(segment.base_offset)
+            bound = end if following is None else min(end, following.base_offset)
+            yield from self._map_segment(segment, start, transactions)
+            assert self._offsets.latest_offset < bound, "the keys of later segments are not mapped yet"
+            if self._offsets.is_full:
+                return
+            # Offsets may be missing at the end of the segment. They count as read.
+            self._offsets.advance_to(bound - 1)
+
+    def _map_segment(self, segment: Segment, start: int, transactions: CleanedTransactions) -> Iterator[None]:
+        mapped = 0
+        for data, header in self._batches(segment, segment.index.lookup(start)):
+            mapped += header.record_count
+            if header.is_control:
+                transactions.can_discard_marker(header, end_transaction(data, 0, header))
+            elif not transactions.can_discard_data(header):
+                self._map_batch(data, header, start)
+            if header.last_offset >= start:
+                self._offsets.advance_to(header.last_offset)
+            if self._offsets.is_full:
+                return
+            if mapped >= _STEP_RECORDS:
+                mapped = 0
+                yield
+                self._check_unchanged([segment])
+
+    def _map_batch(self, data: memoryview, header: BatchHeader, start: int) -> None:
+        content = record_bytes(data, 0, header)
+        offset, last_offset = header.base_offset - 1, header.last_offset
+        for span in spans(content, header.record_count):
+            before, offset = offset, header.base_offset + span.offset_delta
+            if not before < offset <= last_offset:
+                # The batch may be from before the topic was compacted, when appends did not read its records.
+                raise InvalidRecord(f"The batch at {header.base_offset} has a record with offset {offset}")
+            if span.key_size >= 0 and offset >= start:
+                self._offsets.put(content[span.key : span.key + span.key_size], offset)
+
+    # The copies
+
+    def _clean_group(self, group: Sequence[Segment]) -> Generator[Sequence[File] | None, None, None]:
+        log = self._log
+        assert log.truncations == self._truncations, "a round ends when its log is truncated"
+        cleaned = log.new_cleaned_segment(group[0].base_offset, self._now)
+        self._transactions.index = cleaned.transactions
+        try:
+            for segment in group:
+                yield from self._copy_segment(segment, cleaned)
+            cleaned.become_inactive()
+            if cleaned.size == 0:
+                # Apache Kafka takes the modification time of an empty segment's file for its latest
+                # timestamp, and would look up earlier times there.
+                cleaned.file.set_modified(0)
+            yield cleaned.files
+            self._check_unchanged(group)
+        except BaseException:
+            cleaned.remove()
+            raise
+        log.replace_segments(group, cleaned, self._now)
+
+    def _copy_segment(self, segment: Segment, cleaned: Segment) -> Iterator[None]:
+        end = self._end_of(segment)
+        self._transactions.add_aborted(self._log.segments.aborted_transactions(segment.base_offset, end))
+        chunk, summaries, looked_at = bytearray(), list[BatchSummary](), 0
+        for data, header in self._batches(segment, 0):
+            self._bytes_read += header.size
+            self._records_read += header.record_count
+            looked_at += header.record_count
+            kept = self._filter.apply(data, 0, header)
+            if kept is not None:
+                summaries.append(summary_of(read_header(kept.data)))
+                assert summaries[-1][1] == header.last_offset, "compaction retains offsets"
+                chunk += memoryview(kept.data)
+                self._records_written += kept.records
+            if len(chunk) >= _CHUNK_BYTES or looked_at >= _STEP_RECORDS:
+                self._write(cleaned, chunk, summaries)
+                chunk, summaries, looked_at = bytearray(), [], 0
+                yield
+                self._check_unchanged([segment])
+        self._write(cleaned, chunk, summaries)
+        yield
+        self._check_unchanged([segment])
+
+    def _write(self, cleaned: Segment, chunk: bytearray, summaries: list[BatchSummary]) -> None:
+        assert bool(chunk) == bool(summaries), "each batch that is kept has a summary"
+        if summaries:
+            cleaned.append_run([chunk], summaries)
+            self._bytes_written += len(chunk)
+
+    def _end_of(self, segment: Segment) -> int:
+        """Return an offset that is greater than those of all records in `segment`."""
+        following = self._log.segments.higher(segment.base_offset)
+        return segment.next_offset() if following is None else following.base_offset
+
+    def _check_unchanged(self, group: Sequence[Segment]) -> None:
+        """Raise CleaningAborted if the segments were truncated or deleted."""
+        log = self._log
+        has_segments = all(segment in log.segments for segment in group)
+        if log.is_deleted or log.truncations != self._truncations or not has_segments:
+            raise CleaningAborted(f"The segments of {log.partition} changed during compaction")
+
+    def _batches(self, segment: Segment, position: int) -> Iterator[tuple[memoryview, BatchHeader]]:
+        """Yield each batch after checking it, because a damaged batch must not get a new checksum."""
+        read_size, next_offset, end = _CHUNK_BYTES, segment.base_offset, self._end_of(segment)
+        while position < segment.size:
+            block = memoryview(segment.file.read(position, min(read_size, segment.size - position)))
+            read, read_size = 0, _CHUNK_BYTES
+            for at, header in batches(block):
+                data = block[at : at + header.size]
+                validate(data, 0, header)
+                if not next_offset <= header.base_offset <= header.last_offset < end:
+                    raise CorruptBatch(  # the checksum does not cover the base offset
+                        f"The batch at position {position + at} of {segment.file.path} has the wrong "
+                        f"offset {header.base_offset}"
+                    )
+                yield data, header
+                read, next_offset = at + header.size, header.last_offset + 1
+            if read == 0:
+                read_size = _whole_size(segment, position, block)
+            position += read
+
+
+def _whole_size(segment: Segment, position: int, block: memoryview) -> int:
+    """Return the size of a batch that is larger than one read."""
+    left = segment.size - position
+    size = batch_size(block) if left >= HEADER_SIZE else HEADER_SIZE
+    if size > left:
+        raise CorruptBatch(
+            f"A batch of {size} bytes is truncated at position {position} of {segment.file.path}"
+        )
+    return size
+
+
+def group_segments(log: PartitionLog, end: int, first_uncleanable: int) -> list[list[Segment]]:
+    """Group adjacent segments below `end` that fit into one, by size, index entries and offsets."""
+    segments = log.segments.between(log.segments.first.base_offset, end)
+    groups: list[list[Segment]] = []
+    for number, segment in enumerate(segments):
+        next_base = segments[number + 1].base_offset if number + 1 < len(segments) else first_uncleanable
+        if groups and _fits(groups[-1], segment, next_base - 1, log):
+            groups[-1].append(segment)
+        else:
+            groups.append([segment])
+    return groups
+
+
+def _fits(group: list[Segment], segment: Segment, last_offset: int, log: PartitionLog) -> bool:
+    config = log.config
+    together = [*group, segment]
+    return (
+        sum(one.size for one in together) <= config.segment_bytes
+        and 8 * sum(len(one.index) for one in together) <= config.segment_index_bytes
+        and 12 * sum(len(one.time_index) for one in together) <= config.segment_index_bytes
+        and (segment.size == 0 or last_offset - group[0].base_offset <= RELATIVE_OFFSET_MAX)
+    )

@@ -1,0 +1,184 @@
+"""Flushes a log to disk and keeps its recovery point.
+
+All records below the recovery point are on disk. Recovery after a crash starts in its segment. A log has one
+sync at a time, in the background. Calls during a sync share the next one. After a failed sync the log
+directory must go offline, because a second sync would report success although records are lost.
+"""
+
+from collections.abc import Callable
+
+from ottla.protocol.ports import Disk, File
+from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.segments import Segments
+
+Done = Callable[[OSError | None], None]
+_NO_LIMIT = 2**63 - 1
+
+
+class Flushing:
+    """The flushes of one log."""
+
+    def __init__(
+        self,
+        disk: Disk,
+        directory: str,
+        segments: Segments,
+        epochs: LeaderEpochs,
+        *,
+        recovery_point: int,
+        end_offset: int,
+        changed: bool,
+    ) -> None:
+        """`changed` means that opening the log has changed it."""
+        self._disk, self._directory, self._segments = disk, directory, segments
+        self._epochs = epochs
+        self.recovery_point = recovery_point
+        self._opened_at, self._changed = end_offset, changed
+        self.failure: OSError | None = None
+        self.on_failure: Callable[[OSError], None] | None = None
+        self.last_flush_ms = 0
+        self._waiting: list[tuple[int, Done]] = []
+        self._under_way_to = -1
+        self._limit = _NO_LIMIT
+        """The recovery point can't pass this offset before the next sync."""
+        self._names = [directory, directory.rpartition("/")[0]]
+        """Directories with new files whose names are not synced."""
+        self._snapshots: list[File] = []
+        self._generation = 0
+
+    def flush(self, end_offset: int, done: Done | None = None) -> None:
+        """Sync all records below `end_offset`, then call `done`. Call it immediately if they are on disk."""
+        if done is None:
+            done = _ignore
+        if self.failure is not None or end_offset <= self.recovery_point:
+            done(self.failure)
+            return
+        self._waiting.append((end_offset, done))
+        if self._under_way_to < 0:
+            self._start_sync()
+        assert not self._waiting or self._under_way_to >= 0, "calls wait only while a sync runs"
+
+    def has_changed(self, end_offset: int) -> bool:
+        """Return whether the log has changed since it was opened."""
+        return self._changed or end_offset != self._opened_at or self._generation > 0
+
+    def flush_now(self, end_offset: int) -> None:
+        """Sync everything before returning, for a clean stop. Raises OSError."""
+        if self.failure is not None:
+            raise self.failure
+        self._epochs.save()
+        for segment in self._segments.between(self.recovery_point, end_offset + 1):
+            for file in segment.files:
+                file.sync()
+        for file in self._snapshots:
+            file.sync()
+        for directory in self._names:
+            self._disk.sync_dir(directory)
+        assert end_offset >= self.recovery_point, "records on disk stay on disk"
+        self._snapshots, self._names, self._limit = [], [], _NO_LIMIT
+        self.recovery_point = end_offset
+
+    def rolled(self, base_offset: int, snapshot: File | None) -> None:
+        """Called after a new segment at `base_offset` became active. The next sync includes its name.
+
+        Recovery rebuilds the indexes from the segment with the recovery point on. Therefore the recovery
+        point stays in the old segment until the indexes of that segment, which are complete only now, are
+        synced too.
+        """
+        assert self.recovery_point <= base_offset, "only records that were appended can be on disk"
+        self._limit = base_offset - 1
+        self.recovery_point = min(self.recovery_point, self._limit)
+        if self._directory not in self._names:
+            self._names.append(self._directory)
+        if snapshot is not None:
+            self._snapshots.append(snapshot)
+
+    def truncated(self, end_offset: int) -> None:
+        """Called after a truncation. A running sync does not cover the records that replace the old ones."""
+        assert self._segments.active.base_offset <= end_offset, "the next sync includes the active segment"
+        self.recovery_point = min(self.recovery_point, end_offset)
+        self._waiting = [(min(flush_end, end_offset), done) for flush_end, done in self._waiting]
+        self._snapshots = []
+        self._generation += 1
+
+    def restarted(self, end_offset: int) -> None:
+        """Called after the log started again at `end_offset`, in a file whose name is not synced yet."""
+        assert len(self._segments) == 1, "a log starts again with one segment"
+        self.truncated(end_offset)
+        if self._directory not in self._names:
+            self._names.append(self._directory)
+
+    def abandon(self) -> None:
+        """The log is deleted: fail all waiting calls, and ignore the result of a running sync."""
+        self.on_failure = None  # breaks a reference cycle, so that the partition is freed immediately
+        self.fail(FileNotFoundError("the log is deleted"))
+        assert self.failure is not None, "a deleted log accepts no appends"
+
+    def _start_sync(self) -> None:
+        """Start a sync.
+
+        Leader epochs are written first: after a crash, recovery finds only those of later records.
+        """
+        end, generation = max(end for end, _ in self._waiting), self._generation
+        assert end > self.recovery_point, "a sync includes records that are not on disk yet"
+        self._under_way_to = end
+        epochs = self._epochs.unsaved_content()
+        if epochs is None:
+            self._sync(end, generation)
+        else:
+            self._disk.replace_later(
+                self._epochs.path, epochs, lambda error: self._epochs_saved(end, generation, error)
+            )
+
+    def _epochs_saved(self, end: int, generation: int, error: OSError | None) -> None:
+        if self.failure is not None:
+            return
+        if error is None:
+            self._sync(end, generation)
+        else:
+            self.fail(error)
+
+    def _sync(self, end: int, generation: int) -> None:
+        assert self._under_way_to == end, "a log has one sync at a time"
+        files: list[File] = []
+        for segment in self._segments.between(self.recovery_point, end):
+            # The indexes of the active segment need no sync, because recovery rebuilds them.
+            files += [segment.file] if segment is self._segments.active else segment.files
+        files += self._snapshots
+        names, self._names, self._snapshots, self._limit = self._names, [], [], _NO_LIMIT
+        self._disk.sync_later(files, lambda error: self._synced(end, generation, error), names)
+
+    def _synced(self, end: int, generation: int, error: OSError | None) -> None:
+        if self.failure is not None:
+            return
+        assert self._under_way_to >= 0, "a log has one sync at a time"
+        self._under_way_to = -1
+        if error is not None:
+            self.fail(error)
+            return
+        if generation == self._generation:
+            self.recovery_point = max(self.recovery_point, min(end, self._limit))
+        self._settle(self.recovery_point, None)
+        if self._waiting and self._under_way_to < 0:
+            self._start_sync()
+
+    def fail(self, error: OSError) -> None:
+        """Report the error, and fail all calls that wait."""
+        self.failure = error
+        if self.on_failure is not None:
+            self.on_failure(error)
+        self._settle(_NO_LIMIT, error)
+        assert not self._waiting, "every call gets a result"
+
+    def _settle(self, end: int, error: OSError | None) -> None:
+        """Complete the calls for records below `end`."""
+        assert error is not None or end <= self.recovery_point, "only records on disk count as flushed"
+        waiting = self._waiting
+        self._waiting = [entry for entry in waiting if entry[0] > end]
+        for flush_end, done in waiting:
+            if flush_end <= end:
+                done(error)
+
+
+def _ignore(error: OSError | None) -> None:
+    """The default callback. Errors are kept in `failure`."""

@@ -1,0 +1,151 @@
+"""The start offset of each leader epoch.
+
+Replicas compare them to find where their logs diverge (KIP-101, KIP-279).
+
+The file `leader-epoch-checkpoint` has the lines `0`, the number of entries, and `epoch offset` for each. A
+new epoch is on disk before the recovery point passes its first record. Removed entries may stay longer,
+because loading the log removes them again.
+"""
+
+from bisect import bisect_right
+from typing import NamedTuple
+
+from ottla.protocol.ports import Disk
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged, checkpoint_lines, checkpoint_text
+
+FILE_NAME = "leader-epoch-checkpoint"
+UNDEFINED_EPOCH = -1
+UNDEFINED_EPOCH_OFFSET = -1
+
+
+class EpochStart(NamedTuple):
+    """The offset of the first record of `epoch`, or of the next record if it has none yet."""
+
+    epoch: int
+    start_offset: int
+
+
+class LeaderEpochs:
+    """Entries in ascending order of epochs and offsets."""
+
+    __slots__ = ("_disk", "_entries", "_observed", "latest", "path", "unsaved")
+
+    def __init__(self, disk: Disk, path: str, entries: list[EpochStart] | None = None) -> None:
+        self._disk, self.path = disk, path
+        self._entries: list[EpochStart] = entries or []
+        self._observed: list[EpochStart] = []
+        self.unsaved = False
+        """Whether the file lacks an epoch."""
+        self.latest = self._entries[-1].epoch if self._entries else UNDEFINED_EPOCH
+
+    @classmethod
+    def load(cls, disk: Disk, path: str) -> "LeaderEpochs":
+        """Read the file, if there is one. Raises CheckpointDamaged."""
+        entries: list[EpochStart] = []
+        if disk.exists(path):
+            for fields in checkpoint_lines(path, disk.read_all(path), 2):
+                try:
+                    entries.append(EpochStart(int(fields[0]), int(fields[1])))
+                except ValueError:
+                    raise CheckpointDamaged(path, " ".join(fields)) from None
+        return cls(disk, path, sorted(entries))
+
+    def entries(self) -> list[EpochStart]:
+        return list(self._entries)
+
+    def assign(self, epoch: int, start_offset: int) -> None:
+        """Add an epoch, unless it is known, and remove entries that contradict it.
+
+        `save` writes the file. If a crash comes first, recovery finds the epoch in the batches.
+        """
+        assert epoch >= 0, "a leader has an epoch"
+        assert start_offset >= 0, "an epoch starts at an offset"
+        if epoch == self.latest and start_offset >= self._entries[-1].start_offset:
+            return
+        kept = [e for e in self._entries if e.epoch < epoch and e.start_offset < start_offset]
+        self._entries = [*kept, EpochStart(epoch, start_offset)]
+        self.latest, self.unsaved = epoch, True
+
+    def save(self) -> None:
+        """Write the file if it lacks an epoch."""
+        if self.unsaved:
+            self._save()
+
+    def unsaved_content(self) -> bytes | None:
+        """Return the content that the caller must write to the file, or None if it lacks no epoch."""
+        return self._content() if self.unsaved else None
+
+    def observe(self, epoch: int, start_offset: int) -> None:
+        """Note the epoch of a batch during recovery. `settle` must follow."""
+        assert epoch >= 0, "batches without an epoch start none"
+        if epoch > (self._observed[-1].epoch if self._observed else UNDEFINED_EPOCH):
+            self._observed.append(EpochStart(epoch, start_offset))
+
+    def settle(self, start_offset: int, end_offset: int) -> None:
+        """Add the observed epochs after recovery of a log from `start_offset` to `end_offset`."""
+        assert start_offset <= end_offset, "a log starts before it ends"
+        kept = [entry for entry in self._entries if entry.start_offset < end_offset]
+        latest = kept[-1].epoch if kept else UNDEFINED_EPOCH
+        entries = _from(start_offset, kept + [entry for entry in self._observed if entry.epoch > latest])
+        self._replace([entry for entry in entries if entry.start_offset < end_offset])
+        self._observed = []
+
+    def end_offset_for(self, epoch: int, log_end_offset: int) -> tuple[int, int]:
+        """Return the largest known epoch up to `epoch` and its end offset, or (-1, -1) if unknown."""
+        if epoch == UNDEFINED_EPOCH:
+            return UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET
+        if epoch == self.latest:
+            return epoch, log_end_offset
+        higher = bisect_right(self._entries, epoch, key=_epoch)
+        if higher == len(self._entries):
+            return UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET
+        end = self._entries[higher].start_offset
+        # The records of an earlier epoch are deleted. The start of the next epoch is a safe result.
+        return (self._entries[higher - 1].epoch if higher else epoch), end
+
+    def truncate_from_end(self, end_offset: int) -> None:
+        """Remove the epochs that start at `end_offset` or later."""
+        if self._entries and self._entries[-1].start_offset >= end_offset:
+            self._replace([entry for entry in self._entries if entry.start_offset < end_offset])
+
+    def truncate_from_start(self, start_offset: int) -> None:
+        """Remove the epochs that end before `start_offset`. The first one left starts there."""
+        self._replace(_from(start_offset, self._entries))
+
+    def clear(self) -> None:
+        self._observed = []
+        self._replace([])
+        assert self.latest == UNDEFINED_EPOCH, "an empty log has no epoch"
+
+    def _replace(self, entries: list[EpochStart]) -> None:
+        starts = [entry.start_offset for entry in entries]
+        assert starts == sorted(starts), "a later epoch does not start before an earlier one"
+        if entries != self._entries:
+            self._entries = entries
+            self.latest = entries[-1].epoch if entries else UNDEFINED_EPOCH
+            self._save()
+
+    def _save(self) -> None:
+        self._disk.replace(self.path, self._content())
+        assert not self.unsaved, "the file has all epochs"
+
+    def _content(self) -> bytes:
+        assert not self._entries or self._entries[-1].epoch == self.latest, (
+            "the latest epoch is the last entry"
+        )
+        self.unsaved = False
+        return checkpoint_text([f"{epoch} {start}" for epoch, start in self._entries])
+
+
+def _from(start_offset: int, entries: list[EpochStart]) -> list[EpochStart]:
+    """Return the entries of a log that starts at `start_offset`, inside the first one."""
+    before = [entry for entry in entries if entry.start_offset <= start_offset]
+    return [EpochStart(before[-1].epoch, start_offset), *entries[len(before) :]] if before else entries
+
+
+def _epoch(entry: EpochStart) -> int:
+    return entry.epoch
+
+
+def _start(entry: EpochStart) -> int:
+    return entry.start_offset

@@ -1,0 +1,293 @@
+"""Opening a log that is on disk, after a clean stop or after a crash (`LogLoader`).
+
+After a clean stop the files are trusted and hardly read. After a crash everything from the recovery
+point's segment on is recovered. Recovery ends the log at the first damaged batch, but not at missing offsets:
+compaction leaves gaps and empty segments, which stay when the topic is no longer compacted.
+"""
+
+from collections.abc import Generator, Sequence
+from typing import NamedTuple
+
+from ottla.protocol.ids import Offset, TopicPartition
+from ottla.protocol.now import Now
+from ottla.protocol.ports import Disk, Entropy
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
+from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.leftovers import clear_leftovers
+from ottla.server.core.log.log_folder import LogFolder
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
+from ottla.server.core.log.producer_snapshots import ProducerSnapshots
+from ottla.server.core.log.producer_state import ProducerState
+from ottla.server.core.log.recovery import recover_segment
+from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segment_files import (
+    LOG,
+    OFFSET_INDEX,
+    SEGMENT_SUFFIXES,
+    TIME_INDEX,
+    file_name,
+    offset_of,
+)
+from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.transaction_index import IndexDamaged
+
+
+class RecoveringSegment(NamedTuple):
+    """Recovery of a segment has started. `remaining` is the number of segments left, including this one."""
+
+    base_offset: int
+    remaining: int
+
+
+class TruncatedSegment(NamedTuple):
+    """Damaged bytes and all later segments were removed."""
+
+    base_offset: int
+    lost_bytes: int
+    end_offset: int
+
+
+class RebuiltIndexes(NamedTuple):
+    """The indexes of a segment were missing or damaged, and were rebuilt."""
+
+    base_offset: int
+
+
+class RebuiltEpochs(NamedTuple):
+    """The file of leader epochs was damaged. It is rebuilt from all batches."""
+
+    damage: str
+
+
+class DeletedAllSegments(NamedTuple):
+    """The log ended before its checkpointed start, so it is now empty."""
+
+    log_end_offset: int
+    log_start_offset: int
+
+
+LoadingStep = RecoveringSegment | TruncatedSegment | RebuiltIndexes | RebuiltEpochs | DeletedAllSegments
+Loading = Generator[LoadingStep | None, None, PartitionLog]
+
+
+def open_log(
+    disk: Disk,
+    directory: str,
+    partition: TopicPartition,
+    config: LogConfig,
+    *,
+    entropy: Entropy,
+    now: Now,
+    clean: bool,
+    log_start_offset: int = 0,
+    recovery_point: int = 0,
+    has_gaps: bool = True,
+    producer_expiration_ms: int = PRODUCER_EXPIRATION_MS,
+) -> Loading:
+    """Open the log in `directory`, in short steps that yield a LoadingStep or None, and return it.
+
+    `clean` says that the log directory was closed by a clean stop. `log_start_offset` and `recovery_point`
+    are the checkpointed ones. `has_gaps` says that compaction may have left gaps in the offsets; if it is
+    False, recovery ends the log at the first gap.
+    Raises UnsupportedBatchFormat, SegmentOverflow and OSError.
+    """
+    folder = LogFolder(disk, directory, entropy)
+    names = disk.list(directory)
+    if clear_leftovers(folder, names):
+        names = disk.list(directory)
+    opening = _Opening(
+        folder,
+        names,
+        partition,
+        config,
+        now,
+        clean=clean,
+        log_start=log_start_offset,
+        recovery_point=recovery_point,
+        has_gaps=has_gaps,
+        expiration_ms=producer_expiration_ms,
+    )
+    return (yield from opening.run())
+
+
+class _Opening:
+    """The state while a log is opened."""
+
+    def __init__(
+        self,
+        folder: LogFolder,
+        names: Sequence[str],
+        partition: TopicPartition,
+        config: LogConfig,
+        now: Now,
+        *,
+        clean: bool,
+        log_start: int,
+        recovery_point: int,
+        has_gaps: bool,
+        expiration_ms: int,
+    ) -> None:
+        self._folder, self._names = folder, names
+        self._partition, self._config, self._now = partition, config, now
+        self._clean, self._log_start, self._recovery_point = clean, log_start, recovery_point
+        self._has_gaps = has_gaps
+        self._first_gap: Offset | None = None
+        self._segments = Segments()
+        self._epochs = LeaderEpochs(folder.disk, f"{folder.path}/{EPOCHS_FILE}")
+        self._snapshots = ProducerSnapshots(folder)
+        self._producers = ProducerLog(ProducerState(partition), self._snapshots, expiration_ms)
+        """The producers in the part of the log that was read so far. Recovery keeps the last five batches of
+        each, but a snapshot only one. So after a crash more duplicates are detected than after a clean
+        stop."""
+
+    def run(self) -> Loading:
+        self._snapshots.find(self._names)
+        yield from self._load_epochs()
+        yield from self._load_segments()
+        if self._clean and len(self._segments) and not self._segments.active.is_complete():
+            # The file was truncated after the stop, for example by an incomplete copy.
+            self._clean = False
+        if not self._clean:
+            yield from self._recover()
+        end = self._segments.active.next_offset() if len(self._segments) else -1
+        if end < self._log_start:
+            yield from self._restart_empty(end)
+            end = self._log_start
+        active = self._segments.active
+        active.update_index_room()
+        begin = self._segments.first.base_offset
+        start = max(self._log_start, begin)
+        self._epochs.settle(start, end)
+        self._remove_stray_snapshots()
+        for segment in self._segments:
+            if segment is not active:
+                segment.index.release()
+        yield from self._producers.rebuild(
+            self._segments, self._first_needed(self._segments, end), end, self._now.wall_ms, clean=self._clean
+        )
+        assert self._first_gap is None or start <= self._first_gap < end, "records follow a gap"
+        return PartitionLog(
+            self._folder,
+            self._partition,
+            self._config,
+            segments=self._segments,
+            epochs=self._epochs,
+            producers=self._producers,
+            log_start_offset=start,
+            log_end_offset=end,
+            recovery_point=end if self._clean else min(self._recovery_point, end),
+            changed=not self._clean,
+            first_gap=self._first_gap,
+        )
+
+    def _load_epochs(self) -> Generator[LoadingStep, None, None]:
+        assert not len(self._segments), "epochs are loaded before the recovery of segments adds to them"
+        if EPOCHS_FILE not in self._names:
+            return
+        try:
+            self._epochs = LeaderEpochs.load(self._folder.disk, self._epochs.path)
+        except CheckpointDamaged as damage:
+            yield RebuiltEpochs(str(damage))
+            self._clean, self._recovery_point = False, 0
+
+    def _load_segments(self) -> Generator[LoadingStep | None, None, None]:
+        assert not len(self._segments), "segments are loaded once"
+        there = set(self._names)
+        for name in self._names:
+            base = offset_of(name)
+            if base is None or not name.endswith(SEGMENT_SUFFIXES):
+                continue
+            if not name.endswith(LOG):
+                if file_name(base, LOG) not in there:
+                    # An index without its log is useless.
+                    self._folder.disk.remove(f"{self._folder.path}/{name}")
+                continue
+            complete = {file_name(base, OFFSET_INDEX), file_name(base, TIME_INDEX)} <= there
+            segment = self._folder.existing_segment(base, self._config, self._now)
+            unflushed = not self._clean and base >= self._recovery_point
+            if not unflushed and not (complete and _is_sound(segment)):
+                yield RebuiltIndexes(base)
+                yield from self._recover_segment(segment)
+                segment.become_inactive()
+            self._segments.add(segment)
+
+    def _recover(self) -> Generator[LoadingStep | None, None, None]:
+        """Recover all segments that may not be on disk."""
+        if not len(self._segments):
+            return
+        unflushed = self._segments.between(self._recovery_point, self._segments.active.offset_max)
+        for done, segment in enumerate(unflushed, 1):
+            yield RecoveringSegment(segment.base_offset, len(unflushed) - done + 1)
+            lost = yield from self._recover_segment(segment)
+            later, end = unflushed[done:], segment.next_offset()
+            is_before_gap = bool(later) and end < later[0].base_offset
+            if lost or (is_before_gap and not self._has_gaps):
+                yield TruncatedSegment(segment.base_offset, lost, end)
+                # First remove all later segments, so that a crash before the truncation leaves no gap.
+                self._discard(later)
+                segment.become_inactive()
+                assert self._segments.active is segment, "the log ends where its first damage was"
+                return
+            segment.become_inactive()
+            if is_before_gap and self._first_gap is None and later[0].base_offset > self._log_start:
+                self._first_gap = Offset(max(end, self._log_start))
+
+    def _recover_segment(self, segment: Segment) -> Generator[None, None, int]:
+        """Call `recover_segment` with the state of producers at the beginning of the segment."""
+        before = Segments()
+        for other in self._segments:
+            if other.base_offset < segment.base_offset:
+                before.add(other)
+        begin = self._first_needed(before, segment.base_offset)
+        yield from self._producers.rebuild(before, begin, segment.base_offset, self._now.wall_ms)
+        lost = yield from recover_segment(segment, self._producers, self._epochs)
+        self._producers.take_snapshot()
+        return lost
+
+    def _first_needed(self, segments: Segments, end: int) -> int:
+        """Return the base offset of the segment with the log's start, or `end` if the log starts later.
+
+        Segments before that are never flushed again, so a power cut may have damaged them.
+        """
+        if end <= self._log_start or not len(segments):
+            return end
+        return (segments.floor(self._log_start) or segments.first).base_offset
+
+    def _restart_empty(self, end: int) -> Generator[LoadingStep, None, None]:
+        """Create an empty log at the checkpointed start, because its segments ended before that, at `end`."""
+        if len(self._segments):
+            yield DeletedAllSegments(end, self._log_start)
+            self._discard(list(self._segments))
+            self._epochs.clear()
+            self._snapshots.remove_all()
+        self._segments.add(self._folder.new_segment(self._log_start, self._config, self._now))
+        assert len(self._segments) == 1, "an empty log has one segment"
+
+    def _discard(self, to_delete: list[Segment]) -> None:
+        for segment in reversed(to_delete):
+            assert segment in self._segments, "only segments of this log are deleted"
+            self._segments.remove(segment)
+            self._snapshots.remove(segment.base_offset)
+            self._folder.discard(segment, self._config, self._now)
+        self._folder.remove_discarded()
+
+    def _remove_stray_snapshots(self) -> None:
+        """Remove snapshots without a segment, except for the one of the last clean stop."""
+        bases = set(self._segments.base_offsets)
+        strays = [offset for offset in self._snapshots.offsets if offset not in bases]
+        newest = self._segments.active.base_offset
+        for offset in strays:
+            if offset != strays[-1] or offset < newest:
+                self._snapshots.remove(offset)
+        assert len(set(self._snapshots.offsets) - bases) <= 1, "at most one snapshot has no segment"
+
+
+def _is_sound(segment: Segment) -> bool:
+    try:
+        segment.transactions.check()
+    except IndexDamaged:
+        return False
+    return segment.index.file.size() % 8 == 0 and segment.time_index.file.size() % 12 == 0

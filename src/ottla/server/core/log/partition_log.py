@@ -1,0 +1,519 @@
+"""The log of one partition: appends, reads, truncates and deletes (`UnifiedLog`, `LocalLog`).
+
+The log writes synchronously and reads no clock: callers pass `now`, and the high watermark where it matters.
+"""
+
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
+from ottla.protocol.now import Now
+from ottla.protocol.ports import Disk, Entropy
+from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_TIMESTAMP, set_offset_and_epoch
+from ottla.protocol.transaction_version import TV_0
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.assigned_offsets import check_assigned
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.flushing import Flushing
+from ottla.server.core.log.incoming import check_batch, passes_through
+from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
+from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.log_folder import LogFolder
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.producer_entry import BatchMetadata
+from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
+from ottla.server.core.log.producer_snapshots import ProducerSnapshots
+from ottla.server.core.log.producer_state import ProducerState, Staged
+from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice
+from ottla.server.core.log.readable_log import ReadableLog
+from ottla.server.core.log.retention import Deletion, Reason, before_start, oldest_while, rules
+from ottla.server.core.log.rewriting import rewrite
+from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchAt, BatchSummary, Segment, summary_of
+from ottla.server.core.log.segment_files import CLEANED, SWAP
+from ottla.server.core.log.segments import Segments
+
+__all__ = ["Appended", "OffsetOutOfRange", "Origin", "PartitionLog", "Slice"]
+
+_CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
+_new = tuple.__new__  # takes half the time of `Appended(…)`
+
+
+class Appended(NamedTuple):
+    """The offsets of appended records. For a duplicate batch, the offsets of the first one."""
+
+    first_offset: Offset
+    last_offset: Offset
+    max_timestamp: int
+    log_append_time: int
+    log_start_offset: Offset
+    duplicate: bool = False
+
+
+class PartitionLog(ReadableLog):
+    """A log that can be changed. If a method raises OSError, the log directory must go offline."""
+
+    def __init__(
+        self,
+        folder: LogFolder,
+        partition: TopicPartition,
+        config: LogConfig,
+        *,
+        segments: Segments,
+        epochs: LeaderEpochs,
+        producers: ProducerLog,
+        log_start_offset: int,
+        log_end_offset: int,
+        recovery_point: int,
+        changed: bool = False,
+        first_gap: Offset | None = None,
+    ) -> None:
+        super().__init__(partition, segments, epochs, producers, log_start_offset, log_end_offset)
+        self.config, self._folder = config, folder
+        self._flushing = Flushing(
+            folder.disk,
+            folder.path,
+            segments,
+            epochs,
+            recovery_point=recovery_point,
+            end_offset=log_end_offset,
+            changed=changed,
+        )
+        self.truncations = 0
+        """Number of truncations. Compaction checks it between its steps."""
+        self.first_gap = first_gap
+        """The first offset that is missing among those not flushed before a crash, or None.
+
+        A power cut is the likely cause, because compaction leaves gaps only below the recovery point.
+        """
+
+    @classmethod
+    def create(
+        cls,
+        disk: Disk,
+        directory: str,
+        partition: TopicPartition,
+        config: LogConfig,
+        *,
+        entropy: Entropy,
+        now: Now,
+        producer_expiration_ms: int = PRODUCER_EXPIRATION_MS,
+    ) -> "PartitionLog":
+        """Create an empty log in `directory`, which must be empty."""
+        disk.make_dir(directory)
+        assert not disk.list(directory), "a new log starts in an empty directory"
+        folder = LogFolder(disk, directory, entropy)
+        segments = Segments()
+        segments.add(folder.first_segment(config, now))
+        return cls(
+            folder,
+            partition,
+            config,
+            segments=segments,
+            epochs=LeaderEpochs(disk, f"{directory}/{EPOCHS_FILE}"),
+            producers=ProducerLog(
+                ProducerState(partition), ProducerSnapshots(folder), producer_expiration_ms
+            ),
+            log_start_offset=0,
+            log_end_offset=0,
+            recovery_point=0,
+        )
+
+    @property
+    def directory(self) -> str:
+        return self._folder.path
+
+    @property
+    def is_deleted(self) -> bool:
+        """Whether the log is deleted. The paths of its segments may then belong to a new log."""
+        return self._folder.is_deleted
+
+    # Appending
+
+    def append(
+        self,
+        data: memoryview | bytearray,
+        *,
+        leader_epoch: LeaderEpoch,
+        now: Now,
+        origin: Origin = Origin.CLIENT,
+        transaction_version: int = TV_0,
+    ) -> Appended:
+        """Append one batch as leader and write it to its file. Sets the offset and leader epoch in `data`.
+
+        Raises AppendRefused, and OSError if the disk fails. Then nothing is appended.
+        """
+        # The hot path: one header, one checksum, two changed fields, one write.
+        config, first = self.config, self.log_end_offset
+        header = check_batch(data, origin, config.max_message_bytes, self.partition)
+        if passes_through(header, config, now.wall_ms):
+            set_offset_and_epoch(data, header, first, leader_epoch)
+        else:
+            data, header = rewrite(
+                data, header, config, first, leader_epoch, now.wall_ms, origin, self.partition
+            )
+        if leader_epoch != self.epochs.latest:
+            self.epochs.assign(leader_epoch, first)
+        last = first + header.last_offset_delta
+        segment = self.segments.active
+        if not self._has_room(segment, len(data), last, header.max_timestamp, now):
+            segment = self._next_segment(len(data), first, now)
+        staged = None
+        if header.producer_id >= 0:
+            if origin is _CLIENT and (repeat := self._state.find_duplicate(header)):
+                return self._duplicate_result(repeat, header.max_timestamp)
+            staged = Staged()
+            self._state.stage(staged, data, 0, header, first, origin, transaction_version)
+        segment.append(data, len(data), last, header.max_timestamp)
+        self._advance(last + 1, segment, staged)
+        append_time = now.wall_ms if config.message_timestamp_type == LOG_APPEND_TIME else NO_TIMESTAMP
+        return _new(Appended, (first, last, header.max_timestamp, append_time, self.log_start_offset, False))
+
+    def append_run(self, batches: Sequence[memoryview], *, leader_epoch: LeaderEpoch, now: Now) -> list[int]:
+        """Append batches of clients with one write. Return the first offset of each appended batch.
+
+        Stops before the first batch that `append` would refuse, rewrite or recognise as a duplicate, and
+        before one that needs a new segment. Raises OSError if the disk fails. Then nothing is appended.
+        """
+        # The hot path of small requests. With many requests in flight it halves their cost.
+        config, segment, staged = self.config, self.segments.active, None
+        end: int = self.log_end_offset
+        size = 0
+        offsets: list[int] = []
+        summaries: list[BatchSummary] = []
+        # The first batch of a segment sets its age, so it is appended separately. Each may need an index
+        # entry.
+        for data in batches[: segment.index_room if segment.size else 1]:
+            try:
+                header = check_batch(data, _CLIENT, config.max_message_bytes, self.partition)
+                last, newest = end + header.last_offset_delta, header.max_timestamp
+                length = len(data)
+                size += length
+                if not passes_through(header, config, now.wall_ms) or not self._has_room(
+                    segment, size, last, newest, now
+                ):
+                    break
+                if header.producer_id >= 0:
+                    staged = staged or Staged()
+                    if header.producer_id not in staged.entries and self._state.find_duplicate(header):
+                        break
+                    self._state.stage(staged, data, 0, header, end, _CLIENT)
+            except AppendRefused:
+                break
+            set_offset_and_epoch(data, header, end, leader_epoch)
+            offsets.append(end)
+            summaries.append((length, last, newest))
+            end = last + 1
+        if offsets:
+            if leader_epoch != self.epochs.latest:
+                self.epochs.assign(leader_epoch, offsets[0])
+            segment.append_run(batches[: len(offsets)], summaries)
+            self._advance(end, segment, staged)
+        return offsets
+
+    def append_as_follower(
+        self, data: memoryview | bytearray | bytes, leader_epoch: LeaderEpoch, now: Now
+    ) -> Appended | None:
+        """Append batches of the leader unchanged. Return None if `data` has no complete batch.
+
+        Raises CorruptBatch, UnexpectedOffset, OffsetsOutOfOrder, AppendRefused and OSError.
+        """
+        return self._append_assigned(data, leader_epoch, now, Origin.REPLICATION)
+
+    def append_as_raft_leader(
+        self, data: memoryview | bytearray | bytes, leader_epoch: LeaderEpoch, now: Now
+    ) -> Appended | None:
+        """Append batches to the metadata log. The Raft leader has set their offsets and epoch."""
+        return self._append_assigned(data, leader_epoch, now, Origin.RAFT_LEADER)
+
+    def _append_assigned(
+        self, data: memoryview | bytearray | bytes, leader_epoch: int, now: Now, origin: Origin
+    ) -> Appended | None:
+        found = check_assigned(
+            data,
+            leader_epoch,
+            self.log_end_offset,
+            self.log_start_offset,
+            origin,
+            self.config.max_message_bytes,
+            self.partition,
+        )
+        if not found:
+            return None
+        first, last = found[0].header.base_offset, found[-1].header.last_offset
+        size = found[-1].position + found[-1].header.size
+        newest = max(header.max_timestamp for _, header in found)
+        for _, header in found:
+            if header.leader_epoch >= 0 and header.leader_epoch != self.epochs.latest:
+                self.epochs.assign(header.leader_epoch, header.base_offset)
+        segment = self.segments.active
+        if not self._has_room(segment, size, last, newest, now):
+            # Compaction may have removed the offsets before `first`. If the new segment started after them,
+            # the gap between the segments would look like lost records after a crash.
+            fits_index = last - self.log_end_offset <= RELATIVE_OFFSET_MAX
+            segment = self._next_segment(size, self.log_end_offset if fits_index else first, now)
+        staged = self._stage_assigned(data, found, origin)
+        segment.append_run([memoryview(data)[:size]], [summary_of(header) for _, header in found])
+        self._advance(last + 1, segment, staged)
+        return Appended(Offset(first), Offset(last), newest, NO_TIMESTAMP, self.log_start_offset)
+
+    def _stage_assigned(
+        self, data: memoryview | bytearray | bytes, found: Iterable[BatchAt], origin: Origin
+    ) -> Staged | None:
+        staged = None
+        for position, header in found:
+            if header.producer_id >= 0:
+                staged = staged or Staged()
+                self._state.stage(staged, data, position, header, header.base_offset, origin)
+        return staged
+
+    def _advance(self, end: int, segment: Segment, staged: Staged | None) -> None:
+        """Move the end of the log to `end` after a write."""
+        assert end > self.log_end_offset, "every append makes the log longer"
+        self.log_end_offset = Offset(end)
+        if staged is not None:
+            self._producers.appended(staged, segment)
+        self._producers.end_offset = end
+
+    def _has_room(self, segment: Segment, size: int, last: int, max_timestamp: int, now: Now) -> bool:
+        """Return whether the active segment has room for `size` bytes up to the offset `last`."""
+        config = self.config
+        return (
+            segment.size + size <= config.segment_bytes
+            and last <= segment.offset_max
+            and segment.index_room > 0
+            and self._flushing.failure is None
+            and (
+                not segment.size
+                or segment.waited_ms(now.wall_ms, max_timestamp) <= config.roll_after_ms - segment.jitter_ms
+            )
+        )
+
+    def _next_segment(self, size: int, first: int, now: Now) -> Segment:
+        """Roll a segment that starts at `first`, for `size` bytes.
+
+        Raises the first error of the disk again.
+        """
+        if self._flushing.failure is not None:
+            raise self._flushing.failure
+        if size > self.config.segment_bytes:
+            raise AppendRefused(
+                ErrorCode.RECORD_LIST_TOO_LARGE,
+                f"Message batch size is {size} bytes in append to partition {self.partition}, which "
+                f"exceeds the maximum configured segment size of {self.config.segment_bytes}.",
+            )
+        return self._roll(first, now)
+
+    def _duplicate_result(self, repeat: BatchMetadata, max_timestamp: int) -> Appended:
+        """Return the result for a duplicate batch, with the timestamp of the first one, as Kafka does."""
+        return Appended(
+            Offset(repeat.first_offset),
+            Offset(repeat.last_offset),
+            max_timestamp,
+            repeat.timestamp,
+            self.log_start_offset,
+            duplicate=True,
+        )
+
+    # Segments
+
+    def roll(self, now: Now) -> Segment:
+        """Start a new segment at the end of the log. Return the active one if it is empty."""
+        return self._roll(self.log_end_offset, now)
+
+    def _roll(self, first_offset: int, now: Now) -> Segment:
+        base = max(first_offset, self.log_end_offset)
+        active = self.segments.active
+        if active.size == 0 and active.base_offset == base:
+            return active
+        assert base > active.base_offset, "a new segment starts after the active one"
+        active.become_inactive()
+        active.index.release()
+        segment = self._folder.new_segment(base, self.config, now)
+        self.segments.add(segment)
+        if active.size == 0:
+            # A follower that starts at a much later offset. The empty segment is not needed.
+            self._discard([active], now)
+        # Loading the log starts from this snapshot.
+        self._producers.end_offset = base
+        self._flushing.rolled(base, self._producers.take_snapshot())
+        self._flushing.flush(base)
+        return segment
+
+    def truncate_to(self, offset: Offset, now: Now) -> bool:
+        """Remove all records from `offset` on. Return whether there were any."""
+        assert offset >= 0, "offsets are not negative"
+        if offset >= self.log_end_offset:
+            # An epoch may have been assigned without any record.
+            self.epochs.truncate_from_end(self.log_end_offset)
+            return False
+        if offset < self.segments.first.base_offset:
+            self.truncate_fully_and_start_at(offset, now)
+            return True
+        # The last segment is removed first, so that a crash in between leaves no gap.
+        self._discard([s for s in self.segments if s.base_offset > offset][::-1], now)
+        self.segments.active.truncate_to(offset, now.wall_ms)
+        self._truncated_to(offset)
+        self.epochs.truncate_from_end(offset)
+        self.log_start_offset = min(offset, self.log_start_offset)
+        exhaust(self._producers.rebuild(self.segments, self.segments.first.base_offset, offset, now.wall_ms))
+        return True
+
+    def truncate_fully_and_start_at(self, offset: Offset, now: Now) -> None:
+        """Remove all records. The log is then empty and starts at `offset`."""
+        self._discard(list(self.segments)[::-1], now)
+        self.segments.add(self._folder.new_segment(offset, self.config, now))
+        self._truncated_to(offset)
+        self._flushing.restarted(offset)
+        self.epochs.clear()
+        self._producers.restart_at(offset)
+        self.log_start_offset = offset
+        assert self.log_end_offset == offset, "the log is empty"
+
+    def advance_log_start(self, offset: Offset) -> bool:
+        """Move the start of the log to the committed `offset`. Return whether it was earlier before."""
+        if offset <= self.log_start_offset:
+            return False
+        assert offset <= self.log_end_offset, "a log starts before it ends"
+        self.log_start_offset = offset
+        self._flushing.recovery_point = max(self._flushing.recovery_point, offset)
+        self.epochs.truncate_from_start(offset)
+        self._producers.log_start_advanced(offset)
+        return True
+
+    def delete_expired(self, now: Now, high_watermark: Offset) -> list[Deletion]:
+        """Delete the segments that retention allows, and return them with the reason."""
+        self._folder.remove_due(now)
+        deletions: list[Deletion] = []
+        for reason, breached in rules(self.config, self.log_start_offset, self.size, now.wall_ms):
+            to_delete = oldest_while(self.segments, high_watermark, self.log_end_offset, breached)
+            if to_delete:
+                self._delete(to_delete, now)
+                assert self.log_start_offset <= high_watermark, "retention deletes only committed records"
+                deletions.append(Deletion(reason, [segment.base_offset for segment in to_delete]))
+        return deletions
+
+    def delete_before_log_start(self, now: Now) -> list[Deletion]:
+        """Delete the segments before the start of the log. Used by the metadata log."""
+        self._folder.remove_due(now)
+        end = self.log_end_offset
+        to_delete = oldest_while(self.segments, end, end, before_start(self.log_start_offset))
+        self._delete(to_delete, now)
+        return [Deletion(Reason.LOG_START, [s.base_offset for s in to_delete])] if to_delete else []
+
+    def _delete(self, to_delete: list[Segment], now: Now) -> None:
+        if len(to_delete) == len(self.segments):
+            self.roll(now)
+        if to_delete:
+            kept = self.segments.higher(to_delete[-1].base_offset)
+            assert kept is not None, "a log keeps one segment"
+            self.advance_log_start(Offset(kept.base_offset))
+            self._discard(to_delete, now)
+
+    def _discard(self, to_delete: Iterable[Segment], now: Now) -> None:
+        for segment in to_delete:
+            assert segment in self.segments, "only segments of this log are deleted"
+            self.segments.remove(segment)
+            self._producers.snapshots.remove(segment.base_offset)
+            self._folder.discard(segment, self.config, now)
+
+    def _truncated_to(self, offset: Offset) -> None:
+        assert self.segments.active.base_offset <= offset, "no segment starts after the end of the log"
+        self.log_end_offset = offset
+        if self.first_gap is not None and offset <= self.first_gap:
+            self.first_gap = None
+        self.truncations += 1
+        self._flushing.truncated(offset)
+
+    # Compaction
+
+    def new_cleaned_segment(self, base_offset: int, now: Now) -> Segment:
+        """Create the segment that compaction writes to. It is not part of the log yet."""
+        return self._folder.new_segment(base_offset, self.config, now, suffix=CLEANED)
+
+    def replace_segments(self, old: Sequence[Segment], cleaned: Segment, now: Now) -> None:
+        """Replace the adjacent inactive segments `old` by `cleaned`, whose files are synced."""
+        assert cleaned.base_offset == old[0].base_offset, "a cleaned segment begins where the old ones do"
+        assert self.segments.active not in old, "the active segment is never cleaned"
+        cleaned.rename(SWAP)
+        # After this rename, recovery completes the replacement.
+        for segment in old:
+            self._folder.discard(segment, self.config, now)
+        cleaned.rename("")
+        for segment in old:
+            self.segments.remove(segment)
+            if segment is not old[0]:
+                self._producers.snapshots.remove(segment.base_offset)
+        self.segments.add(cleaned)
+
+    # Durability
+
+    @property
+    def recovery_point(self) -> Offset:
+        """All records below this offset are on disk."""
+        return Offset(self._flushing.recovery_point)
+
+    @property
+    def must_flush(self) -> bool:
+        """Whether `flush.messages` requires a flush before the appended records count."""
+        return self.log_end_offset - self._flushing.recovery_point >= self.config.flush_messages
+
+    def sync_later(self, done: Callable[[OSError | None], None]) -> None:
+        """Flush all records in the background, then call `done` on the event loop."""
+        self._flushing.flush(self.log_end_offset, done)
+
+    def flush_if_due(self, now: Now) -> None:
+        """Flush if `flush.ms` has passed since the last flush."""
+        assert self.recovery_point <= self.log_end_offset, "only records that were appended can be on disk"
+        if now.mono_ms - self._flushing.last_flush_ms >= self.config.flush_ms:
+            self._flushing.last_flush_ms = now.mono_ms
+            self._flushing.flush(self.log_end_offset)
+
+    def fail(self, error: OSError) -> None:
+        """Handle a failed write outside of the log, after which the disk is not used any more."""
+        self._flushing.fail(error)
+
+    def on_disk_failure(self, report: Callable[[OSError], None]) -> None:
+        """Call `report` if a flush fails. All later appends raise the error."""
+        assert self._flushing.on_failure is None, "a log reports its failure to one partition"
+        self._flushing.on_failure = report
+
+    def remove_expired_producers(self, now: Now) -> None:
+        self._state.remove_expired(now.wall_ms, self._producers.expiration_ms)
+
+    def set_producer_expiration(self, expiration_ms: int) -> None:
+        """Set the time after which inactive producers are removed (`producer.id.expiration.ms`)."""
+        assert expiration_ms > 0, "a producer does not expire at the time of its append"
+        self._producers.expiration_ms = expiration_ms
+
+    def update_config(self, config: LogConfig) -> None:
+        assert not self.is_deleted, "a deleted log is not used"
+        self.config = config
+
+    def close(self, now: Now) -> None:
+        """Flush everything for a clean stop. Raises OSError.
+
+        Does nothing if the log has not changed since it was opened.
+        """
+        if not self._flushing.has_changed(self.log_end_offset):
+            return
+        snapshot = self._producers.take_snapshot()
+        if snapshot is not None:
+            snapshot.sync()
+        self.segments.active.become_inactive()
+        self._flushing.flush_now(self.log_end_offset)
+
+    def rename_for_deletion(self, now: Now) -> str:
+        """Rename the folder, so that no later start loads it, and return its new path.
+
+        The caller removes the files. The log must not be used afterwards.
+        """
+        self._flushing.abandon()
+        self._folder.rename_for_deletion(self.partition)
+        return self._folder.path
+
+
+def exhaust(steps: Iterable[object]) -> None:
+    """Run all steps of a generator."""
+    deque(steps, maxlen=0)

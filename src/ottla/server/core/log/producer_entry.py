@@ -1,0 +1,79 @@
+"""The state of one producer in a log, which detects duplicates, gaps and fenced producers (KIP-98).
+
+Entries are immutable. An append creates new ones and applies them after the write, so a failed append changes
+nothing.
+"""
+
+from typing import NamedTuple
+
+from ottla.protocol.records.batch import NO_PRODUCER_EPOCH, NO_SEQUENCE, NO_TIMESTAMP
+
+BATCHES_KEPT = 5
+"""A client has at most five batches in flight, so a duplicate of any of them is detected."""
+NO_OFFSET = -1
+_SEQUENCES = 1 << 31
+
+
+class BatchMetadata(NamedTuple):
+    """One appended batch, by its last record."""
+
+    last_sequence: int
+    last_offset: int
+    offset_delta: int
+    timestamp: int
+
+    @property
+    def first_sequence(self) -> int:
+        return (self.last_sequence - self.offset_delta) % _SEQUENCES
+
+    @property
+    def first_offset(self) -> int:
+        return self.last_offset - self.offset_delta
+
+
+class ProducerEntry(NamedTuple):
+    """A producer's epoch, last batches (oldest first) and open transaction.
+
+    `transaction_start` is the first offset of the open transaction, or NO_OFFSET if there is none.
+    `coordinator_epoch` is the one in the last transaction marker.
+    """
+
+    producer_id: int
+    epoch: int = NO_PRODUCER_EPOCH
+    coordinator_epoch: int = -1
+    last_timestamp: int = NO_TIMESTAMP
+    transaction_start: int = NO_OFFSET
+    batches: tuple[BatchMetadata, ...] = ()
+
+    @property
+    def last_sequence(self) -> int:
+        return self.batches[-1].last_sequence if self.batches else NO_SEQUENCE
+
+    @property
+    def last_data_offset(self) -> int:
+        return self.batches[-1].last_offset if self.batches else NO_OFFSET
+
+    def find_batch(self, epoch: int, first_sequence: int, last_sequence: int) -> BatchMetadata | None:
+        """Return the kept batch with these sequences. The append is then a duplicate."""
+        if epoch == self.epoch:
+            for batch in self.batches:
+                if batch.last_sequence == last_sequence and batch.first_sequence == first_sequence:
+                    return batch
+        return None
+
+    def with_batch(self, epoch: int, batch: BatchMetadata, transaction_start: int) -> "ProducerEntry":
+        """Return the entry after `batch`. Batches of older epochs are removed."""
+        before = self.batches[1 - BATCHES_KEPT :] if epoch == self.epoch else ()
+        return ProducerEntry(
+            self.producer_id,
+            epoch,
+            self.coordinator_epoch,
+            batch.timestamp,
+            transaction_start,
+            (*before, batch),
+        )
+
+    def with_marker(self, epoch: int, coordinator_epoch: int, timestamp: int) -> "ProducerEntry":
+        """Return the entry after a transaction marker."""
+        before = self.batches if epoch == self.epoch else ()
+        return ProducerEntry(self.producer_id, epoch, coordinator_epoch, timestamp, NO_OFFSET, before)

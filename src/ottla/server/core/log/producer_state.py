@@ -1,0 +1,149 @@
+"""The producers of one log and their open transactions (`ProducerStateManager`, without its files)."""
+
+from collections.abc import Iterable
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.ports import Buffer
+from ottla.protocol.records.batch import CONTROL_FLAG, TRANSACTIONAL_FLAG, BatchHeader
+from ottla.protocol.records.control import end_transaction
+from ottla.protocol.transaction_version import TV_UNKNOWN
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, ProducerEntry
+from ottla.server.core.log.producer_rules import CompletedTransaction, after_data, after_marker
+
+
+class Staged:
+    """Changes of an append, which apply after its write."""
+
+    __slots__ = ("completed", "entries", "started")
+
+    def __init__(self) -> None:
+        self.entries: dict[int, ProducerEntry] = {}
+        self.started: dict[int, int] = {}
+        self.completed: list[CompletedTransaction] = []
+
+
+class ProducerState:
+    """Producers by id, and transactions by their first offset.
+
+    A transaction is *ongoing* until its marker is written. Then it is *unreplicated* until the high watermark
+    has passed the marker, and consumers with `read_committed` can read on.
+    """
+
+    def __init__(self, partition: TopicPartition) -> None:
+        self._partition = partition
+        self.producers: dict[int, ProducerEntry] = {}
+        self._ongoing: dict[int, int] = {}
+        self._unreplicated: dict[int, int] = {}
+
+    def find_duplicate(self, header: BatchHeader) -> BatchMetadata | None:
+        entry = self.producers.get(header.producer_id)
+        if entry is None or header.base_sequence == entry.last_sequence + 1:
+            # The usual case: the producer is unknown, or this is its next sequence.
+            return None
+        return entry.find_batch(header.producer_epoch, header.base_sequence, header.last_sequence)
+
+    def stage(
+        self,
+        staged: Staged,
+        buffer: Buffer,
+        position: int,
+        header: BatchHeader,
+        offset: int,
+        origin: Origin,
+        transaction_version: int = TV_UNKNOWN,
+    ) -> None:
+        """Check a batch of a producer at `offset`, and add its changes to `staged`. Raises AppendRefused."""
+        producer_id = header.producer_id
+        assert producer_id >= 0, "only batches with a producer id change the state of producers"
+        entry = staged.entries.get(producer_id) or self.producers.get(producer_id)
+        before = entry or ProducerEntry(producer_id)
+        if header.attributes & TRANSACTIONAL_FLAG and origin is not Origin.REPLICATION:
+            self._refuse_old_epoch(entry, header)
+        if header.attributes & CONTROL_FLAG:
+            marker = end_transaction(buffer, position, header)
+            if marker is None:
+                staged.entries[producer_id] = before
+                return
+            after, completed = after_marker(
+                before, header, marker, offset, origin, transaction_version, self._partition
+            )
+            if completed is not None:
+                staged.completed.append(completed)
+        else:
+            after = after_data(before, header, offset, origin, self._partition)
+            if before.transaction_start != after.transaction_start:
+                staged.started[offset] = producer_id
+        staged.entries[producer_id] = after
+
+    def commit(self, staged: Staged) -> None:
+        """Apply `staged` after the write."""
+        assert self._ongoing.keys().isdisjoint(staged.started), "each transaction starts at its own offset"
+        self.producers.update(staged.entries)
+        self._ongoing.update(staged.started)
+
+    def complete(self, completed: CompletedTransaction) -> None:
+        """End a transaction after its marker and the transaction index are written."""
+        assert completed.first_offset in self._ongoing, "a transaction that ends has begun"
+        del self._ongoing[completed.first_offset]
+        self._unreplicated[completed.first_offset] = completed.last_offset
+
+    def stable_offset_after(self, completed: CompletedTransaction) -> int:
+        """Return the last stable offset after `completed` is replicated, for the transaction index."""
+        others = (start for start, producer in self._ongoing.items() if producer != completed.producer_id)
+        return min(others, default=completed.last_offset + 1)
+
+    @property
+    def first_unstable_offset(self) -> int | None:
+        """Start of the oldest transaction that is ongoing or unreplicated, or None."""
+        if not self._ongoing and not self._unreplicated:
+            return None
+        return min((*self._ongoing, *self._unreplicated))
+
+    def replicated_to(self, high_watermark: int) -> None:
+        """Remove transactions whose markers are below the high watermark."""
+        if self._unreplicated:
+            self._unreplicated = {
+                first: last for first, last in self._unreplicated.items() if last >= high_watermark
+            }
+            assert self._ongoing.keys().isdisjoint(self._unreplicated.keys()), (
+                "a transaction with a marker is not ongoing"
+            )
+
+    def load(self, entries: Iterable[ProducerEntry]) -> None:
+        """Load the entries of a snapshot."""
+        assert not self.producers, "state is loaded into an empty one"
+        for entry in entries:
+            self.producers[entry.producer_id] = entry
+            if entry.transaction_start != NO_OFFSET:
+                self._ongoing[entry.transaction_start] = entry.producer_id
+
+    def clear(self) -> None:
+        self.producers.clear()
+        self._ongoing.clear()
+        self._unreplicated.clear()
+        assert self.first_unstable_offset is None, "without producers, no transaction holds back consumers"
+
+    def remove_expired(self, now_ms: int, expiration_ms: int) -> None:
+        """Remove producers without an open transaction that were inactive for `expiration_ms`."""
+        expired = [
+            entry.producer_id for entry in self.producers.values() if is_expired(entry, now_ms, expiration_ms)
+        ]
+        for producer_id in expired:
+            del self.producers[producer_id]
+        assert len(self._ongoing) <= len(self.producers), "producers with an open transaction don't expire"
+
+    def _refuse_old_epoch(self, entry: ProducerEntry | None, header: BatchHeader) -> None:
+        """Refuse a batch of a fenced producer."""
+        if entry is not None and header.producer_epoch < entry.epoch:
+            raise AppendRefused(
+                ErrorCode.INVALID_PRODUCER_EPOCH,
+                f"Epoch of producer {header.producer_id} is {header.producer_epoch}, which is smaller than "
+                f"the last seen epoch {entry.epoch}",
+            )
+
+
+def is_expired(entry: ProducerEntry, now_ms: int, expiration_ms: int) -> bool:
+    return entry.transaction_start == NO_OFFSET and now_ms - entry.last_timestamp >= expiration_ms

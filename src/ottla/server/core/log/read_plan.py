@@ -1,0 +1,104 @@
+"""Finds the bytes for a read (`LocalLog.read`, `LogSegment.read`).
+
+A plan reads headers at most, never records. If it can't end at the end of the log, it ends at an index entry,
+so that the next read needs no search.
+"""
+
+from typing import NamedTuple
+
+from ottla.protocol.ids import Offset
+from ottla.protocol.ports import File
+from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segments import Segments
+
+
+class OffsetOutOfRange(Exception):
+    """The offset is before the start or after the end of the log."""
+
+
+class Slice(NamedTuple):
+    """Complete batches in a file. The next read continues at `next_offset`."""
+
+    segment: Segment
+    position: int
+    length: int
+    next_offset: Offset
+
+    @property
+    def file(self) -> File:
+        return self.segment.file
+
+
+def plan_read(
+    segments: Segments, start: Offset, max_bytes: int, end: Offset, log_end: int, min_one_message: bool
+) -> Slice:
+    """Return the batches from `start` up to `end`. The length is 0 if none fits.
+
+    With `min_one_message` the first batch is included even if it is larger than `max_bytes`.
+    """
+    segment: Segment | None = segments.floor(start) or segments.first
+    if start < end:
+        while segment is not None:
+            position = segment.position_of(start)
+            following = segments.higher(segment.base_offset)
+            if position < segment.size:
+                limit = _limit(segment, following, end, log_end)
+                if position >= limit:
+                    break
+                return _slice_within(
+                    segment, position, start, limit, end, following, max_bytes, min_one_message
+                )
+            segment = following
+    segment = segment or segments.active
+    return Slice(segment, segment.size, 0, start)
+
+
+def _limit(segment: Segment, following: Segment | None, end: int, log_end: int) -> int:
+    """Return the position of `end` in `segment`."""
+    if end >= log_end or (following is not None and end >= following.base_offset):
+        return segment.size
+    return segment.position_of(end)
+
+
+def _slice_within(
+    segment: Segment,
+    position: int,
+    start: Offset,
+    limit: int,
+    end: Offset,
+    following: Segment | None,
+    max_bytes: int,
+    min_one_message: bool,
+) -> Slice:
+    if limit - position <= max_bytes:
+        bound = end if following is None else Offset(min(end, following.base_offset))
+        segment.cache_position(bound, limit)
+        return Slice(segment, position, limit - position, bound)
+    cut = segment.index.position_at_or_below(position + max_bytes)
+    if cut > position:
+        return _slice_up_to(segment, position, cut)
+    return _slice_batch_by_batch(segment, position, start, max_bytes, min_one_message)
+
+
+def _slice_up_to(segment: Segment, position: int, cut: int) -> Slice:
+    next_batch = segment.batch_at(cut)
+    assert next_batch is not None, "an index entry points to a batch"
+    next_offset = next_batch.header.base_offset
+    segment.cache_position(next_offset, cut)
+    return Slice(segment, position, cut - position, Offset(next_offset))
+
+
+def _slice_batch_by_batch(
+    segment: Segment, position: int, start: int, max_bytes: int, min_one_message: bool
+) -> Slice:
+    """Count the batches that fit one by one, because there is no index entry in between."""
+    length, next_offset = 0, start
+    for at, header in segment.batches_from(position):
+        if at + header.size > position + max_bytes and (length or not min_one_message):
+            break
+        length, next_offset = at + header.size - position, header.last_offset + 1
+        if length >= max_bytes:
+            break
+    if length:
+        segment.cache_position(next_offset, position + length)
+    return Slice(segment, position, length, Offset(next_offset))

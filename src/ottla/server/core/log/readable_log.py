@@ -1,0 +1,122 @@
+"""Reads of a log: records, offsets by timestamp, transactions and producers."""
+
+from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
+from ottla.protocol.records.invalid_record import (
+    CorruptBatch,
+    InvalidRecord,
+    UnsupportedBatchFormat,
+    UnsupportedCompression,
+)
+from ottla.server.core.log import offset_lookup
+from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.offset_lookup import FoundOffset
+from ottla.server.core.log.producer_entry import ProducerEntry
+from ottla.server.core.log.producer_log import ProducerLog
+from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice, plan_read
+from ottla.server.core.log.segments import Segments
+from ottla.server.core.log.transaction_index import IndexDamaged
+
+UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedBatchFormat, UnsupportedCompression)
+"""Errors that reading a log raises if its files are damaged. Other logs are not affected."""
+
+
+class ReadableLog:
+    """The methods of `PartitionLog` that do not write."""
+
+    def __init__(
+        self,
+        partition: TopicPartition,
+        segments: Segments,
+        epochs: LeaderEpochs,
+        producers: ProducerLog,
+        log_start_offset: int,
+        log_end_offset: int,
+    ) -> None:
+        self.partition, self.segments, self.epochs = partition, segments, epochs
+        self.log_start_offset = Offset(log_start_offset)
+        self.log_end_offset = Offset(log_end_offset)
+        self._producers, self._state = producers, producers.state
+
+    @property
+    def size(self) -> int:
+        """Size of all segments in bytes."""
+        return self.segments.size
+
+    @property
+    def latest_epoch(self) -> int:
+        """The leader epoch of the last record, or -1 if unknown."""
+        return self.epochs.latest
+
+    def read(
+        self, start_offset: Offset, max_bytes: int, *, end_offset: Offset, min_one_message: bool
+    ) -> Slice:
+        """Find the batches from `start_offset` up to `end_offset`. Raises OffsetOutOfRange.
+
+        The caller reads the bytes of the slice from its file.
+        """
+        if not self.log_start_offset <= start_offset <= self.log_end_offset:
+            raise self._out_of_range(start_offset)
+        return plan_read(
+            self.segments, start_offset, max_bytes, end_offset, self.log_end_offset, min_one_message
+        )
+
+    def last_stable_offset(self, high_watermark: Offset) -> Offset:
+        """Return the offset up to which all transactions are complete and replicated."""
+        if self._state.first_unstable_offset is None:
+            return high_watermark
+        self._state.replicated_to(high_watermark)
+        unstable = self.first_unstable_offset
+        return high_watermark if unstable is None else min(unstable, high_watermark)
+
+    @property
+    def first_unstable_offset(self) -> Offset | None:
+        """Start of the oldest open transaction, or of the log if that is later."""
+        unstable = self._state.first_unstable_offset
+        return None if unstable is None else Offset(max(unstable, self.log_start_offset))
+
+    def aborted_transactions(self, start: Offset, end: Offset) -> list[tuple[int, int]]:
+        """Return producer id and first offset of the aborted transactions between `start` and `end`."""
+        aborted = self.segments.aborted_transactions(start, end)
+        return [(transaction.producer_id, transaction.first_offset) for transaction in aborted]
+
+    def end_of_records(self) -> Offset:
+        """Return the offset after the last batch. The log ends later if its last segment is empty."""
+        ends = (segment.next_offset() for segment in reversed(list(self.segments)) if segment.size)
+        return max(Offset(next(ends, 0)), self.log_start_offset)
+
+    def end_offset_for_epoch(self, epoch: LeaderEpoch) -> tuple[int, int]:
+        """Return the largest known epoch up to `epoch` and its end offset, or (-1, -1) if unknown."""
+        return self.epochs.end_offset_for(epoch, self.log_end_offset)
+
+    def earliest_offset(self) -> FoundOffset:
+        return offset_lookup.earliest(self.log_start_offset, self.epochs)
+
+    def latest_offset(self) -> FoundOffset:
+        return offset_lookup.latest(self.log_end_offset, self.epochs)
+
+    def offset_of_max_timestamp(self) -> FoundOffset | None:
+        """Return the first record with the largest timestamp, or None if the log is empty."""
+        return offset_lookup.of_max_timestamp(self.segments)
+
+    def offset_for_timestamp(self, timestamp: int) -> FoundOffset | None:
+        """Return the first record with this timestamp or a later one, or None."""
+        return offset_lookup.of_timestamp(self.segments, timestamp, self.log_start_offset)
+
+    def producer(self, producer_id: int) -> ProducerEntry | None:
+        """Return what the log knows of a producer."""
+        return self._state.producers.get(producer_id)
+
+    def producers(self) -> list[ProducerEntry]:
+        """Return the active producers."""
+        return list(self._state.producers.values())
+
+    def _out_of_range(self, offset: int) -> OffsetOutOfRange:
+        bound = (
+            f"starting from offset: {self.log_start_offset}"
+            if offset < self.log_start_offset
+            else f"upto {self.log_end_offset}"
+        )
+        return OffsetOutOfRange(
+            f"Received request for offset {offset} for partition {self.partition}, "
+            f"but we only have log segments {bound}."
+        )

@@ -1,0 +1,123 @@
+"""Recovers one segment after a crash: keeps its valid batches and removes the rest (`LogSegment.recover`).
+
+Recovery checks all batches, and rebuilds the indexes, leader epochs and producers from them. A second
+recovery changes nothing.
+"""
+
+from collections.abc import Generator
+from struct import Struct
+from zlib import crc32
+
+from ottla.protocol.records.batch import (
+    HEADER_SIZE,
+    MAGIC,
+    MAGIC_AT,
+    BatchHeader,
+    batch_size,
+    check_magic,
+    read_header,
+    validate,
+)
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.producer_log import ProducerLog
+from ottla.server.core.log.producer_state import Staged
+from ottla.server.core.log.segment import Segment
+
+_BLOCK_BYTES = 1024 * 1024
+_LEGACY_CRC_AT = 12
+_LEGACY_CRC = Struct(">I").unpack_from
+_STEP_BYTES = 8 * 1024 * 1024
+_STEP_BATCHES = 1000
+
+
+class SegmentOverflow(Exception):
+    """An offset is too large for the indexes of its segment, which was possible before Kafka 1.1."""
+
+
+def recover_segment(
+    segment: Segment, producers: ProducerLog, epochs: LeaderEpochs
+) -> Generator[None, None, int]:
+    """Rebuild the indexes of `segment`, in short steps, and return the number of damaged bytes at its end.
+
+    They are truncated when the segment becomes inactive. `producers` must have the state before the
+    segment, and have the state after it when this ends. Raises UnsupportedBatchFormat, SegmentOverflow,
+    OSError.
+    """
+    segment.clear_indexes()
+    position = 0
+    step_end, batches = _STEP_BYTES, 0
+    for at, header, data in _valid_batches(segment):
+        _apply_batch(segment, producers, epochs, at, header, data)
+        position, batches = at + header.size, batches + 1
+        if position >= step_end or batches == _STEP_BATCHES:
+            step_end, batches = position + _STEP_BYTES, 0
+            yield
+    lost = segment.file.size() - position
+    assert lost >= 0, "a valid batch is completely in the file"
+    segment.size = position
+    return lost
+
+
+def _apply_batch(
+    segment: Segment,
+    producers: ProducerLog,
+    epochs: LeaderEpochs,
+    position: int,
+    header: BatchHeader,
+    data: memoryview,
+) -> None:
+    assert len(data) == header.size, "only complete batches are recovered"
+    segment.update_indexes(position, header.size, header.last_offset, header.max_timestamp)
+    if header.leader_epoch >= 0:
+        epochs.observe(header.leader_epoch, header.base_offset)
+    if header.producer_id >= 0:
+        staged = Staged()
+        producers.state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)
+        producers.appended(staged, segment)
+    producers.end_offset = header.last_offset + 1
+
+
+def _check_format(block: bytes, at: int, size: int) -> None:
+    """Refuse a valid message of an old format. A damaged header may only look like one.
+
+    Raises CorruptBatch, UnsupportedBatchFormat.
+    """
+    magic = block[at + MAGIC_AT]
+    if magic < MAGIC and _LEGACY_CRC(block, at + _LEGACY_CRC_AT)[0] != crc32(
+        block[at + MAGIC_AT : at + size]
+    ):
+        raise CorruptBatch(f"The bytes at {at} are not a valid message of format {magic} either")
+    check_magic(magic)
+
+
+def _valid_batches(segment: Segment) -> Generator[tuple[int, BatchHeader, memoryview], None, None]:
+    """Yield position, header and bytes of each batch up to the first invalid one."""
+    end = segment.file.size()
+    block, start, position, next_offset, epoch = b"", 0, 0, segment.base_offset, -1
+    while position + HEADER_SIZE <= end:
+        if position + HEADER_SIZE > start + len(block):
+            block, start = segment.file.read(position, _BLOCK_BYTES), position
+        try:
+            size = batch_size(block, position - start)
+            if position + size > end:
+                return
+            if position + size > start + len(block):
+                block, start = segment.file.read(position, max(size, _BLOCK_BYTES)), position
+            _check_format(block, position - start, size)
+            header = read_header(block, position - start)
+            validate(block, position - start, header)
+        except CorruptBatch:
+            return
+        if header.base_offset < next_offset or header.last_offset_delta < 0:
+            return
+        if 0 <= header.leader_epoch < epoch:
+            # These batches were truncated before the crash, but the truncation had not reached the disk.
+            return
+        if header.last_offset > segment.offset_max:
+            raise SegmentOverflow(
+                f"Detected offset overflow at offset {header.last_offset} in segment {segment.file.path}"
+            )
+        yield position, header, memoryview(block)[position - start : position - start + size]
+        position, next_offset, epoch = position + size, header.last_offset + 1, header.leader_epoch

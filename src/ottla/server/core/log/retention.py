@@ -1,0 +1,80 @@
+"""Decides which segments retention deletes (`UnifiedLog`)."""
+
+from collections.abc import Callable
+from enum import Enum
+from typing import NamedTuple
+
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.segments import Segments
+
+
+class Reason(Enum):
+    """Why segments are deleted."""
+
+    LOG_START = "log start offset breach"
+    RETENTION_BYTES = "log retention size breach"
+    RETENTION_MS = "log retention time breach"
+
+
+class Deletion(NamedTuple):
+    """The base offsets of deleted segments, and the reason."""
+
+    reason: Reason
+    base_offsets: list[int]
+
+
+Breached = Callable[[Segment, Segment | None], bool]
+"""Return whether a rule deletes a segment, given the segment after it."""
+
+
+def oldest_while(segments: Segments, high_watermark: int, log_end: int, breached: Breached) -> list[Segment]:
+    """Return the oldest segments that breach a rule and are committed.
+
+    The log start therefore never passes the high watermark. An empty active segment stays.
+    """
+    found: list[Segment] = []
+    for segment in segments:
+        following = segments.higher(segment.base_offset)
+        end = log_end if following is None else following.base_offset
+        if end > high_watermark or not breached(segment, following):
+            break
+        if following is None and segment.size == 0:
+            break
+        found.append(segment)
+    return found
+
+
+def before_start(log_start: int) -> Breached:
+    """Return the rule for segments that end before the start of the log."""
+    return lambda segment, following: following is not None and following.base_offset <= log_start
+
+
+def larger_than(retention_bytes: int, size: int) -> Breached:
+    """Return the rule for segments without which the log is still larger than its limit."""
+    excess = size - retention_bytes
+
+    def breached(segment: Segment, following: Segment | None) -> bool:
+        nonlocal excess
+        if excess < segment.size:
+            return False
+        excess -= segment.size
+        return True
+
+    return breached
+
+
+def older_than(retention_ms: int, now_ms: int) -> Breached:
+    """Return the rule for segments that are too old, or that compaction has emptied."""
+    return lambda segment, following: not segment.size or now_ms - segment.largest_timestamp > retention_ms
+
+
+def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tuple[Reason, Breached]]:
+    """Return the rules of the log in their order."""
+    applied = [(Reason.LOG_START, before_start(log_start))]
+    if config.deletes:
+        if 0 <= config.retention_bytes <= size:
+            applied.append((Reason.RETENTION_BYTES, larger_than(config.retention_bytes, size)))
+        if config.retention_ms >= 0:
+            applied.append((Reason.RETENTION_MS, older_than(config.retention_ms, now_ms)))
+    return applied

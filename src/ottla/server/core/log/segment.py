@@ -1,0 +1,363 @@
+"""One segment of a log: a file of batches and its indexes (`LogSegment`)."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from ottla.protocol.ports import Buffer, Disk, File
+from ottla.protocol.records.batch import (
+    HEADER_SIZE,
+    MAGIC,
+    NO_TIMESTAMP,
+    BatchHeader,
+    read_header,
+    validate,
+)
+from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.offset_index import OffsetIndex
+from ottla.server.core.log.segment_files import (
+    CLEANED,
+    DELETED,
+    LOG,
+    OFFSET_INDEX,
+    TIME_INDEX,
+    TRANSACTION_INDEX,
+    file_name,
+)
+from ottla.server.core.log.time_index import TimeIndex, TimestampOffset
+from ottla.server.core.log.transaction_index import TransactionIndex
+
+RELATIVE_OFFSET_MAX = 0x7FFFFFFF
+_POSITIONS_KEPT = 64
+_SCAN_BYTES = 16 * 1024
+
+
+BatchSummary = tuple[int, int, int]
+"""Size, last offset and largest timestamp of a batch, for the indexes."""
+
+
+def summary_of(header: BatchHeader) -> BatchSummary:
+    return header.size, header.last_offset, header.max_timestamp
+
+
+class BatchAt(NamedTuple):
+    """A batch in the segment's file."""
+
+    position: int
+    header: BatchHeader
+
+
+class Segment:
+    """The batches from `base_offset` on.
+
+    `size` is the number of bytes in use. A preallocated file is longer.
+    """
+
+    __slots__ = (
+        "_bytes_since_index",
+        "_disk",
+        "_first_timestamp",
+        "_largest",
+        "_positions",
+        "base_offset",
+        "created_ms",
+        "directory",
+        "file",
+        "index",
+        "index_interval",
+        "index_room",
+        "jitter_ms",
+        "offset_max",
+        "size",
+        "suffix",
+        "time_index",
+        "transactions",
+    )
+
+    def __init__(
+        self,
+        disk: Disk,
+        directory: str,
+        base_offset: int,
+        config: LogConfig,
+        *,
+        now_ms: int,
+        jitter_ms: int = 0,
+        suffix: str = "",
+        new: bool = False,
+    ) -> None:
+        """Open the files of a segment. `new` means that there are none yet."""
+
+        def path(kind: str) -> str:
+            return f"{directory}/{file_name(base_offset, kind)}{suffix}"
+
+        self._disk, self.directory, self.base_offset, self.suffix = disk, directory, base_offset, suffix
+        self.file: File = disk.open(path(LOG))
+        self.size = 0 if new else self.file.size()
+        is_empty = self.size == 0  # then the indexes are empty too, whatever their files contain
+        self.index = OffsetIndex(
+            disk.open(path(OFFSET_INDEX)), base_offset, config.segment_index_bytes, empty=is_empty
+        )
+        self.time_index = TimeIndex(
+            disk.open(path(TIME_INDEX)), base_offset, config.segment_index_bytes, empty=is_empty
+        )
+        self.transactions = TransactionIndex(disk, path(TRANSACTION_INDEX), base_offset, new=new)
+        self.index_interval = config.index_interval_bytes
+        self.offset_max = base_offset + RELATIVE_OFFSET_MAX
+        self.created_ms, self.jitter_ms = now_ms, jitter_ms
+        self.index_room = self.time_index.max_entries - 1
+        """Number of entries that still fit into the indexes. At 0 the log rolls a new segment."""
+        self._bytes_since_index = 0
+        self._largest: TimestampOffset | None = self.time_index.last if is_empty else None
+        self._first_timestamp: int | None = None
+        self._positions: dict[int, int] = {}
+        if new and config.preallocate:
+            self.file.truncate(config.segment_bytes)
+
+    # Writing
+
+    def append(self, data: Buffer, size: int, last_offset: int, max_timestamp: int) -> None:
+        """Write one batch at the end. If this raises, the segment has not changed."""
+        assert last_offset <= self.offset_max, "an index can express every offset of its segment"
+        position = self.size
+        self.file.write(position, data)
+        self.size = position + size
+        self.update_indexes(position, size, last_offset, max_timestamp)
+
+    def append_run(self, pieces: Sequence[Buffer], summaries: Iterable[BatchSummary]) -> None:
+        """Write several batches with one call. If this raises, the segment has not changed."""
+        position = self.size
+        self.file.writev(position, pieces)
+        for size, last_offset, max_timestamp in summaries:
+            self.update_indexes(position, size, last_offset, max_timestamp)
+            position += size
+        assert position == self.size + sum(map(len, pieces)), "every written byte belongs to a batch"
+        self.size = position
+
+    def update_indexes(self, position: int, size: int, last_offset: int, max_timestamp: int) -> None:
+        """Update the indexes for a batch at `position`."""
+        largest = self._largest or self.largest
+        if max_timestamp > largest.timestamp:
+            largest = self._largest = TimestampOffset(max_timestamp, last_offset)
+        if self._first_timestamp is None:
+            self._first_timestamp = max_timestamp
+        since = self._bytes_since_index
+        if since > self.index_interval:
+            assert largest.offset <= last_offset, "an index only points to batches that are written"
+            self.index.append(last_offset, position)
+            self.time_index.append(largest.timestamp, largest.offset)
+            self.update_index_room()
+            since = 0
+        self._bytes_since_index = since + size
+
+    def update_index_room(self) -> None:
+        """Update `index_room`. It is a field because each append reads it."""
+        self.index_room = min(self.index.room, self.time_index.room)
+        assert self.index_room < self.time_index.max_entries, "one entry stays free for the roll"
+
+    # Timestamps
+
+    @property
+    def largest(self) -> TimestampOffset:
+        """The largest timestamp in the segment, according to its indexes."""
+        if self._largest is None:
+            assert self.size > 0, "an empty segment ignores the file of its time index"
+            self._largest = self.time_index.last
+        return self._largest
+
+    @property
+    def largest_timestamp(self) -> int:
+        """The largest timestamp, for retention. Without any, the time when this node opened the segment."""
+        timestamp = self.largest.timestamp
+        return timestamp if timestamp >= 0 else self.created_ms
+
+    @property
+    def first_timestamp(self) -> int:
+        """The timestamp of the first batch, or NO_TIMESTAMP if there is none."""
+        if self._first_timestamp is None:
+            if self.size < HEADER_SIZE:
+                return NO_TIMESTAMP
+            assert not self._bytes_since_index, "after an append, the first timestamp is known"
+            self._first_timestamp = read_header(self.file.read(0, HEADER_SIZE)).max_timestamp
+        return self._first_timestamp
+
+    def waited_ms(self, now_ms: int, timestamp: int) -> int:
+        """Return how long the segment has been active, by the timestamps of its records if they have any."""
+        first = self._first_timestamp
+        if first is None:
+            first = self.first_timestamp
+        return timestamp - first if first >= 0 else now_ms - self.created_ms
+
+    # Files
+
+    @property
+    def paths(self) -> list[str]:
+        """Paths of the log and its indexes, whether the files exist or not."""
+        return [self.file.path, self.index.file.path, self.time_index.file.path, self.transactions.path]
+
+    @property
+    def files(self) -> list[File]:
+        """All files that exist."""
+        aborted = self.transactions.file
+        return [self.file, self.index.file, self.time_index.file, *([aborted] if aborted is not None else [])]
+
+    def become_inactive(self) -> None:
+        """Complete the indexes and set the exact sizes of all files. Another segment becomes active."""
+        largest = self.largest
+        self.time_index.append(largest.timestamp, largest.offset)
+        self.index.write()
+        self.time_index.write()
+        file_size = self.file.size()
+        assert file_size >= self.size, "every batch of a segment is in its file"
+        if file_size != self.size:
+            self.file.truncate(self.size)
+
+    def truncate_to(self, offset: int, now_ms: int) -> None:
+        """Remove all batches from `offset` on. The segment can be written to again."""
+        position = self.position_of(offset)
+        assert position <= self.size, "truncation never makes a segment longer"
+        self.index.truncate_to(offset)
+        self.time_index.truncate_to(offset)
+        self.transactions.truncate_to(offset)
+        self.update_index_room()
+        self.file.truncate(position)
+        self.size, self._bytes_since_index = position, 0
+        self._positions = {}
+        if position == 0:
+            self.created_ms, self._first_timestamp = now_ms, None
+        self._largest = self._find_largest()
+
+    def _find_largest(self) -> TimestampOffset:
+        """Return the largest timestamp of the last index entry and the batches after it."""
+        largest = self.time_index.last
+        for _, header in self.batches_from(self.index.lookup(largest.offset)):
+            if header.max_timestamp > largest.timestamp:
+                largest = TimestampOffset(header.max_timestamp, header.last_offset)
+        return largest
+
+    def clear_indexes(self) -> None:
+        """Clear the indexes before recovery, which rebuilds them from all batches."""
+        self.index.clear()
+        self.time_index.clear()
+        self.transactions.clear()
+        self._positions = {}
+        self._bytes_since_index, self._first_timestamp = 0, None
+        self._largest = self.time_index.last
+        assert self._largest.timestamp == NO_TIMESTAMP, "recovery uses no timestamp of the old index"
+
+    def mark_deleted(self) -> None:
+        """Rename the log, so that it is never loaded again, and remove the indexes.
+
+        Reads can still finish.
+        """
+        assert not self.file.path.endswith(DELETED), "a segment is deleted once"
+        self.file = self._moved(self.file, self.file.path + DELETED)
+        for file in (self.index.file, self.time_index.file):
+            self._disk.remove(file.path)
+        self._disk.remove(self.transactions.path)
+
+    def rename(self, suffix: str) -> None:
+        """Change the suffix of all files, the log first."""
+
+        def renamed(path: str) -> str:
+            return path.removesuffix(self.suffix) + suffix
+
+        assert self.file.path.endswith(LOG + self.suffix), "all files of a segment have its suffix"
+        self.file = self._moved(self.file, renamed(self.file.path))
+        self.index.file = self._moved(self.index.file, renamed(self.index.file.path))
+        self.time_index.file = self._moved(self.time_index.file, renamed(self.time_index.file.path))
+        transactions = self.transactions
+        transactions.path = renamed(transactions.path)
+        if transactions.file is not None:
+            transactions.file = self._moved(transactions.file, transactions.path)
+        self.suffix = suffix
+
+    def remove(self) -> None:
+        """Remove all files."""
+        assert self.suffix == CLEANED, "segments of a log are removed after a delay"
+        for path in self.paths:
+            self._disk.remove(path)
+
+    def _moved(self, file: File, path: str) -> File:
+        assert path.startswith(self.directory), "the files of a segment stay in its folder"
+        file.close()
+        self._disk.rename(file.path, path)
+        return self._disk.open(path)
+
+    # Finding
+
+    def batch_at(self, position: int) -> BatchAt | None:
+        """Return the batch at `position`, or None at the end of the segment."""
+        if position + HEADER_SIZE > self.size:
+            return None
+        header = read_header(self.file.read(position, HEADER_SIZE))
+        self._check(position, header)
+        return BatchAt(position, header)
+
+    def batches_from(self, position: int, end: int | None = None) -> Iterator[BatchAt]:
+        """Yield the batches from `position` on. Headers of small batches are read in blocks."""
+        end = self.size if end is None else min(end, self.size)
+        block, start = b"", position
+        while position + HEADER_SIZE <= end:
+            if position + HEADER_SIZE > start + len(block):
+                block, start = self.file.read(position, min(_SCAN_BYTES, end - position)), position
+                if len(block) < HEADER_SIZE:
+                    return
+            header = read_header(block, position - start)
+            self._check(position, header)
+            yield BatchAt(position, header)
+            position += header.size
+
+    def _check(self, position: int, header: BatchHeader) -> None:
+        """Raise CorruptBatch or UnsupportedBatchFormat if the header can't be right.
+
+        The message names the file.
+        """
+        if header.magic == MAGIC and HEADER_SIZE <= header.size <= self.size - position:
+            return
+        where = f"at position {position} in file {self.file.path}"
+        if header.magic in (0, 1):
+            raise UnsupportedBatchFormat(f"Found a record batch with magic version {header.magic} {where}")
+        if header.magic != MAGIC:
+            raise CorruptBatch(f"Invalid magic found in record: {header.magic} {where}")
+        raise CorruptBatch(f"Found record size {header.length} {where}")
+
+    def position_of(self, offset: int) -> int:
+        """Return the position of the batch with `offset` or the first one after it, or `size`."""
+        known = self._positions.get(offset)
+        if known is not None:
+            return known
+        for position, header in self.batches_from(self.index.lookup(offset)):
+            if header.last_offset >= offset:
+                self.cache_position(offset, position)
+                return position
+        return self.size
+
+    def cache_position(self, offset: int, position: int) -> None:
+        """Remember the position of an offset, so that the next read there needs no search."""
+        assert position <= self.size, "a reader continues inside the segment"
+        if len(self._positions) >= _POSITIONS_KEPT:
+            del self._positions[next(iter(self._positions))]
+        self._positions[offset] = position
+
+    def next_offset(self) -> int:
+        """Return the offset after the last batch. Reads the batches after the last index entry."""
+        last = self.base_offset
+        for _, header in self.batches_from(self.index.position_at_or_below(self.size)):
+            last = header.last_offset + 1
+        return last
+
+    def is_complete(self) -> bool:
+        """Return whether the file ends with a whole batch and no index has an entry after it."""
+        _, start = self.index.last
+        end, next_offset, last = start, self.base_offset, None
+        try:
+            for last in self.batches_from(start):
+                end, next_offset = last.position + last.header.size, last.header.last_offset + 1
+            if last is not None:
+                validate(self.file.read(last.position, last.header.size), 0, last.header)
+        except (CorruptBatch, UnsupportedBatchFormat):
+            return False
+        indexed = [self.index.last[0], self.time_index.last.offset]
+        indexed += [aborted.last_offset for aborted in self.transactions.entries[-1:]]
+        return end == self.size and max(indexed) < max(next_offset, self.base_offset + 1)

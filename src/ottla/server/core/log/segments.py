@@ -1,0 +1,84 @@
+"""The segments of a log in order of their base offsets (`LogSegments`)."""
+
+from bisect import bisect_left, bisect_right, insort
+from collections.abc import Iterator
+
+from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.transaction_index import AbortedTransaction
+
+
+class Segments:
+    """The segments of one log. The last one is active. An open log has at least one."""
+
+    __slots__ = ("_bases", "_by_base", "active")
+    active: Segment
+
+    def __init__(self) -> None:
+        self._bases: list[int] = []
+        self._by_base: dict[int, Segment] = {}
+
+    def __len__(self) -> int:
+        return len(self._bases)
+
+    def __iter__(self) -> Iterator[Segment]:
+        return iter([self._by_base[base] for base in self._bases])
+
+    def __contains__(self, segment: Segment) -> bool:
+        return self._by_base.get(segment.base_offset) is segment
+
+    def add(self, segment: Segment) -> None:
+        """Add a segment. It replaces one with the same base offset."""
+        if segment.base_offset not in self._by_base:
+            insort(self._bases, segment.base_offset)
+        self._by_base[segment.base_offset] = segment
+        self.active = self._by_base[self._bases[-1]]
+        assert len(self._bases) == len(self._by_base), "each segment has its own base offset"
+
+    def remove(self, segment: Segment) -> None:
+        """Remove a segment, unless another one has replaced it."""
+        if self._by_base.get(segment.base_offset) is segment:
+            del self._by_base[segment.base_offset]
+            del self._bases[bisect_left(self._bases, segment.base_offset)]
+            assert len(self._bases) == len(self._by_base), "a removed segment can't be found any more"
+            if self._bases:
+                self.active = self._by_base[self._bases[-1]]
+
+    @property
+    def base_offsets(self) -> list[int]:
+        return list(self._bases)
+
+    @property
+    def first(self) -> Segment:
+        return self._by_base[self._bases[0]]
+
+    @property
+    def size(self) -> int:
+        return sum(segment.size for segment in self._by_base.values())
+
+    def aborted_transactions(self, start: int, end: int) -> list[AbortedTransaction]:
+        """Return the aborted transactions with records from `start` up to `end`.
+
+        Their markers may follow later.
+        """
+        found: list[AbortedTransaction] = []
+        segment = self.floor(start)
+        while segment is not None:
+            aborted, complete = segment.transactions.collect(start, end)
+            found += aborted
+            segment = None if complete else self.higher(segment.base_offset)
+        return found
+
+    def floor(self, offset: int) -> Segment | None:
+        """Return the last segment that starts at or before `offset`."""
+        slot = bisect_right(self._bases, offset)
+        return self._by_base[self._bases[slot - 1]] if slot else None
+
+    def higher(self, offset: int) -> Segment | None:
+        """Return the first segment that starts after `offset`."""
+        slot = bisect_right(self._bases, offset)
+        return self._by_base[self._bases[slot]] if slot < len(self._bases) else None
+
+    def between(self, start: int, end: int) -> list[Segment]:
+        """Return the segments from the one with `start` to the one with `end` - 1."""
+        first = max(bisect_right(self._bases, start) - 1, 0)
+        return [self._by_base[base] for base in self._bases[first : bisect_left(self._bases, end)]]

@@ -1,0 +1,87 @@
+"""Dynamic configurations of topics, brokers, groups and client metrics."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import TYPE_CHECKING, NamedTuple
+
+from ottla.protocol.authorization import CLUSTER, Authorize, Operation, Resource, ResourceType
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.server.core.metadata.record import ReplayError
+from ottla.server.core.state_machine.maps import PersistentMap
+
+if TYPE_CHECKING:
+    from ottla.protocol.wire.messages.config_record import ConfigRecord
+
+
+class AlterConfigOp(IntEnum):
+    """Operations with their numbers in IncrementalAlterConfigs."""
+
+    SET = 0
+    DELETE = 1
+    APPEND = 2
+    SUBTRACT = 3
+
+
+def permission_error(resource: ConfigResource, operation: Operation, authorize: Authorize) -> ErrorCode:
+    """Return the error for a client that may not perform `operation` on the configuration of `resource`."""
+    match resource.type:
+        case ConfigResourceType.TOPIC:
+            error, protected = (
+                ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+                Resource(ResourceType.TOPIC, resource.name),
+            )
+        case ConfigResourceType.GROUP:
+            error, protected = (
+                ErrorCode.GROUP_AUTHORIZATION_FAILED,
+                Resource(ResourceType.GROUP, resource.name),
+            )
+        case _:
+            error, protected = ErrorCode.CLUSTER_AUTHORIZATION_FAILED, CLUSTER
+    return ErrorCode.NONE if authorize(operation, protected) else error
+
+
+Overrides = PersistentMap[str, str]
+NO_OVERRIDES: Overrides = PersistentMap()
+ALL_BROKERS = ConfigResource(ConfigResourceType.BROKER, "")
+
+
+class ConfigsImage(NamedTuple):
+    """All overrides by resource. Resources without overrides have no entry."""
+
+    resources: PersistentMap[ConfigResource, Overrides] = PersistentMap()
+
+    def get(self, resource: ConfigResource) -> Overrides:
+        """Return the overrides of `resource`, which may be empty."""
+        return self.resources.get(resource, NO_OVERRIDES)
+
+    def topic(self, name: str) -> Overrides:
+        return self.resources.get(ConfigResource(ConfigResourceType.TOPIC, name), NO_OVERRIDES)
+
+
+def set_config(image: ConfigsImage, record: ConfigRecord) -> ConfigsImage:
+    """Set an override, or remove it if the value is null."""
+    resource = resource_of(record)
+    overrides = image.get(resource)
+    if record.value is None:
+        return _with(image, resource, overrides.remove(record.name))
+    return _with(image, resource, overrides.set(record.name, record.value))
+
+
+def remove_topic_configs(image: ConfigsImage, topic: str) -> ConfigsImage:
+    """Remove the overrides of a deleted topic."""
+    return _with(image, ConfigResource(ConfigResourceType.TOPIC, topic), NO_OVERRIDES)
+
+
+def resource_of(record: ConfigRecord) -> ConfigResource:
+    try:
+        return ConfigResource(ConfigResourceType(record.resource_type), record.resource_name)
+    except ValueError:
+        raise ReplayError(record, f"{record.resource_type} is not a resource type") from None
+
+
+def _with(image: ConfigsImage, resource: ConfigResource, overrides: Overrides) -> ConfigsImage:
+    if not overrides:
+        return ConfigsImage(image.resources.remove(resource))
+    return ConfigsImage(image.resources.set(resource, overrides))

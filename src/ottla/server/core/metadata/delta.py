@@ -1,0 +1,166 @@
+"""Differences between two metadata images.
+
+During replay, the loader notes the keys that records may change, and only these are compared. So the cost of
+a small change does not depend on the size of the cluster. After loading a snapshot, `between` compares
+everything.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
+
+from ottla.server.core.metadata.client_quotas import entity_order
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from ottla.protocol.acls import Acl
+    from ottla.protocol.config_resource import ConfigResource
+    from ottla.protocol.uuid import Uuid
+    from ottla.server.core.metadata.brokers import BrokerRegistration
+    from ottla.server.core.metadata.client_quotas import QuotaEntity, Quotas
+    from ottla.server.core.metadata.configs import Overrides
+    from ottla.server.core.metadata.controllers import ControllerRegistration
+    from ottla.server.core.metadata.delegation_tokens import DelegationToken
+    from ottla.server.core.metadata.image import MetadataImage
+    from ottla.server.core.metadata.partitions import PartitionRegistration
+    from ottla.server.core.metadata.scram import ScramCredential, ScramKey
+    from ottla.server.core.metadata.topics import Topic
+
+Key = TypeVar("Key")
+Value = TypeVar("Value")
+
+
+class Change(NamedTuple, Generic[Key, Value]):
+    """A changed value. None means that the key does not exist."""
+
+    key: Key
+    before: Value | None
+    after: Value | None
+
+
+class PartitionChange(NamedTuple):
+    """A changed partition. `before` is None if it was created, `after` is None if it was deleted."""
+
+    topic: Topic
+    """The topic in the newer image, or in the older one if it was deleted."""
+    partition_id: int
+    before: PartitionRegistration | None
+    after: PartitionRegistration | None
+
+
+class MetadataDelta(NamedTuple):
+    """Changes from one published image to the next. All lists are sorted."""
+
+    before: MetadataImage
+    after: MetadataImage
+    touched: Mapping[str, set[Any]]
+    """Keys that may differ, by field of the image.
+
+    `partitions` has pairs of topic id and partition number.
+    """
+
+    def features(self) -> list[Change[str, int]]:
+        return self._changes("features", self.before.features.get, self.after.features.get)
+
+    def brokers(self) -> list[Change[int, BrokerRegistration]]:
+        return self._changes("brokers", self.before.brokers.get, self.after.brokers.get)
+
+    def controllers(self) -> list[Change[int, ControllerRegistration]]:
+        return self._changes("controllers", self.before.controllers.get, self.after.controllers.get)
+
+    def configs(self) -> list[Change[ConfigResource, Overrides]]:
+        return self._changes("configs", self.before.configs.resources.get, self.after.configs.resources.get)
+
+    def client_quotas(self) -> list[Change[QuotaEntity, Quotas]]:
+        return self._changes(
+            "client_quotas", self.before.client_quotas.get, self.after.client_quotas.get, entity_order
+        )
+
+    def acls(self) -> list[Change[Uuid, Acl]]:
+        return self._changes("acls", self.before.acls.get, self.after.acls.get)
+
+    def scram(self) -> list[Change[ScramKey, ScramCredential]]:
+        return self._changes("scram", self.before.scram.get, self.after.scram.get)
+
+    def delegation_tokens(self) -> list[Change[str, DelegationToken]]:
+        return self._changes(
+            "delegation_tokens", self.before.delegation_tokens.get, self.after.delegation_tokens.get
+        )
+
+    def created_topics(self) -> list[Topic]:
+        """Return new topics by name.
+
+        A topic that was deleted and created again is also in `deleted_topics`.
+        """
+        return self._topics_only_in(self.after, self.before)
+
+    def deleted_topics(self) -> list[Topic]:
+        return self._topics_only_in(self.before, self.after)
+
+    def partitions(self) -> list[PartitionChange]:
+        """Return all changed partitions by topic and number. Those of deleted topics come first."""
+        indexes = {
+            topic.id: {index for index, _ in topic.sorted_partitions()} for topic in self.deleted_topics()
+        }
+        for topic_id, index in self.touched.get("partitions", ()):
+            indexes.setdefault(topic_id, set()).add(index)
+        topics = (self.after.topics.by_id(each) or self.before.topics.by_id(each) for each in indexes)
+        changes = [
+            change
+            for topic in sorted(topic for topic in topics if topic is not None)
+            for change in self._partitions_of(topic, sorted(indexes[topic.id]))
+        ]
+        return sorted(changes, key=_exists_after)
+
+    def _changes(
+        self,
+        subject: str,
+        before: Callable[[Key], Value | None],
+        after: Callable[[Key], Value | None],
+        order: Callable[[Key], Any] | None = None,
+    ) -> list[Change[Key, Value]]:
+        keys = sorted(self.touched.get(subject, ()), key=order)
+        return [Change(key, before(key), after(key)) for key in keys if before(key) != after(key)]
+
+    def _topics_only_in(self, image: MetadataImage, other: MetadataImage) -> list[Topic]:
+        found = (image.topics.by_id(topic_id) for topic_id in self.touched.get("topics", ()))
+        return sorted(topic for topic in found if topic is not None and other.topics.by_id(topic.id) is None)
+
+    def _partitions_of(self, topic: Topic, indexes: Sequence[int]) -> Iterator[PartitionChange]:
+        old, new = self.before.topics.by_id(topic.id), self.after.topics.by_id(topic.id)
+        for index in indexes:
+            before = None if old is None else old.partitions.get(index)
+            after = None if new is None else new.partitions.get(index)
+            if before != after:
+                yield PartitionChange(topic, index, before, after)
+
+
+def _exists_after(change: PartitionChange) -> bool:
+    return change.after is not None
+
+
+def between(before: MetadataImage, after: MetadataImage) -> MetadataDelta:
+    """Return the delta of any two images, for example after loading a snapshot. Compares all keys."""
+    touched: dict[str, set[Any]] = {
+        "features": set(before.features.finalized()) | set(after.features.finalized()),
+        "brokers": {key for image in (before, after) for key, _ in image.brokers.brokers.sorted_items()},
+        "configs": {key for image in (before, after) for key, _ in image.configs.resources.sorted_items()},
+        "topics": {key for image in (before, after) for key, _ in image.topics.topics.sorted_items()},
+        "partitions": {
+            (topic_id, index)
+            for image in (before, after)
+            for topic_id, topic in image.topics.topics.sorted_items()
+            for index, _ in topic.sorted_partitions()
+        },
+        "client_quotas": {
+            key
+            for image in (before, after)
+            for key, _ in image.client_quotas.sorted_items(lambda item: entity_order(item[0]))
+        },
+    }
+    for subject in ("controllers", "acls", "scram", "delegation_tokens"):
+        touched[subject] = {
+            key for image in (before, after) for key, _ in getattr(image, subject).sorted_items()
+        }
+    return MetadataDelta(before, after, touched)

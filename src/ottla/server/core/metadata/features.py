@@ -1,0 +1,116 @@
+"""Feature levels: tolerated, supported and finalized (KIP-584, KIP-1022).
+
+*Tolerated* levels are those of Apache Kafka 4.4. Nodes advertise them to each other, and can replay a log
+in which any of them is finalized. *Supported* levels are those that Ottla has, and that clients see.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ottla.protocol.transaction_version import TV_2
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.record import ReplayError
+from ottla.server.core.state_machine.maps import PersistentMap
+
+if TYPE_CHECKING:
+    from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
+
+KRAFT_VERSION: Final = "kraft.version"
+TRANSACTION_VERSION: Final = "transaction.version"
+GROUP_VERSION: Final = "group.version"
+ELR_VERSION: Final = "eligible.leader.replicas.version"
+SHARE_VERSION: Final = "share.version"
+STREAMS_VERSION: Final = "streams.version"
+
+
+class VersionRange(NamedTuple):
+    """Levels from `low` to `high`, inclusive."""
+
+    low: int
+    high: int
+
+    def __contains__(self, level: object) -> bool:
+        return isinstance(level, int) and self.low <= level <= self.high
+
+    def __str__(self) -> str:
+        return str(self.low) if self.low == self.high else f"{self.low}-{self.high}"
+
+
+DISABLED: Final = VersionRange(0, 0)
+"""The supported levels of features that a node does not know."""
+
+SUPPORTED: Final = {
+    metadata_version.FEATURE: VersionRange(metadata_version.MINIMUM, metadata_version.LATEST_PRODUCTION),
+    KRAFT_VERSION: VersionRange(0, 1),
+    TRANSACTION_VERSION: VersionRange(0, 2),
+    GROUP_VERSION: VersionRange(0, 1),
+    ELR_VERSION: VersionRange(0, 1),
+    SHARE_VERSION: VersionRange(0, 2),
+    STREAMS_VERSION: VersionRange(0, 1),
+}
+"""Features that are not in this table are supported only at level 0."""
+
+DEFAULTS: Final = {
+    TRANSACTION_VERSION: (TV_2, metadata_version.TRANSACTION_VERSION_2),
+    GROUP_VERSION: (1, metadata_version.GROUP_VERSION_1),
+    STREAMS_VERSION: (1, metadata_version.STREAMS_VERSION_1),
+}
+"""Default level of new clusters, and the lowest metadata.version that allows it."""
+
+_DEPENDENCIES: Final = {(ELR_VERSION, 1): (metadata_version.FEATURE, metadata_version.ELR)}
+
+
+def missing_dependency(feature: str, level: int, finalized: dict[str, int]) -> str | None:
+    """Return the error if `feature` cannot have `level` with the `finalized` levels, or None."""
+    if level >= 1 and finalized.get(metadata_version.FEATURE, 0) < metadata_version.MINIMUM:
+        return (
+            f"{feature} could not be set to {level} because it depends on metadata.version="
+            f"{metadata_version.MINIMUM} ({metadata_version.NAMES[metadata_version.MINIMUM]})"
+        )
+    needed, least = _DEPENDENCIES.get((feature, level), (feature, 0))
+    if finalized.get(needed, 0) < least:
+        return f"{feature} could not be set to {level} because it depends on {needed} level {least}"
+    return None
+
+
+class FeaturesImage(NamedTuple):
+    """The finalized levels, except kraft.version, which is in control records of the quorum."""
+
+    metadata_version: int | None = None
+    """None only in an empty image."""
+    levels: PersistentMap[str, int] = PersistentMap()
+    """All other features with a level above 0."""
+
+    def get(self, feature: str) -> int | None:
+        """Return the finalized level of any feature, or None."""
+        return self.metadata_version if feature == metadata_version.FEATURE else self.levels.get(feature)
+
+    @property
+    def elr_enabled(self) -> bool:
+        """Whether eligible leader replicas are enabled (KIP-966)."""
+        return self.levels.get(ELR_VERSION, 0) >= 1
+
+    def finalized(self) -> dict[str, int]:
+        """Return all finalized levels by name, with metadata.version first."""
+        first = {} if self.metadata_version is None else {metadata_version.FEATURE: self.metadata_version}
+        return first | dict(self.levels.sorted_items())
+
+
+def set_level(image: FeaturesImage, record: FeatureLevelRecord) -> FeaturesImage:
+    """Replay a FeatureLevelRecord.
+
+    A record of kraft.version is ignored: old versions of Kafka wrote it by mistake (KAFKA-18979).
+    """
+    supported = SUPPORTED.get(record.name, DISABLED)
+    if record.feature_level not in supported:
+        raise ReplayError(
+            record, f"{record.name} {record.feature_level} is not supported, only versions {supported} are"
+        )
+    if record.name == KRAFT_VERSION:
+        return image
+    if record.name == metadata_version.FEATURE:
+        return image._replace(metadata_version=record.feature_level)
+    if record.feature_level == 0:
+        return image._replace(levels=image.levels.remove(record.name))
+    return image._replace(levels=image.levels.set(record.name, record.feature_level))

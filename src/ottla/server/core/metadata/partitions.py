@@ -1,0 +1,159 @@
+"""The state of partitions in the metadata, and how change records update it (`PartitionRegistration`)."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ottla.protocol.uuid import ZERO, Uuid
+from ottla.protocol.wire.messages.partition_record import PartitionRecord
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.record import MetadataRecord, ReplayError
+
+if TYPE_CHECKING:
+    from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
+
+NO_LEADER: Final = -1
+NO_LEADER_CHANGE: Final = -2
+NO_RECOVERY_CHANGE: Final = -1
+MIGRATING: Final = ZERO
+"""Directory id of a replica whose broker does not report directories yet."""
+
+
+class LeaderRecoveryState(IntEnum):
+    """Whether the leader must still recover after an unclean election."""
+
+    RECOVERED = 0
+    RECOVERING = 1
+
+
+class PartitionRegistration(NamedTuple):
+    """A partition. `directories` has the log directory of each replica, in the same order as `replicas`."""
+
+    replicas: tuple[int, ...]
+    directories: tuple[Uuid, ...]
+    isr: tuple[int, ...]
+    removing_replicas: tuple[int, ...]
+    adding_replicas: tuple[int, ...]
+    leader: int
+    leader_recovery_state: LeaderRecoveryState
+    leader_epoch: int
+    partition_epoch: int
+    elr: tuple[int, ...] = ()
+    """Eligible leader replicas: not in sync, but with all committed records (KIP-966)."""
+    last_known_elr: tuple[int, ...] = ()
+
+    @property
+    def preferred_leader(self) -> int:
+        return self.replicas[0] if self.replicas else NO_LEADER
+
+    @property
+    def is_reassigning(self) -> bool:
+        return bool(self.removing_replicas or self.adding_replicas)
+
+    def directory(self, replica: int) -> Uuid | None:
+        """Return the log directory of a replica, or None if the broker has no replica."""
+        for broker, directory in zip(self.replicas, self.directories, strict=True):
+            if broker == replica:
+                return directory
+        return None
+
+
+def partition_of(record: PartitionRecord) -> PartitionRegistration:
+    """Return the partition in a PartitionRecord."""
+    replicas = tuple(record.replicas)
+    return PartitionRegistration(
+        replicas=replicas,
+        directories=_directories(record, replicas, tuple(map(Uuid, record.directories or ()))),
+        isr=tuple(record.isr),
+        removing_replicas=tuple(record.removing_replicas),
+        adding_replicas=tuple(record.adding_replicas),
+        leader=record.leader,
+        leader_recovery_state=_recovery_state(record, record.leader_recovery_state),
+        leader_epoch=record.leader_epoch,
+        partition_epoch=record.partition_epoch,
+        elr=tuple(record.eligible_leader_replicas or ()),
+        last_known_elr=tuple(record.last_known_elr or ()),
+    )
+
+
+def record_of(
+    partition: PartitionRegistration, topic_id: Uuid, partition_id: int, level: int, elr_enabled: bool
+) -> MetadataRecord:
+    """Return the PartitionRecord for a snapshot with metadata.version `level`."""
+    record = PartitionRecord(
+        partition_id=partition_id,
+        topic_id=topic_id,
+        replicas=list(partition.replicas),
+        isr=list(partition.isr),
+        removing_replicas=list(partition.removing_replicas),
+        adding_replicas=list(partition.adding_replicas),
+        leader=partition.leader,
+        leader_recovery_state=partition.leader_recovery_state,
+        leader_epoch=partition.leader_epoch,
+        partition_epoch=partition.partition_epoch,
+        directories=list(partition.directories) if level >= metadata_version.DIRECTORY_ASSIGNMENT else [],
+    )
+    if elr_enabled:
+        record.eligible_leader_replicas = list(partition.elr) or None
+        record.last_known_elr = list(partition.last_known_elr) or None
+    return MetadataRecord(record, metadata_version.partition_version(level))
+
+
+def merged(partition: PartitionRegistration, change: PartitionChangeRecord) -> PartitionRegistration:
+    """Return `partition` with the changed fields of `change`.
+
+    The partition epoch always increases. The leader epoch increases if `change` has a leader, even the same
+    one.
+    """
+    elects = change.leader != NO_LEADER_CHANGE
+    recovers = change.leader_recovery_state != NO_RECOVERY_CHANGE
+    replicas = _present(change.replicas, partition.replicas)
+    directories = (
+        partition.directories if change.directories is None else tuple(map(Uuid, change.directories))
+    )
+    return PartitionRegistration(
+        replicas=replicas,
+        directories=_directories(change, replicas, directories),
+        isr=_present(change.isr, partition.isr),
+        removing_replicas=_present(change.removing_replicas, partition.removing_replicas),
+        adding_replicas=_present(change.adding_replicas, partition.adding_replicas),
+        leader=change.leader if elects else partition.leader,
+        leader_recovery_state=(
+            _recovery_state(change, change.leader_recovery_state)
+            if recovers
+            else partition.leader_recovery_state
+        ),
+        leader_epoch=partition.leader_epoch + elects,
+        partition_epoch=partition.partition_epoch + 1,
+        elr=_present(change.eligible_leader_replicas, partition.elr),
+        last_known_elr=_present(change.last_known_elr, partition.last_known_elr),
+    )
+
+
+def without_elr(partition: PartitionRegistration) -> PartitionRegistration:
+    """Return the partition after a ClearElrRecord. Its epoch increases only if there was an ELR."""
+    if not partition.elr and not partition.last_known_elr:
+        return partition
+    return partition._replace(elr=(), last_known_elr=(), partition_epoch=partition.partition_epoch + 1)
+
+
+def _present(changed: list[int] | None, current: tuple[int, ...]) -> tuple[int, ...]:
+    return current if changed is None else tuple(changed)
+
+
+def _directories(
+    record: PartitionRecord | PartitionChangeRecord, replicas: tuple[int, ...], directories: tuple[Uuid, ...]
+) -> tuple[Uuid, ...]:
+    if directories.count(MIGRATING) == len(directories):
+        return (MIGRATING,) * len(replicas)
+    if len(directories) != len(replicas):
+        raise ReplayError(record, f"{len(replicas)} replicas but {len(directories)} directories")
+    return directories
+
+
+def _recovery_state(record: PartitionRecord | PartitionChangeRecord, value: int) -> LeaderRecoveryState:
+    try:
+        return LeaderRecoveryState(value)
+    except ValueError:
+        raise ReplayError(record, f"Value {value} is not a valid leader recovery state") from None

@@ -1,0 +1,108 @@
+"""Applies metadata records to an image. No other code changes images.
+
+`RULES` has the function for each type of record and the field of the image that it changes. The types are
+class names, so that classes are imported only when a log contains their records. Records are checked as
+strictly as by Kafka's controller (for example `ReplicationControlManager.replay`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import groupby
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from ottla.server.core.metadata import (
+    acls,
+    brokers,
+    client_quotas,
+    configs,
+    controllers,
+    delegation_tokens,
+    features,
+    producer_ids,
+    scram,
+    topics,
+)
+from ottla.server.core.metadata.record import ReplayError
+
+if TYPE_CHECKING:
+    from ottla.protocol.wire.message import Message
+    from ottla.protocol.wire.messages.partition_record import PartitionRecord
+    from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
+    from ottla.server.core.metadata.image import MetadataImage
+
+Rule = Callable[[Any, Any], Any]
+
+RULES: Final[Mapping[str, tuple[str, Rule]]] = {
+    "FeatureLevelRecord": ("features", features.set_level),
+    "RegisterBrokerRecord": ("brokers", brokers.register),
+    "UnregisterBrokerRecord": ("brokers", brokers.unregister),
+    "FenceBrokerRecord": ("brokers", brokers.fence),
+    "UnfenceBrokerRecord": ("brokers", brokers.unfence),
+    "BrokerRegistrationChangeRecord": ("brokers", brokers.change_registration),
+    "RegisterControllerRecord": ("controllers", controllers.register),
+    "UnregisterControllerRecord": ("controllers", controllers.unregister),
+    "TopicRecord": ("topics", topics.add_topic),
+    "PartitionRecord": ("topics", topics.add_partition),
+    "PartitionChangeRecord": ("topics", topics.change_partition),
+    "ClearElrRecord": ("topics", topics.clear_elr),
+    "RemoveTopicRecord": ("topics", topics.remove_topic),
+    "ConfigRecord": ("configs", configs.set_config),
+    "ClientQuotaRecord": ("client_quotas", client_quotas.set_quota),
+    "ProducerIdsRecord": ("next_producer_id", producer_ids.advance),
+    "AccessControlEntryRecord": ("acls", acls.add_acl),
+    "RemoveAccessControlEntryRecord": ("acls", acls.remove_acl),
+    "UserScramCredentialRecord": ("scram", scram.set_credential),
+    "RemoveUserScramCredentialRecord": ("scram", scram.remove_credential),
+    "DelegationTokenRecord": ("delegation_tokens", delegation_tokens.set_token),
+    "RemoveDelegationTokenRecord": ("delegation_tokens", delegation_tokens.remove_token),
+}
+WITHOUT_EFFECT: Final = frozenset({"NoOpRecord", "ZkMigrationStateRecord"})
+"""Records without an effect on the image."""
+BRACKETS: Final = frozenset({"BeginTransactionRecord", "EndTransactionRecord", "AbortTransactionRecord"})
+"""Records of metadata transactions. Snapshots do not contain them."""
+
+
+def apply_all(image: MetadataImage, records: Iterable[Message]) -> MetadataImage:
+    """Return the image after all `records`. Raises ReplayError, as `apply` does."""
+    for topic_id, run in group_new_partitions(records):
+        if topic_id is not None:
+            image = image._replace(topics=topics.add_partitions(image.topics, run))
+        else:
+            for record in run:
+                image = apply(image, record)
+    return image
+
+
+def group_new_partitions(records: Iterable[Message]) -> Iterator[tuple[bytes | None, list[Any]]]:
+    """Group consecutive records: new partitions of a topic with the id of the topic, all others with None.
+
+    A topic may have thousands of partitions. Adding them together takes a third of the time.
+    """
+    for topic_id, run in groupby(records, _topic_of_new_partition):
+        yield topic_id, list(run)
+
+
+def _topic_of_new_partition(record: Message) -> bytes | None:
+    if type(record).__name__ != "PartitionRecord":
+        return None
+    return cast("PartitionRecord", record).topic_id
+
+
+def apply(image: MetadataImage, record: Message) -> MetadataImage:
+    """Return the image after `record`. Raises ReplayError.
+
+    The caller updates the provenance once per batch.
+    """
+    name = type(record).__name__
+    if name in WITHOUT_EFFECT:
+        return image
+    if name in BRACKETS:
+        raise ReplayError(record, "it cannot appear within a snapshot")
+    subject, rule = RULES[name]
+    changed = image._replace(**{subject: rule(getattr(image, subject), record)})
+    if name == "RemoveTopicRecord":
+        topic = image.topics.by_id(cast("RemoveTopicRecord", record).topic_id)
+        assert topic is not None, "the rule has found it"
+        return changed._replace(configs=configs.remove_topic_configs(changed.configs, topic.name))
+    return changed

@@ -1,0 +1,115 @@
+"""Topics and their partitions, by id and by name."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.server.core.metadata.partitions import PartitionRegistration, merged, partition_of, without_elr
+from ottla.server.core.metadata.record import ReplayError
+from ottla.server.core.state_machine.maps import PersistentMap
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ottla.protocol.wire.message import Message
+    from ottla.protocol.wire.messages.clear_elr_record import ClearElrRecord
+    from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
+    from ottla.protocol.wire.messages.partition_record import PartitionRecord
+    from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
+    from ottla.protocol.wire.messages.topic_record import TopicRecord
+
+
+class Topic(NamedTuple):
+    """A topic. If it is deleted and created again, it has another id."""
+
+    name: str
+    id: Uuid
+    partitions: PersistentMap[int, PartitionRegistration] = PersistentMap()
+
+    def sorted_partitions(self) -> list[tuple[int, PartitionRegistration]]:
+        return self.partitions.sorted_items()
+
+
+class TopicsImage(NamedTuple):
+    """All topics."""
+
+    topics: PersistentMap[Uuid, Topic] = PersistentMap()
+    ids: PersistentMap[str, Uuid] = PersistentMap()
+
+    def by_id(self, topic_id: bytes) -> Topic | None:
+        return self.topics.get(Uuid(topic_id))
+
+    def by_name(self, name: str) -> Topic | None:
+        topic_id = self.ids.get(name)
+        return None if topic_id is None else self.topics[topic_id]
+
+    def partition(self, name: str, index: int) -> PartitionRegistration | None:
+        topic = self.by_name(name)
+        return None if topic is None else topic.partitions.get(index)
+
+    def sorted_by_name(self) -> list[Topic]:
+        return [self.topics[topic_id] for _, topic_id in self.ids.sorted_items()]
+
+
+def add_topic(image: TopicsImage, record: TopicRecord) -> TopicsImage:
+    known = image.ids.get(record.name)
+    if known is not None:
+        raise ReplayError(record, f"topic {record.name} exists with the id {uuid_text(known)}")
+    topic_id = Uuid(record.topic_id)
+    if topic_id in image.topics:
+        raise ReplayError(record, f"the id {uuid_text(topic_id)} is taken by {image.topics[topic_id].name}")
+    topic = Topic(record.name, topic_id)
+    return TopicsImage(image.topics.set(topic_id, topic), image.ids.set(record.name, topic_id))
+
+
+def remove_topic(image: TopicsImage, record: RemoveTopicRecord) -> TopicsImage:
+    topic = topic_named(image, record, record.topic_id)
+    return TopicsImage(image.topics.remove(topic.id), image.ids.remove(topic.name))
+
+
+def add_partition(image: TopicsImage, record: PartitionRecord) -> TopicsImage:
+    """Add a partition, or replace it."""
+    return add_partitions(image, [record])
+
+
+def add_partitions(image: TopicsImage, records: Sequence[PartitionRecord]) -> TopicsImage:
+    """Add partitions to one topic, replacing those that exist."""
+    topic = topic_named(image, records[0], records[0].topic_id)
+    return _with(image, topic, ((record.partition_id, partition_of(record)) for record in records))
+
+
+def change_partition(image: TopicsImage, record: PartitionChangeRecord) -> TopicsImage:
+    topic = topic_named(image, record, record.topic_id)
+    partition = topic.partitions.get(record.partition_id)
+    if partition is None:
+        raise ReplayError(record, f"topic {topic.name} has no partition {record.partition_id}")
+    return _with(image, topic, [(record.partition_id, merged(partition, record))])
+
+
+def clear_elr(image: TopicsImage, record: ClearElrRecord) -> TopicsImage:
+    """Clear the eligible leader replicas of a topic, or of all topics if the record has no name."""
+    topics = [image.by_name(record.topic_name)] if record.topic_name else image.sorted_by_name()
+    for topic in topics:
+        if topic is None:
+            raise ReplayError(record, f"no topic is named {record.topic_name}")
+        for index, partition in topic.sorted_partitions():
+            cleared = without_elr(partition)
+            if cleared is not partition:
+                image = _with(image, image.topics[topic.id], [(index, cleared)])
+    return image
+
+
+def topic_named(image: TopicsImage, record: Message, topic_id: bytes) -> Topic:
+    """Return the topic with this id. Raises ReplayError if it does not exist."""
+    topic = image.topics.get(Uuid(topic_id))
+    if topic is None:
+        raise ReplayError(record, f"no topic has the id {uuid_text(topic_id)}")
+    return topic
+
+
+def _with(
+    image: TopicsImage, topic: Topic, partitions: Iterable[tuple[int, PartitionRegistration]]
+) -> TopicsImage:
+    changed = Topic(topic.name, topic.id, topic.partitions.updated(partitions))
+    return TopicsImage(image.topics.set(topic.id, changed), image.ids)

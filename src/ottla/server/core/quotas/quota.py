@@ -1,0 +1,50 @@
+"""Which quota applies to a client (KIP-55, KIP-257)."""
+
+from typing import Final, NamedTuple
+
+from ottla.server.core.metadata.client_quotas import ClientQuotasImage, QuotaEntity
+
+PRODUCED_BYTES: Final = "producer_byte_rate"
+FETCHED_BYTES: Final = "consumer_byte_rate"
+REQUEST_TIME: Final = "request_percentage"
+CONTROLLER_MUTATIONS: Final = "controller_mutation_rate"
+CONNECTIONS: Final = "connection_creation_rate"
+
+
+class Quota(NamedTuple):
+    """A quota, and the clients that share it."""
+
+    user: str
+    """Empty if all users share the quota."""
+    client_id: str
+    """Empty if all client ids of the user share the quota."""
+    rate: float
+    """Per second. For REQUEST_TIME, the percentage of one processor."""
+
+
+def find_quota(quotas: ClientQuotasImage, key: str, user: str, client_id: str) -> Quota | None:
+    """Return the quota of a client, or None. The most specific one that is set counts."""
+    levels: tuple[tuple[QuotaEntity, str, str], ...] = (
+        ((("client-id", client_id), ("user", user)), user, client_id),
+        ((("client-id", None), ("user", user)), user, client_id),
+        ((("user", user),), user, ""),
+        ((("client-id", client_id), ("user", None)), user, client_id),
+        ((("client-id", None), ("user", None)), user, client_id),
+        ((("user", None),), user, ""),
+        ((("client-id", client_id),), "", client_id),
+        ((("client-id", None),), "", client_id),
+    )
+    for entity, sharing_user, sharing_client in levels:
+        quota = quotas.get(entity)
+        if quota is not None and key in quota:
+            return Quota(sharing_user, sharing_client, quota[key])
+    return None
+
+
+def find_address_quota(quotas: ClientQuotasImage, address: str) -> float | None:
+    """Return how many connections per second an IP address may open, or None if there is no limit."""
+    for entity in ((("ip", address),), (("ip", None),)):
+        quota = quotas.get(entity)
+        if quota is not None and CONNECTIONS in quota:
+            return quota[CONNECTIONS]
+    return None

@@ -1,0 +1,125 @@
+"""Measures the clients that have a quota, and says how long they must wait (`ClientQuotaManager`)."""
+
+from collections import OrderedDict
+from typing import Any, Final, NamedTuple, TypeVar
+
+from ottla.server.core.metadata.client_quotas import ClientQuotasImage
+from ottla.server.core.metadata.image import EMPTY
+from ottla.server.core.quotas.quota import (
+    CONTROLLER_MUTATIONS,
+    FETCHED_BYTES,
+    PRODUCED_BYTES,
+    REQUEST_TIME,
+    Quota,
+    find_quota,
+)
+from ottla.server.core.quotas.rate import Rate, TokenBucket, Windows
+
+Key = TypeVar("Key")
+_REMEMBERED_MAX: Final = 10_000
+"""Clients whose quotas and rates are kept. Anyone can invent client ids."""
+
+
+class ClientQuotas(NamedTuple):
+    """The quotas of one client. None where it has none."""
+
+    produced_bytes: Quota | None
+    fetched_bytes: Quota | None
+    request_time: Quota | None
+    """In percent of one processor."""
+    mutations: Quota | None
+
+    @property
+    def measures_requests(self) -> bool:
+        """Whether each request of the client counts."""
+        return self[:3] != (None, None, None)
+
+
+UNLIMITED: Final = ClientQuotas(None, None, None, None)
+
+
+class QuotaManager:
+    """The quotas of all clients of one node."""
+
+    def __init__(self, windows: Windows, mutation_windows: Windows) -> None:
+        self._windows, self._mutation_windows = windows, mutation_windows
+        self._image: ClientQuotasImage = EMPTY.client_quotas
+        self._by_client: dict[tuple[str, str], ClientQuotas] = {}
+        self._rates: OrderedDict[tuple[str, str, str], Rate] = OrderedDict()
+        self._buckets: OrderedDict[tuple[str, str], TokenBucket] = OrderedDict()
+
+    @property
+    def is_used(self) -> bool:
+        """Whether any client has a quota."""
+        return bool(self._image)
+
+    def use_image(self, image: ClientQuotasImage) -> bool:
+        """Apply changed quotas. Return whether any has changed."""
+        if image is self._image:
+            return False
+        self._image, self._by_client = image, {}
+        return True
+
+    def quotas_of(self, user: str, client_id: str) -> ClientQuotas:
+        """Return the quotas of a client."""
+        found = self._by_client.get((user, client_id))
+        if found is None:
+            if len(self._by_client) >= _REMEMBERED_MAX:
+                self._by_client.clear()
+            keys = (PRODUCED_BYTES, FETCHED_BYTES, REQUEST_TIME, CONTROLLER_MUTATIONS)
+            found = ClientQuotas(*[find_quota(self._image, key, user, client_id) for key in keys])
+            self._by_client[user, client_id] = found
+        return found
+
+    def use(self, key: str, quota: Quota, amount: float, now_ms: int) -> int:
+        """Count what a client has used. Return how long it must wait, in ms."""
+        rate = self._rate(key, quota)
+        rate.record(amount, now_ms)
+        return rate.throttle_ms(quota.rate, now_ms)
+
+    def take_back(self, key: str, quota: Quota, amount: float, now_ms: int) -> None:
+        """Undo `use`, because the client did not get what it asked for."""
+        self._rate(key, quota).record(-amount, now_ms)
+
+    def burst_max(self, quota: Quota) -> int:
+        """Return how much a client may use at once."""
+        number, size_ms = self._windows
+        return int(quota.rate * (number - 1) * size_ms / 1000)
+
+    def mutations(self, user: str, client_id: str) -> "MutationQuota | None":
+        """Return the quota of a client for partitions that it creates and deletes, or None."""
+        quota = self.quotas_of(user, client_id).mutations
+        if quota is None:
+            return None
+        key = quota.user, quota.client_id
+        bucket = self._buckets.setdefault(key, TokenBucket(self._mutation_windows))
+        _keep_latest(self._buckets, key)
+        return MutationQuota(bucket, quota.rate)
+
+    def _rate(self, key: str, quota: Quota) -> Rate:
+        name = key, quota.user, quota.client_id
+        rate = self._rates.get(name)
+        if rate is None:
+            rate = self._rates[name] = Rate(self._windows)
+        _keep_latest(self._rates, name)
+        return rate
+
+
+class MutationQuota(NamedTuple):
+    """The quota of one client for changes by the controller (KIP-599)."""
+
+    bucket: TokenBucket
+    per_second: float
+
+    def throttle_ms(self, now_ms: int) -> int:
+        return self.bucket.throttle_ms(self.per_second, now_ms)
+
+    def take(self, amount: int, now_ms: int) -> None:
+        self.bucket.take(amount, self.per_second, now_ms)
+
+
+def _keep_latest(entries: "OrderedDict[Key, Any]", used: "Key") -> None:
+    """Move an entry to the end, and forget the oldest one if there are too many."""
+    entries.move_to_end(used)
+    if len(entries) > _REMEMBERED_MAX:
+        entries.popitem(last=False)

@@ -1,0 +1,124 @@
+"""Requests to the other replicas of the metadata log. Each waits until its peer is ready.
+
+The functions return when the peer is ready again, in monotonic milliseconds, or None. Request types are
+imported on first use, because a quorum of one sends none.
+"""
+
+from collections.abc import Callable, Iterable
+from functools import partial
+
+from ottla.protocol.wire.message import Message
+from ottla.server.core.raft.connections import earliest_deadline
+from ottla.server.core.raft.election import EpochElection
+from ottla.server.core.raft.replica import Replica
+from ottla.server.core.raft.roles.follower import FetchingSnapshot
+from ottla.server.core.raft.roles.resigned import Resigned
+from ottla.server.core.raft.voters import Node, ReplicaKey
+
+
+class Peers:
+    """Sends requests for the role of this replica."""
+
+    def __init__(self, replica: Replica) -> None:
+        self._replica = replica
+
+    # Elections
+
+    def request_votes(self, election: EpochElection, *, pre_vote: bool) -> int | None:
+        """Request votes from the voters that have not responded yet."""
+        from ottla.server.core.raft.rpcs import vote
+
+        return self._send_to_voters(
+            election.unrecorded(), lambda voter: vote.build_request(self._replica, voter, pre_vote=pre_vote)
+        )
+
+    def announce_leader(self, voters: Iterable[ReplicaKey]) -> int | None:
+        """Send BeginQuorumEpoch to `voters`, because this replica leads."""
+        from ottla.server.core.raft.rpcs import begin_quorum_epoch
+
+        return self._send_to_voters(
+            voters, lambda voter: begin_quorum_epoch.build_request(self._replica, voter)
+        )
+
+    def announce_resignation(self, voters: Iterable[ReplicaKey], resigned: Resigned) -> int | None:
+        """Send EndQuorumEpoch to `voters`, because this replica has resigned."""
+        from ottla.server.core.raft.rpcs import end_quorum_epoch
+
+        return self._send_to_voters(voters, lambda _: end_quorum_epoch.build_request(self._replica, resigned))
+
+    # Replication
+
+    def fetch(self, leader: Node) -> int | None:
+        """Fetch records from the leader."""
+        return self._send(leader, self._fetch_request)
+
+    def fetch_snapshot(self, leader: Node, fetching: FetchingSnapshot) -> int | None:
+        """Fetch the next part of a snapshot from the leader."""
+        from ottla.server.core.raft.rpcs import snapshot_download
+
+        return self._send(leader, lambda: snapshot_download.build_request(self._replica, fetching))
+
+    def find_leader(self) -> int | None:
+        """Fetch from any bootstrap server, which may know the leader.
+
+        Does nothing while a response is due.
+        """
+        replica = self._replica
+        now_ms, connections = replica.now.mono_ms, replica.connections
+        in_flight = connections.in_flight_until(now_ms)
+        servers = replica.identity.bootstrap_servers
+        if in_flight is not None or not servers or not replica.may_fetch:
+            return in_flight
+        first = replica.entropy.below(len(servers))
+        for server in servers[first:] + servers[:first]:
+            if connections.busy_until(server.node_id, now_ms) is None:
+                return self._send(server, self._fetch_request)
+        return earliest_deadline(*(connections.busy_until(server.node_id, now_ms) for server in servers))
+
+    # Changes of the voters
+
+    def add_this_voter(self, leader: Node) -> int | None:
+        """Ask the leader to add this replica to the voters."""
+        from ottla.server.core.raft.rpcs import add_raft_voter
+
+        return self._send(leader, lambda: add_raft_voter.build_request(self._replica))
+
+    def remove_voter(self, leader: Node, voter: ReplicaKey) -> int | None:
+        """Ask the leader to remove `voter`."""
+        from ottla.server.core.raft.rpcs import remove_raft_voter
+
+        return self._send(leader, lambda: remove_raft_voter.build_request(self._replica, voter))
+
+    def update_this_voter(self, leader: Node) -> int | None:
+        """Send the endpoints and supported versions of this voter to the leader."""
+        from ottla.server.core.raft.rpcs import update_raft_voter
+
+        return self._send(leader, lambda: update_raft_voter.build_request(self._replica))
+
+    # Sending
+
+    def _fetch_request(self) -> Message:
+        from ottla.server.core.raft.rpcs import replication
+
+        return replication.build_request(self._replica)
+
+    def _send_to_voters(
+        self, voters: Iterable[ReplicaKey], request: Callable[[ReplicaKey], Message]
+    ) -> int | None:
+        """Send to each voter that is ready and has a known address. Return when the first is ready again."""
+        replica, deadlines = self._replica, list[int | None]()
+        for key in voters:
+            voter = replica.voter_set.by_id.get(key.node_id)
+            node = voter.node(replica.identity.listener) if voter is not None else None
+            if node is not None:
+                deadlines.append(self._send(node, partial(request, key)))
+        return earliest_deadline(*deadlines)
+
+    def _send(self, destination: Node, request: Callable[[], Message]) -> int | None:
+        """Send the request if the peer is ready."""
+        connections, now_ms = self._replica.connections, self._replica.now.mono_ms
+        until = connections.busy_until(destination.node_id, now_ms)
+        if until is not None:
+            return until
+        self._replica.send(destination, request())
+        return connections.busy_until(destination.node_id, now_ms)

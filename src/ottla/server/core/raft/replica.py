@@ -1,0 +1,208 @@
+"""The state of one replica of the metadata log, and the effects that its current step has decided.
+
+`roles`, `transitions` and `rpcs` contain the rules and change this state.
+"""
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple
+
+from ottla.protocol.ids import Ticket
+from ottla.protocol.now import Now
+from ottla.protocol.ports import Entropy
+from ottla.protocol.wire.message import Message
+from ottla.server.core.raft.config import QuorumConfig
+from ottla.server.core.raft.connections import Connections
+from ottla.server.core.raft.effects import Effect, LeaderChanged, LogMessage, PersistQuorumState, Send
+from ottla.server.core.raft.election_state import encode_quorum_state
+from ottla.server.core.raft.log_view import LogView
+from ottla.server.core.raft.roles.candidate import Candidate
+from ottla.server.core.raft.roles.follower import Follower
+from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.core.raft.roles.prospective import Prospective
+from ottla.server.core.raft.roles.resigned import Resigned
+from ottla.server.core.raft.roles.unattached import Unattached
+from ottla.server.core.raft.voter_history import VoterHistory
+from ottla.server.core.raft.voters import (
+    SUPPORTED_KRAFT_VERSIONS,
+    Endpoints,
+    Node,
+    ReplicaKey,
+    Voter,
+    VoterSet,
+)
+
+if TYPE_CHECKING:
+    from ottla.protocol.wire.messages.add_raft_voter_response import AddRaftVoterResponse
+    from ottla.protocol.wire.messages.fetch_request import FetchRequest
+    from ottla.protocol.wire.messages.remove_raft_voter_response import RemoveRaftVoterResponse
+
+State = Unattached | Prospective | Candidate | Leader | Follower | Resigned
+
+
+class InconsistentQuorum(Exception):
+    """A peer contradicts this replica, which Raft rules out. The node must stop, as in Kafka."""
+
+
+class Identity(NamedTuple):
+    """Values that do not change while the node runs."""
+
+    key: ReplicaKey
+    """The node id, and the directory id of the metadata log."""
+    cluster_id: str
+    listener: str
+    """The first of `controller.listener.names`, in upper case."""
+    endpoints: Endpoints
+    """The controller listeners of this node. Empty for a broker."""
+    bootstrap_servers: tuple[Node, ...]
+    """Nodes that may know the leader: `controller.quorum.bootstrap.servers`, or the static voters."""
+    can_become_voter: bool
+    """Whether `process.roles` contains `controller`. Then the log is synced before every fetch."""
+
+
+class ParkedFetch(NamedTuple):
+    """A fetch that waits for new records."""
+
+    ticket: Ticket
+    listener: str
+    version: int
+    request: "FetchRequest"
+    offset: int
+    high_watermark: int
+    """The high watermark when the fetch was parked, or -1 if unknown."""
+    deadline_ms: int
+
+
+@dataclass(slots=True)
+class VoterChange:
+    """The AddRaftVoter or RemoveRaftVoter request in progress at the leader (KIP-853).
+
+    There is at most one.
+    """
+
+    ticket: Ticket | None
+    """The request that waits for a response, or None if it has got one."""
+    response: "type[AddRaftVoterResponse] | type[RemoveRaftVoterResponse]"
+    deadline_ms: int
+    added: Voter | None = None
+    """The new voter, until it has reported the kraft.versions that it supports."""
+    acknowledge_when_committed: bool = True
+    end_offset: int | None = None
+    """The offset after the record of the new voter set, or None until it is written."""
+
+
+@dataclass(slots=True)
+class Shutdown:
+    """A shutdown in progress."""
+
+    deadline_ms: int
+    is_finished: bool = False
+
+
+@dataclass(slots=True)
+class Replica:
+    """A replica of the metadata log in memory. `now` and `effects` belong to the current step."""
+
+    identity: Identity
+    config: QuorumConfig
+    entropy: Entropy
+    log: LogView
+    voters: VoterHistory
+    state: State
+    connections: Connections
+    persisted: bytes | None
+    """The content of `quorum-state`."""
+    now: Now
+    effects: list[Effect] = field(default_factory=list)
+    high_watermark: int | None = None
+    """The highest high watermark that this replica knows. It never decreases."""
+    parked: list[ParkedFetch] = field(default_factory=list)
+    is_syncing: bool = False
+    syncing_to: int = 0
+    """The end of the log when the running sync started, or less after a truncation."""
+    linger_deadline_ms: int | None = None
+    voter_change: VoterChange | None = None
+    shutdown: Shutdown | None = None
+
+    @property
+    def node_id(self) -> int:
+        return self.identity.key.node_id
+
+    @property
+    def voter_set(self) -> VoterSet:
+        return self.voters.last
+
+    @property
+    def is_voter(self) -> bool:
+        return self.voter_set.is_voter(self.identity.key)
+
+    @property
+    def is_only_voter(self) -> bool:
+        return self.voter_set.is_only_voter(self.identity.key)
+
+    @property
+    def must_sync(self) -> bool:
+        """Whether other replicas rely on the log of this one, so that it must be synced."""
+        return self.is_voter or self.identity.can_become_voter
+
+    @property
+    def local_voter(self) -> Voter:
+        return Voter(self.identity.key, self.identity.endpoints, SUPPORTED_KRAFT_VERSIONS)
+
+    @property
+    def has_remote_leader(self) -> bool:
+        return self.state.leader_id is not None and self.state.leader_id != self.node_id
+
+    def parked_deadline(self) -> int | None:
+        """Return when the first parked fetch times out."""
+        return min((fetch.deadline_ms for fetch in self.parked), default=None)
+
+    def emit(self, effect: Effect) -> None:
+        self.effects.append(effect)
+
+    def persist(self) -> None:
+        """Write the current state to `quorum-state` before the effects that follow."""
+        content = encode_quorum_state(
+            self.state.election_state(), self.voters.kraft_version, self.voter_set.ids
+        )
+        if content != self.persisted:
+            self.persisted = content
+            self._drop_unneeded_persist()
+            self.emit(PersistQuorumState(content))
+
+    def send(self, destination: Node, request: Message) -> None:
+        correlation_id = self.connections.start_request(destination, self.now.mono_ms)
+        self.emit(Send(correlation_id, destination, request))
+
+    def election_deadline(self) -> int:
+        """Return a new election deadline. It is random, so that elections rarely collide."""
+        timeout_ms = self.config.election_timeout_ms
+        jitter_ms = self.entropy.below(timeout_ms) if timeout_ms else 0
+        return self.now.mono_ms + timeout_ms + jitter_ms
+
+    def raise_high_watermark(self, offset: int) -> bool:
+        """Set the high watermark if `offset` is higher. Return whether it is."""
+        if offset <= (self.high_watermark if self.high_watermark is not None else -1):
+            return False
+        assert offset <= self.log.end_offset, "a replica has all records below its high watermark"
+        self.high_watermark = offset
+        return True
+
+    @property
+    def may_fetch(self) -> bool:
+        """Whether all records are synced, if they must be. A fetch acknowledges them to the leader."""
+        return not (self.must_sync and self.has_unsynced())
+
+    def has_unsynced(self) -> bool:
+        return self.log.synced_offset < self.log.end_offset
+
+    def _drop_unneeded_persist(self) -> None:
+        """Remove an earlier write of `quorum-state` if no other effect depends on it.
+
+        This saves two syncs at start.
+        """
+        for at in range(len(self.effects) - 1, -1, -1):
+            if isinstance(self.effects[at], PersistQuorumState):
+                del self.effects[at]
+                return
+            if not isinstance(self.effects[at], LogMessage | LeaderChanged):
+                return

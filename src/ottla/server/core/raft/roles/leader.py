@@ -1,0 +1,201 @@
+"""Leader: tracks which records each replica has, and determines which are committed."""
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ottla.protocol.now import Now
+from ottla.server.core.raft.config import QuorumConfig
+from ottla.server.core.raft.connections import earliest_deadline
+from ottla.server.core.raft.election_state import ElectionState
+from ottla.server.core.raft.roles.next_role import NextRole
+from ottla.server.core.raft.voters import SUPPORTED_KRAFT_VERSIONS, Endpoints, ReplicaKey, Voter, VoterSet
+
+if TYPE_CHECKING:
+    from ottla.server.core.raft.peers import Peers
+    from ottla.server.core.raft.replica import Replica
+
+OBSERVER_SESSION_MS = 300_000
+"""Time after which an observer that does not fetch is removed."""
+
+
+@dataclass(slots=True)
+class Progress:
+    """The progress of one replica, from its fetches. DescribeQuorum shows the wall times."""
+
+    key: ReplicaKey
+    endpoints: Endpoints
+    end_offset: int | None = None
+    """All records below this offset are on the disk of the replica."""
+    last_fetch_ms: int | None = None
+    last_fetch_wall_ms: int = -1
+    last_caught_up_wall_ms: int = -1
+    leader_end_at_last_fetch: int = -1
+    has_acknowledged: bool = False
+
+    def is_replica(self, replica: ReplicaKey) -> bool:
+        return Voter(self.key, {}, SUPPORTED_KRAFT_VERSIONS).is_replica(replica)
+
+    def fetched(self, offset: int, leader_end: int, now: Now) -> None:
+        """Record a fetch: the replica has all records below `offset`.
+
+        It was caught up at its last fetch if it now has all that the leader had then (KIP-595).
+        """
+        if offset >= leader_end:
+            self.last_caught_up_wall_ms = max(self.last_caught_up_wall_ms, now.wall_ms)
+        elif 0 < self.leader_end_at_last_fetch <= offset:
+            self.last_caught_up_wall_ms = max(self.last_caught_up_wall_ms, self.last_fetch_wall_ms)
+        self.leader_end_at_last_fetch = leader_end
+        self.last_fetch_ms = now.mono_ms
+        self.last_fetch_wall_ms = max(self.last_fetch_wall_ms, now.wall_ms)
+        self.end_offset = offset
+        self.has_acknowledged = True
+
+
+@dataclass(slots=True)
+class Leader:
+    """The state of the leader. `voters` are those of the last voter set in the log, committed or not."""
+
+    epoch: int
+    local: Voter
+    start_offset: int
+    """The offset of the first record of this epoch."""
+    granting: list[int]
+    config: QuorumConfig
+    check_quorum_deadline_ms: int
+    begin_quorum_epoch_deadline_ms: int
+    voters: dict[int, Progress] = field(default_factory=dict)
+    observers: dict[ReplicaKey, Progress] = field(default_factory=dict)
+    high_watermark: int | None = None
+    """None until a record of this epoch is committed, because it could be lower than an older one."""
+    has_announced: bool = False
+    """Whether the controller was notified."""
+    resign_requested: bool = False
+    volatile_voters: VoterSet | None = None
+    """With kraft.version 0: the data that voters have reported, which the log can't contain yet."""
+    fetched_voters: set[int] = field(default_factory=set)
+    """The voters that have fetched since the last check of the quorum."""
+
+    @property
+    def leader_id(self) -> int:
+        return self.local.key.node_id
+
+    @property
+    def voted_key(self) -> ReplicaKey | None:
+        return None
+
+    @property
+    def leader_endpoints(self) -> Endpoints:
+        return self.local.endpoints
+
+    def election_state(self) -> ElectionState:
+        return ElectionState(self.epoch, self.leader_id)
+
+    def can_grant_vote(self, candidate: ReplicaKey, *, is_up_to_date: bool, pre_vote: bool) -> bool:
+        return False
+
+    def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
+        """Announce this leader to voters that do not fetch. Resign if a majority does not fetch."""
+        now_ms, is_alone = replica.now.mono_ms, len(self.voters) <= 1
+        check_quorum_ms = None if is_alone else self.check_quorum_deadline_ms
+        has_lost_quorum = check_quorum_ms is not None and check_quorum_ms <= now_ms
+        if (
+            replica.shutdown is not None
+            or self.resign_requested
+            or has_lost_quorum
+            or self._is_removed(replica)
+        ):
+            return NextRole.RESIGNED
+        if self.begin_quorum_epoch_deadline_ms <= now_ms:
+            if silent := self.voters_without_recent_fetch(now_ms):
+                peers.announce_leader(silent)
+            self.begin_quorum_epoch_deadline_ms = now_ms + self.config.begin_quorum_epoch_timeout_ms
+        return earliest_deadline(check_quorum_ms, None if is_alone else self.begin_quorum_epoch_deadline_ms)
+
+    def _is_removed(self, replica: "Replica") -> bool:
+        """Return whether this replica is no longer a voter. It leads until that is committed (KIP-853)."""
+        if replica.is_voter:
+            return False
+        offset = replica.voters.last_offset
+        return offset is not None and offset < (self.high_watermark or 0)
+
+    def update_voters_and_observers(self, voters: VoterSet) -> None:
+        """Track these voters. A replica that is no longer a voter becomes an observer."""
+        before = self.voters
+        self.voters = {}
+        for voter in voters.voters():
+            progress = self._progress_before(before, voter)
+            progress.key, progress.endpoints = voter.key, voter.endpoints
+            self.voters[voter.key.node_id] = progress
+        for progress in before.values():
+            if progress not in self.voters.values():
+                progress.endpoints = {}
+                self.observers.setdefault(progress.key, progress)
+
+    def progress_of(self, replica: ReplicaKey) -> Progress:
+        """Return the progress of a replica. An unknown replica becomes an observer."""
+        voter = self.voters.get(replica.node_id)
+        if voter is not None and voter.is_replica(replica):
+            return voter
+        return self.observers.setdefault(replica, Progress(replica, {}))
+
+    def is_voter(self, replica: ReplicaKey) -> bool:
+        voter = self.voters.get(replica.node_id)
+        return voter is not None and voter.is_replica(replica)
+
+    def advance_high_watermark(self, own_end_offset: int) -> bool:
+        """Recompute the high watermark. The leader's own log counts up to `own_end_offset`.
+
+        Return whether it advanced. Records of older epochs are committed only with a later one of this epoch
+        (Raft §5.4.2).
+        """
+        if self.local.key.node_id in self.voters:
+            self.voters[self.local.key.node_id].end_offset = own_end_offset
+        ends = sorted((progress.end_offset or 0 for progress in self.voters.values()), reverse=True)
+        committed = ends[len(ends) // 2]
+        if committed <= self.start_offset or committed <= (self.high_watermark or 0):
+            return False
+        self.high_watermark = committed
+        return True
+
+    def update_check_quorum(self, replica: ReplicaKey, mono_ms: int) -> None:
+        """Record a fetch. A majority, including the leader, must fetch before the deadline (KIP-595)."""
+        assert replica.node_id != self.leader_id, "the leader does not fetch from itself"
+        if self.is_voter(replica):
+            self.fetched_voters.add(replica.node_id)
+        majority = len(self.voters) // 2 + 1
+        needed = majority - 1 if self.leader_id in self.voters else majority
+        if len(self.fetched_voters) >= needed:
+            self.fetched_voters.clear()
+            self.check_quorum_deadline_ms = mono_ms + self.config.check_quorum_timeout_ms
+
+    def voters_without_recent_fetch(self, mono_ms: int) -> list[ReplicaKey]:
+        """Return the other voters that have not fetched recently, because they may not know the leader."""
+        limit_ms = self.config.begin_quorum_epoch_timeout_ms
+        return [
+            progress.key
+            for node_id, progress in sorted(self.voters.items())
+            if node_id != self.leader_id
+            and (progress.last_fetch_ms is None or mono_ms - progress.last_fetch_ms >= limit_ms)
+        ]
+
+    def successors(self) -> list[ReplicaKey]:
+        """Return the other voters. The first has the most records."""
+        others = [progress for node_id, progress in self.voters.items() if node_id != self.leader_id]
+        others.sort(key=lambda progress: (-(progress.end_offset or 0), progress.key))
+        return [progress.key for progress in others]
+
+    def remove_inactive_observers(self, mono_ms: int) -> None:
+        for key, progress in list(self.observers.items()):
+            last_fetch_ms = progress.last_fetch_ms
+            if key != self.local.key and (
+                last_fetch_ms is None or mono_ms - last_fetch_ms >= OBSERVER_SESSION_MS
+            ):
+                del self.observers[key]
+
+    def _progress_before(self, before: dict[int, Progress], voter: Voter) -> Progress:
+        known = before.get(voter.key.node_id)
+        # A static voter has no directory id until the first voter set is in the log. It is the same replica.
+        if known is not None and (known.is_replica(voter.key) or voter.is_replica(known.key)):
+            self.observers.pop(voter.key, None)
+            return known
+        return self.observers.pop(voter.key, None) or Progress(voter.key, voter.endpoints)

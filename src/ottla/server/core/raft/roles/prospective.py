@@ -1,0 +1,56 @@
+"""Prospective: asks whether it would win an election before it starts a new epoch (pre-vote, KIP-996)."""
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ottla.server.core.raft.connections import earliest_deadline
+from ottla.server.core.raft.election import EpochElection
+from ottla.server.core.raft.election_state import ElectionState
+from ottla.server.core.raft.roles.next_role import NextRole
+from ottla.server.core.raft.roles.unattached import may_vote
+from ottla.server.core.raft.voters import Endpoints, ReplicaKey
+
+if TYPE_CHECKING:
+    from ottla.server.core.raft.peers import Peers
+    from ottla.server.core.raft.replica import Replica
+
+
+@dataclass(slots=True)
+class Prospective:
+    """Keeps the vote and the leader of its epoch, so that it can follow the leader again."""
+
+    epoch: int
+    leader_id: int | None
+    leader_endpoints: Endpoints
+    voted_key: ReplicaKey | None
+    election: EpochElection
+    election_deadline_ms: int
+    fetch_deadline_ms: int
+    """The fetch deadline before the pre-vote. It applies again if the pre-vote is lost."""
+    yields_until_ms: int = 0
+    """It starts no election before this time, to let a candidate that takes precedence start first."""
+
+    def election_state(self) -> ElectionState:
+        return ElectionState(self.epoch, self.leader_id, self.voted_key)
+
+    def can_grant_vote(self, candidate: ReplicaKey, *, is_up_to_date: bool, pre_vote: bool) -> bool:
+        return may_vote(
+            self.leader_id, self.voted_key, candidate, is_up_to_date=is_up_to_date, pre_vote=pre_vote
+        )
+
+    def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
+        """Request pre-votes until they are decided or time out. Start an election after a won pre-vote."""
+        now_ms, deadline = replica.now.mono_ms, None
+        if replica.shutdown is None:
+            deadline = self.election_deadline_ms
+            if deadline <= now_ms:
+                return NextRole.FORMER
+        if self.election.is_won:
+            return (
+                NextRole.CANDIDATE
+                if self.yields_until_ms <= now_ms
+                else earliest_deadline(self.yields_until_ms, deadline)
+            )
+        if self.election.is_lost:
+            return deadline
+        return earliest_deadline(peers.request_votes(self.election, pre_vote=True), deadline)

@@ -1,0 +1,151 @@
+"""EndQuorumEpoch (54), versions 0-1: announces that a leader resigns, with its successors (KIP-595)."""
+
+from collections.abc import Sequence
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topics import METADATA_TOPIC
+from ottla.protocol.uuid import Uuid
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages import end_quorum_epoch_request, end_quorum_epoch_response
+from ottla.server.core.raft.effects import LogMessage, Respond
+from ottla.server.core.raft.events import RequestReceived
+from ottla.server.core.raft.replica import Replica
+from ottla.server.core.raft.roles.follower import Follower
+from ottla.server.core.raft.roles.resigned import Resigned
+from ottla.server.core.raft.rpcs.envelope import (
+    PARTITION,
+    error_of,
+    handle_common_response,
+    handle_top_level_error,
+    has_valid_cluster_id,
+    leader_id_or_none,
+    leader_nodes,
+    leadership_in,
+    named_endpoints,
+    only_partition,
+    validate_claimed_leadership,
+)
+from ottla.server.core.raft.transitions import maybe_transition
+from ottla.server.core.raft.voters import ReplicaKey
+
+
+def build_request(replica: Replica, resigned: Resigned) -> end_quorum_epoch_request.EndQuorumEpochRequest:
+    successors = resigned.preferred_successors
+    partition = end_quorum_epoch_request.PartitionData(
+        partition_index=PARTITION,
+        leader_id=replica.node_id,
+        leader_epoch=resigned.epoch,
+        preferred_successors=[key.node_id for key in successors],
+        preferred_candidates=[
+            end_quorum_epoch_request.ReplicaInfo(
+                candidate_id=key.node_id, candidate_directory_id=key.directory_id
+            )
+            for key in successors
+        ],
+    )
+    return end_quorum_epoch_request.EndQuorumEpochRequest(
+        cluster_id=replica.identity.cluster_id,
+        topics=[end_quorum_epoch_request.TopicData(topic_name=METADATA_TOPIC, partitions=[partition])],
+    )
+
+
+def handle_request(replica: Replica, event: RequestReceived) -> None:
+    request = event.request
+    assert isinstance(request, end_quorum_epoch_request.EndQuorumEpochRequest), (
+        "messages are dispatched by type"
+    )
+    if not has_valid_cluster_id(replica, request.cluster_id):
+        _send_top_level_error(replica, event, ErrorCode.INCONSISTENT_CLUSTER_ID)
+        return
+    partition = only_partition(request.topics)
+    if partition is None:
+        _send_top_level_error(replica, event, ErrorCode.INVALID_REQUEST)
+        return
+    error = _handle_resignation(replica, request, partition)
+    result = end_quorum_epoch_response.PartitionData(
+        partition_index=PARTITION,
+        error_code=error,
+        leader_id=leader_id_or_none(replica),
+        leader_epoch=replica.state.epoch,
+    )
+    response = end_quorum_epoch_response.EndQuorumEpochResponse(
+        topics=[end_quorum_epoch_response.TopicData(topic_name=METADATA_TOPIC, partitions=[result])],
+        node_endpoints=leader_nodes(
+            replica, event.listener, end_quorum_epoch_response.NodeEndpoint, is_supported=event.version >= 1
+        ),
+    )
+    replica.emit(Respond(event.ticket, response))
+
+
+def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
+    assert isinstance(response, end_quorum_epoch_response.EndQuorumEpochResponse), (
+        "messages are dispatched by type"
+    )
+    top_level = error_of(response.error_code)
+    if top_level is not ErrorCode.NONE:
+        return handle_top_level_error(replica, top_level, response)
+    partition = only_partition(response.topics)
+    if partition is None:
+        return False
+    leadership = leadership_in(replica, partition.leader_id, partition.leader_epoch, response.node_endpoints)
+    handled = handle_common_response(replica, error_of(partition.error_code), leadership)
+    if handled is not None:
+        return handled
+    if partition.error_code != ErrorCode.NONE:
+        return False
+    if isinstance(replica.state, Resigned):
+        replica.state.unacknowledged.discard(node_id)
+    return True
+
+
+def election_backoff_ms(backoff_max_ms: int, successors: Sequence[ReplicaKey], own: ReplicaKey) -> int:
+    """Return how long to wait before an election.
+
+    The best successor does not wait, and each next one waits twice as long as the one before.
+    """
+    position = next((at for at, key in enumerate(successors) if _is_own(key, own)), len(successors))
+    if position == 0:
+        return 0
+    if position >= len(successors):
+        return backoff_max_ms
+    return min(backoff_max_ms, (backoff_max_ms >> (len(successors) - 1)) << (position - 1))
+
+
+def _is_own(key: ReplicaKey, own: ReplicaKey) -> bool:
+    return key in (own, ReplicaKey(own.node_id))
+
+
+def _handle_resignation(
+    replica: Replica,
+    request: end_quorum_epoch_request.EndQuorumEpochRequest,
+    partition: end_quorum_epoch_request.PartitionData,
+) -> ErrorCode:
+    refused = validate_claimed_leadership(replica, partition.leader_id, partition.leader_epoch)
+    if refused is not None:
+        return refused
+    endpoints = named_endpoints(request.leader_endpoints) or replica.voter_set.endpoints(partition.leader_id)
+    maybe_transition(replica, partition.leader_id, partition.leader_epoch, endpoints)
+    state = replica.state
+    if isinstance(state, Follower) and state.leader_id == partition.leader_id:
+        backoff_ms = election_backoff_ms(
+            replica.config.election_backoff_max_ms, _successors(partition), replica.identity.key
+        )
+        state.fetch_deadline_ms = replica.now.mono_ms + backoff_ms
+        leader = f"leader {state.leader_id} in epoch {state.epoch}"
+        overriding = f"Overriding follower fetch timeout to {backoff_ms}"
+        replica.emit(LogMessage(f"{overriding} after receiving EndQuorumEpoch request from {leader}"))
+    return ErrorCode.NONE
+
+
+def _successors(partition: end_quorum_epoch_request.PartitionData) -> list[ReplicaKey]:
+    if partition.preferred_candidates:
+        return [
+            ReplicaKey(info.candidate_id, Uuid(info.candidate_directory_id))
+            for info in partition.preferred_candidates
+        ]
+    return [ReplicaKey(node_id) for node_id in partition.preferred_successors]
+
+
+def _send_top_level_error(replica: Replica, event: RequestReceived, error: ErrorCode) -> None:
+    response = end_quorum_epoch_response.EndQuorumEpochResponse(error_code=error)
+    replica.emit(Respond(event.ticket, response))

@@ -1,0 +1,152 @@
+"""Fetch (1) on the side of followers and observers (KIP-595)."""
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topics import METADATA_TOPIC
+from ottla.protocol.uuid import METADATA_TOPIC_ID
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages import fetch_request, fetch_response
+from ottla.server.core.raft.batches import BatchView, InvalidBatch, read_batches
+from ottla.server.core.raft.control_records import apply_control_records
+from ottla.server.core.raft.effects import (
+    Append,
+    BatchesRejected,
+    HighWatermarkAdvanced,
+    LogMessage,
+    TruncateTo,
+)
+from ottla.server.core.raft.positions import EpochAndOffset
+from ottla.server.core.raft.replica import InconsistentQuorum, Replica
+from ottla.server.core.raft.roles.follower import FetchingSnapshot, Follower
+from ottla.server.core.raft.rpcs.envelope import (
+    PARTITION,
+    error_of,
+    handle_common_response,
+    handle_top_level_error,
+    leadership_in,
+)
+from ottla.server.core.raft.syncing import truncate_log
+
+
+def build_request(replica: Replica) -> fetch_request.FetchRequest:
+    """Return the request for records after the end of the log. It acknowledges all records before."""
+    assert not replica.must_sync or not replica.has_unsynced(), "a fetch acknowledges only synced records"
+    end = replica.log.end
+    partition = fetch_request.FetchPartition(
+        partition=PARTITION,
+        current_leader_epoch=replica.state.epoch,
+        fetch_offset=end.offset,
+        last_fetched_epoch=end.epoch,
+        replica_directory_id=replica.identity.key.directory_id,
+        high_watermark=replica.high_watermark if replica.high_watermark is not None else -1,
+    )
+    topic = fetch_request.FetchTopic(topic=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID, partitions=[partition])
+    return fetch_request.FetchRequest(
+        cluster_id=replica.identity.cluster_id,
+        replica_state=fetch_request.ReplicaState(replica_id=replica.node_id),
+        max_wait_ms=replica.config.fetch_max_wait_ms,
+        max_bytes=replica.config.fetch_max_bytes,
+        topics=[topic],
+    )
+
+
+def handle_response(replica: Replica, response: Message) -> bool:
+    assert isinstance(response, fetch_response.FetchResponse), "messages are dispatched by type"
+    top_level = error_of(response.error_code)
+    if top_level is not ErrorCode.NONE:
+        return handle_top_level_error(replica, top_level, response)
+    partition = _only_partition(response)
+    if partition is None:
+        return False
+    leader = partition.current_leader
+    leadership = leadership_in(replica, leader.leader_id, leader.leader_epoch, response.node_endpoints)
+    handled = handle_common_response(replica, error_of(partition.error_code), leadership)
+    if handled is not None:
+        return handled
+    follower = replica.state
+    if partition.error_code != ErrorCode.NONE:
+        return False
+    if isinstance(follower, Follower):
+        _apply(replica, follower, partition)
+        reset_fetch_timeout(replica, follower)
+    return True
+
+
+def reset_fetch_timeout(replica: Replica, follower: Follower) -> None:
+    follower.fetch_deadline_ms = replica.now.mono_ms + replica.config.fetch_timeout_ms
+    follower.reconnect_deadline_ms = None
+    follower.has_fetched_from_leader = True
+
+
+def _apply(replica: Replica, follower: Follower, partition: fetch_response.PartitionData) -> None:
+    diverging, snapshot = partition.diverging_epoch, partition.snapshot_id
+    if diverging.epoch >= 0:
+        _truncate(replica, EpochAndOffset(diverging.epoch, diverging.end_offset))
+    elif snapshot.epoch >= 0 and snapshot.end_offset >= 0:
+        snapshot_id = EpochAndOffset(snapshot.epoch, snapshot.end_offset)
+        if snapshot_id not in replica.log.snapshot_sizes:
+            follower.fetching_snapshot = FetchingSnapshot(snapshot_id)
+            leader = f"leader {follower.leader_id}"
+            replica.emit(LogMessage(f"Fetching snapshot {snapshot_id} from Fetch response from {leader}"))
+    else:
+        _append(replica, partition.records or b"")
+        _advance_high_watermark(replica, partition.high_watermark)
+
+
+def _truncate(replica: Replica, diverging: EpochAndOffset) -> None:
+    """Truncate to the end of the leader's epoch, in its log or this one, whichever is lower (KIP-101)."""
+    # No record has epoch 0. It means that the logs have no common epoch.
+    own = replica.log.end_of_epoch(diverging.epoch) if diverging.epoch else replica.log.end
+    agree = own.epoch == diverging.epoch or not diverging.epoch
+    offset = min(own.offset, diverging.offset) if agree else own.offset
+    if offset < (replica.high_watermark or 0):
+        raise InconsistentQuorum(
+            f"The leader requested truncation to offset {offset}, which is below the current high watermark "
+            f"{replica.high_watermark}"
+        )
+    truncate_log(replica, offset)
+    replica.emit(TruncateTo(offset))
+    leader = f"leader {replica.state.leader_id}"
+    replica.emit(LogMessage(f"Truncated to offset {offset} from Fetch response from {leader}"))
+
+
+def _append(replica: Replica, records: bytes | bytearray | memoryview) -> None:
+    """Append complete batches that follow without a gap. Later ones are fetched again."""
+    for batch in _complete_batches(replica, bytes(records)):
+        if batch.base_offset != replica.log.end_offset or not _has_valid_epoch(replica, batch):
+            reason = f"batch at {batch.base_offset} of epoch {batch.epoch} does not follow {replica.log.end}"
+            replica.emit(BatchesRejected(reason))
+            return
+        replica.log.append(batch.epoch, batch.base_offset, batch.end_offset)
+        replica.emit(Append(batch.epoch, batch.base_offset, batch.end_offset, bytes(batch.data)))
+        if batch.is_control:
+            apply_control_records(replica.voters, batch)
+            # The batch may have changed kraft.version, which determines the format of `quorum-state`.
+            replica.persist()
+
+
+def _complete_batches(replica: Replica, data: bytes) -> list[BatchView]:
+    batches: list[BatchView] = []
+    try:
+        batches.extend(read_batches(data))
+    except InvalidBatch as damage:
+        replica.emit(BatchesRejected(str(damage)))
+    return batches
+
+
+def _has_valid_epoch(replica: Replica, batch: BatchView) -> bool:
+    return replica.log.last_epoch <= batch.epoch <= replica.state.epoch
+
+
+def _advance_high_watermark(replica: Replica, leader_high_watermark: int) -> None:
+    if leader_high_watermark >= 0 and replica.raise_high_watermark(
+        min(leader_high_watermark, replica.log.end_offset)
+    ):
+        assert replica.high_watermark is not None, "it was just raised"
+        replica.emit(HighWatermarkAdvanced(replica.high_watermark))
+
+
+def _only_partition(response: fetch_response.FetchResponse) -> fetch_response.PartitionData | None:
+    if len(response.responses) != 1 or response.responses[0].topic_id != METADATA_TOPIC_ID:
+        return None
+    partitions = response.responses[0].partitions
+    return partitions[0] if len(partitions) == 1 and partitions[0].partition_index == PARTITION else None

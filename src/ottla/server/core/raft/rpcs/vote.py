@@ -1,0 +1,172 @@
+"""Vote (52), versions 0-2: pre-votes (KIP-996, from version 2) and votes (KIP-595)."""
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topics import METADATA_TOPIC
+from ottla.protocol.uuid import Uuid
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages import vote_request, vote_response
+from ottla.server.core.raft.effects import LogMessage, Respond
+from ottla.server.core.raft.events import RequestReceived
+from ottla.server.core.raft.positions import EpochAndOffset
+from ottla.server.core.raft.replica import Replica
+from ottla.server.core.raft.roles.candidate import Candidate
+from ottla.server.core.raft.roles.prospective import Prospective
+from ottla.server.core.raft.roles.unattached import Unattached
+from ottla.server.core.raft.rpcs.envelope import (
+    PARTITION,
+    error_of,
+    handle_common_response,
+    handle_top_level_error,
+    has_valid_cluster_id,
+    is_for_this_replica,
+    leader_id_or_none,
+    leader_nodes,
+    leadership_in,
+    only_partition,
+    validate_voter_only_request,
+)
+from ottla.server.core.raft.transitions import (
+    add_vote,
+    after_lost_pre_vote,
+    become_candidate,
+    become_leader,
+    become_unattached,
+)
+from ottla.server.core.raft.voters import ReplicaKey
+
+
+def build_request(replica: Replica, voter: ReplicaKey, *, pre_vote: bool) -> vote_request.VoteRequest:
+    """Return the request for a vote or pre-vote of `voter`."""
+    end = replica.log.end
+    partition = vote_request.PartitionData(
+        partition_index=PARTITION,
+        replica_epoch=replica.state.epoch,
+        replica_id=replica.node_id,
+        replica_directory_id=replica.identity.key.directory_id,
+        voter_directory_id=voter.directory_id,
+        last_offset_epoch=end.epoch,
+        last_offset=end.offset,
+        pre_vote=pre_vote,
+    )
+    return vote_request.VoteRequest(
+        cluster_id=replica.identity.cluster_id,
+        voter_id=voter.node_id,
+        topics=[vote_request.TopicData(topic_name=METADATA_TOPIC, partitions=[partition])],
+    )
+
+
+def handle_request(replica: Replica, event: RequestReceived) -> None:
+    request = event.request
+    assert isinstance(request, vote_request.VoteRequest), "messages are dispatched by type"
+    if not has_valid_cluster_id(replica, request.cluster_id):
+        _send_top_level_error(replica, event, ErrorCode.INCONSISTENT_CLUSTER_ID)
+        return
+    partition = only_partition(request.topics)
+    if partition is None:
+        _send_top_level_error(replica, event, ErrorCode.INVALID_REQUEST)
+        return
+    error, granted = _vote(replica, request.voter_id, partition)
+    if error is ErrorCode.NONE:
+        who = f"(replicaId={partition.replica_id}, preVote={str(partition.pre_vote).lower()})"
+        outcome = "granted" if granted else "rejected"
+        replica.emit(LogMessage(f"Vote request {who} with epoch {partition.replica_epoch} is {outcome}"))
+    result = vote_response.PartitionData(
+        partition_index=PARTITION,
+        error_code=error,
+        leader_id=leader_id_or_none(replica),
+        leader_epoch=replica.state.epoch,
+        vote_granted=granted,
+    )
+    response = vote_response.VoteResponse(
+        topics=[vote_response.TopicData(topic_name=METADATA_TOPIC, partitions=[result])],
+        node_endpoints=leader_nodes(
+            replica, event.listener, vote_response.NodeEndpoint, is_supported=event.version >= 1
+        ),
+    )
+    replica.emit(Respond(event.ticket, response))
+
+
+def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
+    """Count the vote in a response. Return False to ask `node_id` again after the backoff."""
+    assert isinstance(response, vote_response.VoteResponse), "messages are dispatched by type"
+    top_level = error_of(response.error_code)
+    if top_level is ErrorCode.UNSUPPORTED_VERSION and isinstance(replica.state, Prospective):
+        # The voter does not support pre-votes, so start the election without them.
+        become_candidate(replica)
+        return True
+    if top_level is not ErrorCode.NONE:
+        return handle_top_level_error(replica, top_level, response)
+    partition = only_partition(response.topics)
+    if partition is None:
+        return False
+    leadership = leadership_in(replica, partition.leader_id, partition.leader_epoch, response.node_endpoints)
+    handled = handle_common_response(replica, error_of(partition.error_code), leadership)
+    if handled is not None:
+        return handled
+    if partition.error_code != ErrorCode.NONE:
+        return False
+    if isinstance(replica.state, Prospective | Candidate):
+        replica.state.election.record(node_id, granted=partition.vote_granted)
+        _act_on_result(replica)
+    return True
+
+
+def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) -> tuple[ErrorCode, bool]:
+    """Return the error, and whether the vote is granted. The checks have Kafka's order.
+
+    A request with a newer epoch changes the epoch of this replica, even if it was meant for another one.
+    """
+    in_bounds = request.last_offset_epoch <= request.replica_epoch - (0 if request.pre_vote else 1)
+    if request.last_offset < 0 or request.last_offset_epoch < 0 or not in_bounds:
+        return ErrorCode.INVALID_REQUEST, False
+    refused = validate_voter_only_request(replica, request.replica_id, request.replica_epoch)
+    if refused is not None:
+        return refused, False
+    if request.replica_epoch > replica.state.epoch:
+        become_unattached(replica, request.replica_epoch)
+    if not is_for_this_replica(replica, voter_id, request.voter_directory_id):
+        return ErrorCode.INVALID_VOTER_KEY, False
+    candidate = ReplicaKey(request.replica_id, Uuid(request.replica_directory_id))
+    theirs = EpochAndOffset(request.last_offset_epoch, request.last_offset)
+    granted = replica.state.can_grant_vote(
+        candidate, is_up_to_date=theirs >= replica.log.end, pre_vote=request.pre_vote
+    )
+    state = replica.state
+    if (
+        granted
+        and request.pre_vote
+        and isinstance(state, Prospective)
+        and _takes_precedence(replica, candidate, theirs)
+    ):
+        state.yields_until_ms = replica.now.mono_ms + replica.config.yield_ms
+    if (
+        granted
+        and not request.pre_vote
+        and isinstance(state, Unattached | Prospective)
+        and not state.voted_key
+    ):
+        add_vote(replica, candidate)
+    return ErrorCode.NONE, granted
+
+
+def _takes_precedence(replica: Replica, candidate: ReplicaKey, log_end: EpochAndOffset) -> bool:
+    """Return whether this replica should let a candidate start the election first.
+
+    The candidate's log is at least as long as this replica's. If they are equal, the lower id decides.
+    """
+    return log_end > replica.log.end or candidate.node_id < replica.node_id
+
+
+def _act_on_result(replica: Replica) -> None:
+    state = replica.state
+    if isinstance(state, Prospective):
+        # `Prospective.act` starts the election after a won pre-vote.
+        if state.election.is_lost:
+            after_lost_pre_vote(replica, state)
+    # A candidate that has lost waits until its deadline, so that another one can win.
+    elif isinstance(state, Candidate) and state.election.is_won:
+        become_leader(replica)
+
+
+def _send_top_level_error(replica: Replica, event: RequestReceived, error: ErrorCode) -> None:
+    replica.emit(Respond(event.ticket, vote_response.VoteResponse(error_code=error)))

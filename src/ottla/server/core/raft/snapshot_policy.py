@@ -1,0 +1,63 @@
+"""Decides when to write metadata snapshots, and when to delete old ones (KIP-630)."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from ottla.server.core.raft.positions import EpochAndOffset
+
+RETENTION_CHECK_MS = 60_000
+"""How often Kafka checks the retention."""
+
+
+@dataclass(slots=True)
+class SnapshotSchedule:
+    """Counts the records since the last snapshot.
+
+    `bytes_max` is `metadata.log.max.record.bytes.between.snapshots`, `interval_max_ms` is
+    `metadata.log.max.snapshot.interval.ms`, where 0 means no limit.
+    """
+
+    bytes_max: int
+    interval_max_ms: int
+    last_mono_ms: int
+    _bytes: int = 0
+
+    def applied(self, size: int, mono_ms: int) -> str | None:
+        """Count committed batches of `size` bytes. Return the reason for a snapshot, or None."""
+        self._bytes += size
+        if self._bytes >= self.bytes_max:
+            return f"we have replayed at least {self.bytes_max} bytes"
+        if self.interval_max_ms and mono_ms - self.last_mono_ms >= self.interval_max_ms:
+            return f"we have waited at least {self.interval_max_ms // 60_000} minute(s)"
+        return None
+
+    def restart(self, mono_ms: int) -> None:
+        """Restart the counts, because a snapshot was started or loaded."""
+        self._bytes, self.last_mono_ms = 0, mono_ms
+
+
+class SnapshotRetention(NamedTuple):
+    """`metadata.max.retention.bytes` and `.ms`. Negative values mean no limit."""
+
+    bytes_max: int
+    ms_max: int
+
+    def new_start(
+        self,
+        sizes: Mapping[EpochAndOffset, int],
+        oldest_timestamp_ms: int,
+        log_size: int,
+        now_ms: int,
+    ) -> EpochAndOffset | None:
+        """Return the snapshot at which the log can start if the oldest one can be deleted, else None.
+
+        Call it again after the deletion. One snapshot always stays. `oldest_timestamp_ms` is the time of the
+        last record in the oldest snapshot.
+        """
+        snapshots = sorted(sizes)
+        if len(snapshots) < 2:
+            return None
+        is_large = 0 <= self.bytes_max < log_size + sum(sizes.values())
+        is_old = 0 <= self.ms_max < now_ms - oldest_timestamp_ms
+        return snapshots[1] if is_large or is_old else None

@@ -1,0 +1,49 @@
+"""Decides the first role of a replica from its `quorum-state` (Kafka's `QuorumState.initialize`)."""
+
+from ottla.server.core.raft.effects import LoadSnapshot
+from ottla.server.core.raft.election import EpochElection
+from ottla.server.core.raft.election_state import ElectionState
+from ottla.server.core.raft.replica import Replica, State
+from ottla.server.core.raft.roles.candidate import Candidate
+from ottla.server.core.raft.roles.follower import Follower
+from ottla.server.core.raft.roles.resigned import Resigned
+from ottla.server.core.raft.roles.unattached import Unattached
+from ottla.server.core.raft.transitions import become_leader, become_prospective, enter
+
+
+def start(replica: Replica, persisted: ElectionState) -> None:
+    """Enter the first role. A quorum of one leads before this returns."""
+    snapshot = replica.log.latest_snapshot
+    if snapshot is not None:
+        replica.emit(LoadSnapshot(snapshot))
+        # A snapshot contains only committed records.
+        replica.high_watermark = snapshot.offset or None
+    enter(replica, _initial_state(replica, persisted))
+    state = replica.state
+    if isinstance(state, Candidate):
+        if state.election.is_won:
+            become_leader(replica)
+    elif replica.is_only_voter:
+        become_prospective(replica)
+
+
+def _initial_state(replica: Replica, persisted: ElectionState) -> State:
+    key, deadline = replica.identity.key, replica.election_deadline()
+    waits_until = deadline if replica.is_voter else None
+    if persisted.epoch < replica.log.last_epoch:
+        # The file is older than the log, so its content does not apply to the epoch of the log.
+        return Unattached(replica.log.last_epoch, None, None, waits_until)
+    if persisted.leader_id == key.node_id:
+        others = set(replica.voter_set.ids) - {key.node_id}
+        return Resigned(persisted.epoch, key.node_id, replica.identity.endpoints, others, [], deadline)
+    if persisted.voted_for(key) and persisted.leader_id is None and replica.is_voter:
+        election = EpochElection.started_by(key.node_id, replica.voter_set)
+        return Candidate(persisted.epoch, key, election, deadline)
+    leader_id = persisted.leader_id
+    endpoints = replica.voter_set.endpoints(leader_id) if leader_id is not None else {}
+    if leader_id is None or not endpoints:
+        return Unattached(persisted.epoch, leader_id, persisted.voted_key, waits_until)
+    fetch_deadline = replica.now.mono_ms + replica.config.fetch_timeout_ms
+    return Follower(
+        persisted.epoch, leader_id, endpoints, persisted.voted_key, fetch_deadline, fetch_deadline
+    )

@@ -1,0 +1,113 @@
+"""Decides how a replica responds to a fetch of one partition (`Partition.fetchRecords`).
+
+First `refuse_read`, then, if there is no reason against it, `read_end`. In between the leader may record the
+progress of a follower, which can advance the high watermark.
+"""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import NO_ERROR, ErrorCode
+from ottla.protocol.ids import LeaderEpoch, Offset
+from ottla.server.core.log.readable_log import ReadableLog
+from ottla.server.core.replication.config import RACK_AWARE, ReplicationConfig
+from ottla.server.core.replication.fetch_sessions import FetchResult, RequestedPartition
+from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.core.replication.leader import LeaderReplica
+from ottla.server.core.replication.throttle import Throttle
+
+NO_EPOCH = -1
+
+
+class FetchingFollower(NamedTuple):
+    """The broker that sent the request, in one incarnation.
+
+    `epoch` is -1 if the request does not include it.
+    """
+
+    broker: int
+    epoch: int
+
+
+class FetchParams(NamedTuple):
+    """What applies to all partitions of one fetch request. Sizes are in bytes."""
+
+    min_bytes: int
+    max_bytes: int
+    max_wait_ms: int
+    read_committed: bool
+    follower: FetchingFollower | None = None
+    """The follower that copies the log, or None for a consumer."""
+    rack: str | None = None
+    """The rack of a consumer that can read from followers (KIP-392), or None if it can't."""
+
+
+def epoch_error(named: int, current: int) -> ErrorCode:
+    """Return the error for a request that names a leader epoch, -1 for none (KIP-320)."""
+    if named in (NO_EPOCH, current):
+        return NO_ERROR
+    return ErrorCode.FENCED_LEADER_EPOCH if named < current else ErrorCode.UNKNOWN_LEADER_EPOCH
+
+
+def refuse_read(
+    replica: LeaderReplica | FollowerReplica,
+    log: ReadableLog,
+    requested: RequestedPartition,
+    params: FetchParams,
+    config: ReplicationConfig,
+) -> FetchResult | None:
+    """Return the result if the reader gets no records, or None if it may read."""
+    error = epoch_error(requested.current_leader_epoch, replica.epoch)
+    if not error and isinstance(replica, LeaderReplica):
+        if params.follower is not None:
+            error = replica.follower_error(*params.follower, requested.current_leader_epoch)
+        elif params.rack and config.replica_selector_class == RACK_AWARE:
+            preferred = replica.preferred_read_replica(params.rack, requested.fetch_offset)
+            if preferred is not None:
+                return FetchResult(requested, preferred_replica=preferred)
+    if error:
+        return FetchResult(requested, error)
+    return None if requested.last_fetched_epoch < 0 else _divergence(log, requested)
+
+
+def _divergence(log: ReadableLog, requested: RequestedPartition) -> FetchResult | None:
+    """Compare the reader's last epoch with the log (KIP-595)."""
+    epoch, end = log.end_offset_for_epoch(LeaderEpoch(requested.last_fetched_epoch))
+    if end < 0:
+        return FetchResult(requested, ErrorCode.OFFSET_OUT_OF_RANGE)
+    if epoch < requested.last_fetched_epoch or end < requested.fetch_offset:
+        return FetchResult(requested, diverging=(epoch, end))
+    return None
+
+
+def read_end(
+    replica: LeaderReplica | FollowerReplica,
+    log: ReadableLog,
+    params: FetchParams,
+    throttle: Throttle | None,
+    now_ms: int,
+) -> Offset | None:
+    """Return the offset below which the reader gets records, or None if a follower must wait.
+
+    `throttle` is None if the partition is not throttled.
+    """
+    if params.follower is None:
+        high_watermark = replica.high_watermark
+        return log.last_stable_offset(high_watermark) if params.read_committed else high_watermark
+    assert isinstance(replica, LeaderReplica), "followers copy only from the leader"
+    if throttle is not None and params.follower.broker not in replica.isr and throttle.is_exceeded(now_ms):
+        return None
+    return log.log_end_offset
+
+
+def is_idle(
+    replica: LeaderReplica | FollowerReplica,
+    requested: RequestedPartition,
+    params: FetchParams,
+    end: Offset | None,
+) -> bool:
+    """Return whether the reader, which may read up to `end`, gets nothing until the partition changes."""
+    if end is None or requested.fetch_offset < end:
+        return False
+    # A follower that is out of sync may join the ISR although nothing is appended.
+    follower = params.follower
+    return follower is None or (isinstance(replica, LeaderReplica) and replica.has_in_sync(follower.broker))

@@ -1,0 +1,260 @@
+"""Builds the fetch requests for all partitions that are copied from one leader over one connection.
+
+It uses an incremental fetch session (KIP-227): after the first request, requests and responses
+contain only partitions that have changed. There is one request at a time.
+"""
+
+from collections.abc import Callable
+from heapq import heappop, heappush
+from typing import NamedTuple
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.now import Now
+from ottla.protocol.wire.messages.fetch_request import (
+    FetchPartition,
+    FetchRequest,
+    FetchTopic,
+    ForgottenTopic,
+    ReplicaState,
+)
+from ottla.protocol.wire.messages.fetch_response import FetchResponse, PartitionData
+from ottla.server.core.replication.config import ReplicationConfig
+from ottla.server.core.replication.fetch_sessions import INITIAL_EPOCH, INVALID_SESSION
+from ottla.server.core.replication.follower import Effect, FollowerReplica, LeaderResponse, Position
+from ottla.server.core.replication.throttle import Throttle
+
+Key = tuple[bytes, int]
+"""Topic id and partition."""
+_SESSION_LOST = frozenset(
+    {
+        ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+        ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+        ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
+    }
+)
+_EPOCH_MAX = 2**31 - 1
+_THROTTLED_MS = 100
+"""Pause before a throttled partition is fetched again."""
+
+
+class _PartitionFetch(NamedTuple):
+    replica: FollowerReplica
+    position: Position
+
+
+class PartitionEffects(NamedTuple):
+    """The effects of a response on one partition, decided by `replica`."""
+
+    key: Key
+    replica: FollowerReplica
+    effects: list[Effect]
+
+
+class FetchSessionHandler:
+    """The fetch session with one leader.
+
+    Send `next_request`, then call `handle_response` or `disconnected`. Idle partitions cost nothing, because
+    a request only considers partitions that have changed since the last one.
+    """
+
+    def __init__(
+        self,
+        broker: int,
+        broker_epoch: Callable[[], int],
+        config: ReplicationConfig,
+        throttle: Throttle,
+        is_throttled: Callable[[Key], bool],
+    ) -> None:
+        self._broker, self._broker_epoch, self._config = broker, broker_epoch, config
+        self._throttle, self._is_throttled = throttle, is_throttled
+        self._replicas: dict[Key, FollowerReplica] = {}
+        self._changed: dict[Key, None] = {}
+        self._backing_off: list[tuple[int, Key]] = []
+        """A heap of partitions by the monotonic time at which they are fetched again."""
+        self._in_session: dict[Key, _PartitionFetch] = {}
+        """The partitions in the leader's session after the last request."""
+        self._session_id, self._session_epoch = INVALID_SESSION, INITIAL_EPOCH
+        self._not_before_ms = 0
+
+    def __len__(self) -> int:
+        return len(self._replicas)
+
+    def add(self, key: Key, replica: FollowerReplica) -> None:
+        """Start copying a partition. Replaces the replica of an earlier leader epoch."""
+        known = self._replicas.get(key)
+        assert known is None or known.epoch <= replica.epoch, "leader epochs do not decrease"
+        self._replicas[key] = replica
+        self._changed[key] = None
+
+    def remove(self, key: Key) -> None:
+        """Stop copying a partition."""
+        if self._replicas.pop(key, None) is not None:
+            self._changed[key] = None
+        assert key in self._changed or key not in self._in_session, (
+            "the next request removes the partition from the session"
+        )
+
+    def next_request(self, now: Now) -> FetchRequest | None:
+        """Return the next request, or None if there is nothing to fetch until `next_deadline`."""
+        if now.mono_ms < self._not_before_ms:
+            return None
+        requested, forgotten = self._session_changes(now)
+        if not self._in_session:
+            self._session_epoch = INITIAL_EPOCH
+            return None
+        assert self._session_epoch == INITIAL_EPOCH or self._session_id != INVALID_SESSION, (
+            "only a session that the leader has opened continues"
+        )
+        return FetchRequest(
+            replica_state=ReplicaState(replica_id=self._broker, replica_epoch=self._broker_epoch()),
+            max_wait_ms=self._config.replica_fetch_wait_max_ms,
+            min_bytes=self._config.replica_fetch_min_bytes,
+            max_bytes=self._config.replica_fetch_response_max_bytes,
+            session_id=self._session_id,
+            session_epoch=self._session_epoch,
+            topics=self._topics(requested),
+            forgotten_topics_data=_forgotten(forgotten),
+        )
+
+    def next_deadline(self) -> int | None:
+        """Return the monotonic time of the next request, or None if a partition must change first."""
+        if self._changed:
+            return self._not_before_ms
+        return self._backing_off[0][0] if self._backing_off else None
+
+    def handle_response(self, response: FetchResponse, now: Now) -> list[PartitionEffects]:
+        """Return the effects of a response. Apply them before the next request."""
+        assert self._in_session, "each response belongs to a request"
+        error = ErrorCode(response.error_code)
+        if error is not ErrorCode.NONE:
+            self._session_id = INVALID_SESSION
+            self.reset_session()
+            if error not in _SESSION_LOST:
+                self._back_off(now)
+            return []
+        self._count_throttled_bytes(response, now)
+        effects, is_missed = self._apply_response(response, now)
+        self._changed |= dict.fromkeys(each.key for each in effects)
+        self._session_id = response.session_id
+        if is_missed or response.session_id == INVALID_SESSION:
+            self.reset_session()
+        else:
+            self._session_epoch = 1 if self._session_epoch == _EPOCH_MAX else self._session_epoch + 1
+        return effects
+
+    def disconnected(self, now: Now) -> None:
+        """Handle a missing response. The next request closes the session and opens a new one."""
+        self.reset_session()
+        self._back_off(now)
+
+    def reset_session(self) -> None:
+        """Start a new session with all partitions, because a response was lost."""
+        assert len(self._in_session) <= len(self._replicas) + len(self._changed), (
+            "a partition in the session is copied, or about to be removed"
+        )
+        self._session_epoch = INITIAL_EPOCH
+        self._in_session.clear()
+        self._changed = dict.fromkeys(self._replicas)
+
+    def _apply_response(self, response: FetchResponse, now: Now) -> tuple[list[PartitionEffects], bool]:
+        """Return the effects, and whether the response was for a replica of an earlier leader epoch.
+
+        The leader sends each change once in a session, so the replica of the new epoch would miss it.
+        """
+        effects, is_missed = [], False
+        for topic in response.responses:
+            for data in topic.partitions:
+                key = topic.topic_id, data.partition_index
+                fetch, replica = self._in_session.get(key), self._replicas.get(key)
+                if fetch is None or replica is None:
+                    continue
+                if fetch.replica is replica:
+                    decided = replica.step(_leader_response(data, fetch.position.offset), now)
+                    effects.append(PartitionEffects(key, replica, decided))
+                else:
+                    is_missed = True
+        return effects, is_missed
+
+    def _back_off(self, now: Now) -> None:
+        assert self._session_epoch == INITIAL_EPOCH, "the request after a failure opens a new session"
+        self._not_before_ms = now.mono_ms + self._config.replica_fetch_backoff_ms
+
+    def _count_throttled_bytes(self, response: FetchResponse, now: Now) -> None:
+        """Count the bytes of throttled partitions."""
+        for topic in response.responses:
+            for data in topic.partitions:
+                if data.records and self._is_throttled((topic.topic_id, data.partition_index)):
+                    self._throttle.record(len(data.records), now.mono_ms)
+
+    def _session_changes(self, now: Now) -> tuple[dict[Key, _PartitionFetch], list[Key]]:
+        """Return the partitions to add to the session or change, and those to remove."""
+        while self._backing_off and self._backing_off[0][0] <= now.mono_ms:
+            self._changed[heappop(self._backing_off)[1]] = None
+        requested: dict[Key, _PartitionFetch] = {}
+        forgotten: list[Key] = []
+        for key in self._changed:
+            fetch = self._next_fetch(key, now)
+            if fetch is None:
+                if self._in_session.pop(key, None) is not None:
+                    forgotten.append(key)
+            elif fetch != self._in_session.get(key):
+                self._in_session[key] = requested[key] = fetch
+        self._changed.clear()
+        assert len(self._in_session) <= len(self._replicas), (
+            "the leader sends only partitions that are copied"
+        )
+        return requested, forgotten
+
+    def _next_fetch(self, key: Key, now: Now) -> _PartitionFetch | None:
+        """Return what to fetch, or None for a partition that must wait or is no longer copied."""
+        replica = self._replicas.get(key)
+        if replica is None:
+            return None
+        position, due_ms = replica.position(now), replica.next_deadline()
+        if position is not None:
+            if not (
+                replica.is_behind and self._is_throttled(key) and self._throttle.is_exceeded(now.mono_ms)
+            ):
+                return _PartitionFetch(replica, position)
+            due_ms = now.mono_ms + _THROTTLED_MS
+        if due_ms is not None:
+            assert due_ms > now.mono_ms, "a partition that waits is fetched later, not in a busy loop"
+            heappush(self._backing_off, (due_ms, key))
+        return None
+
+    def _topics(self, requested: dict[Key, _PartitionFetch]) -> list[FetchTopic]:
+        topics: dict[bytes, FetchTopic] = {}
+        for (topic_id, partition), (replica, position) in requested.items():
+            topic = topics.setdefault(topic_id, FetchTopic(topic_id=topic_id))
+            topic.partitions.append(
+                FetchPartition(
+                    partition=partition,
+                    current_leader_epoch=replica.epoch,
+                    fetch_offset=position.offset,
+                    last_fetched_epoch=position.last_epoch,
+                    log_start_offset=position.log_start,
+                    partition_max_bytes=self._config.replica_fetch_max_bytes,
+                )
+            )
+        return list(topics.values())
+
+
+def _forgotten(keys: list[Key]) -> list[ForgottenTopic]:
+    topics: dict[bytes, ForgottenTopic] = {}
+    for topic_id, partition in keys:
+        topics.setdefault(topic_id, ForgottenTopic(topic_id=topic_id)).partitions.append(partition)
+    return list(topics.values())
+
+
+def _leader_response(data: PartitionData, offset: int) -> LeaderResponse:
+    diverging = data.diverging_epoch
+    return LeaderResponse(
+        offset=offset,
+        error=ErrorCode(data.error_code),
+        records=data.records or b"",
+        high_watermark=data.high_watermark,
+        log_start=data.log_start_offset,
+        diverging=None
+        if diverging.epoch < 0 and diverging.end_offset < 0
+        else (diverging.epoch, diverging.end_offset),
+    )

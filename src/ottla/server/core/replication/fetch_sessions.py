@@ -1,0 +1,236 @@
+"""Incremental fetch sessions (KIP-227): a client names its partitions once, then only what changes.
+
+The broker keeps the list of partitions, reads only those that may have something to send, and returns
+those that do. The sessions are a bounded cache. A session in use is never evicted for another of the same
+kind, and a follower's session is never evicted for a consumer's.
+"""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.log.read_plan import Slice
+
+INVALID_SESSION = 0
+INITIAL_EPOCH = 0
+FINAL_EPOCH = -1
+UNKNOWN = -1
+_EPOCH_MAX = 2**31 - 1
+_EVICTION_MS = 120_000
+
+
+class Watched(Protocol):
+    """A partition that notifies sessions of changes."""
+
+    def unwatch(self, key: object) -> None: ...
+
+
+@dataclass(slots=True)
+class RequestedPartition:
+    """One partition of a fetch request or session, and what the client was last sent about it."""
+
+    topic: str
+    topic_id: bytes
+    partition: int
+    max_bytes: int
+    fetch_offset: int
+    current_leader_epoch: int
+    log_start_offset: int
+    last_fetched_epoch: int
+    sent_high_watermark: int = UNKNOWN
+    sent_log_start: int = UNKNOWN
+    watched: Watched | None = None
+    """The partition that notifies the session, or None until it is found."""
+
+    @property
+    def key(self) -> "Key":
+        return self.topic, self.topic_id, self.partition
+
+
+Key = tuple[str, bytes, int]
+
+
+@dataclass(slots=True)
+class FetchResult:
+    """The result of a fetch for one partition."""
+
+    requested: RequestedPartition
+    error: ErrorCode = ErrorCode.NONE
+    diverging: tuple[int, int] | None = None
+    """The largest epoch up to the follower's last one, and its end offset: the follower must truncate."""
+    preferred_replica: int | None = None
+    """A follower in the consumer's rack, from which the consumer should read."""
+    high_watermark: int = UNKNOWN
+    last_stable_offset: int = UNKNOWN
+    log_start_offset: int = UNKNOWN
+    slice: Slice | None = None
+    """The records, or None if there are none."""
+    size: int = 0
+    """Bytes of records."""
+    aborted: Sequence[tuple[int, int]] | None = None
+    """Producer id and first offset of each aborted transaction, or None unless the reader asks for them."""
+    is_throttled: bool = False
+    """Whether the records count against the leader's replication throttle."""
+
+    @property
+    def is_urgent(self) -> bool:
+        """Whether the response must not wait for more records."""
+        return bool(self.error) or self.diverging is not None or self.preferred_replica is not None
+
+    @property
+    def is_unsent(self) -> bool:
+        """Whether the client of a session does not know all of this yet."""
+        requested = self.requested
+        return (
+            self.size > 0
+            or self.is_urgent
+            or requested.sent_high_watermark != self.high_watermark
+            or requested.sent_log_start != self.log_start_offset
+        )
+
+
+@dataclass(slots=True, eq=False)
+class FetchSession:
+    """The partitions of one consumer or follower."""
+
+    session_id: int
+    privileged: bool
+    """Whether it belongs to a follower."""
+    uses_topic_ids: bool
+    created_ms: int
+    used_ms: int
+    epoch: int = 1
+    partitions: dict[Key, RequestedPartition] = field(default_factory=dict)
+    due: dict[Key, None] = field(default_factory=dict)
+    """Partitions that may have something to send, the one that has waited longest first."""
+    on_due: Callable[[], None] | None = None
+    """Called when a partition becomes due while a request waits for it."""
+
+    def update(self, changed: Mapping[Key, RequestedPartition], forgotten: Iterable[Key]) -> None:
+        """Apply the changes that a request contains."""
+        for key in forgotten:
+            self._forget(key)
+        for key, new in changed.items():
+            known = self.partitions.setdefault(key, new)
+            known.max_bytes, known.fetch_offset = new.max_bytes, new.fetch_offset
+            known.current_leader_epoch = new.current_leader_epoch
+            known.log_start_offset, known.last_fetched_epoch = new.log_start_offset, new.last_fetched_epoch
+            self.due.setdefault(key)
+        assert len(self.due) <= len(self.partitions), "only partitions of the session are due"
+
+    def due_partitions(self) -> list[RequestedPartition]:
+        """Return the partitions that may have something to send."""
+        return [self.partitions[key] for key in self.due]
+
+    def mark_idle(self, key: Key) -> None:
+        """Do not read the partition again until it changes."""
+        assert key in self.partitions, "only partitions of the session are due"
+        del self.due[key]
+
+    def mark_due(self, key: Key) -> None:
+        """Read the partition with the next request."""
+        assert key in self.partitions, "only partitions of the session are due"
+        self.due.setdefault(key)
+
+    def notify(self, key: Key) -> None:
+        """Read the partition now if a request waits, else with the next request."""
+        assert key in self.partitions, "a partition that left the session is not watched"
+        self.due.setdefault(key)
+        if self.on_due is not None:
+            self.on_due()
+
+    def record_sent(self, results: Iterable[FetchResult]) -> None:
+        """Remember what the next response contains, so that later ones contain only changes."""
+        for result in results:
+            sent = result.requested
+            sent.sent_high_watermark, sent.sent_log_start = result.high_watermark, result.log_start_offset
+            if result.diverging is not None:
+                assert not result.size, "a follower whose log diverges gets no records"
+                # The follower only truncates its log now, and needs the high watermark afterwards.
+                sent.sent_high_watermark = UNKNOWN
+            if result.size and (key := sent.key) in self.due:
+                # A partition with records moves to the end of the queue, so that none starves.
+                del self.due[key]
+                self.due[key] = None
+
+    def close(self) -> None:
+        """Stop watching all partitions."""
+        for key in list(self.partitions):
+            self._forget(key)
+        assert not self.due, "a closed session has nothing to send"
+
+    def _forget(self, key: Key) -> None:
+        self.due.pop(key, None)
+        forgotten = self.partitions.pop(key, None)
+        assert len(self.due) <= len(self.partitions), "only partitions of the session are due"
+        if forgotten is not None and forgotten.watched is not None:
+            forgotten.watched.unwatch(self)
+
+
+class FetchSessions:
+    """All sessions of a broker, at most `slots` (`max.incremental.fetch.session.cache.slots`)."""
+
+    def __init__(self, slots: int) -> None:
+        self._slots = slots
+        self._sessions: dict[int, FetchSession] = {}
+
+    def __len__(self) -> int:
+        return len(self._sessions)
+
+    def find(self, session_id: int, epoch: int, *, uses_topic_ids: bool, now_ms: int) -> FetchSession:
+        """Return the session of an incremental request.
+
+        Raises ApiError if it is unknown or does not match.
+        """
+        session = self._sessions.get(session_id)
+        if session is None:
+            raise ApiError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
+        if session.uses_topic_ids != uses_topic_ids:
+            raise ApiError(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
+        if session.epoch != epoch:
+            raise ApiError(ErrorCode.INVALID_FETCH_SESSION_EPOCH)
+        session.epoch = 1 if epoch == _EPOCH_MAX else epoch + 1
+        assert 0 < session.epoch <= _EPOCH_MAX, "epochs 0 and -1 are reserved to open and close sessions"
+        session.used_ms = now_ms
+        return session
+
+    def close(self, session_id: int) -> None:
+        """Close the session if it exists."""
+        session = self._sessions.pop(session_id, None)
+        if session is not None:
+            assert session.session_id == session_id, "a client closes only the session that it names"
+            session.close()
+
+    def open(
+        self, session_id: int, size: int, *, privileged: bool, uses_topic_ids: bool, now_ms: int
+    ) -> FetchSession | None:
+        """Open a session for `size` partitions.
+
+        Return None if the cache is full or the random id is taken.
+        """
+        if session_id == INVALID_SESSION or session_id in self._sessions:
+            return None
+        if len(self._sessions) >= self._slots and not self._evict(size, privileged, now_ms):
+            return None
+        session = FetchSession(session_id, privileged, uses_topic_ids, now_ms, now_ms)
+        self._sessions[session_id] = session
+        assert len(self._sessions) <= self._slots, "the cache never has more sessions than slots"
+        return session
+
+    def _evict(self, size: int, privileged: bool, now_ms: int) -> bool:
+        """Evict a session by the rules of KIP-227: idle ones first, then unprivileged and smaller ones."""
+        stalest = min(self._sessions.values(), key=lambda session: session.used_ms, default=None)
+        if stalest is None:
+            return False
+        if now_ms - stalest.used_ms > _EVICTION_MS:
+            self.close(stalest.session_id)
+            return True
+        weakest = min(self._sessions.values(), key=lambda s: (s.privileged, len(s.partitions), s.session_id))
+        settled = now_ms - weakest.created_ms > _EVICTION_MS
+        if (privileged and not weakest.privileged) or (
+            privileged == weakest.privileged and size > len(weakest.partitions) and settled
+        ):
+            self.close(weakest.session_id)
+            return True
+        return False

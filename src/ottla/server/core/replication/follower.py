@@ -1,0 +1,244 @@
+"""A follower of one partition in one leader epoch: decides what to fetch and how to apply the response.
+
+Each fetch contains the end offset of the follower's log and the epoch of its last record. If the leader's log
+has another record there, the response contains the end offset of that epoch in the leader's log (KIP-595).
+The follower truncates its log to the last offset that both logs can share, and fetches again from there. It
+never truncates to its high watermark, which would lose records (KIP-101), and two quick changes of the leader
+do no harm (KIP-279).
+
+If the leader has no record at the end of the follower's log, there are two cases. If its log is shorter,
+after an unclean election, the follower truncates to it. If its log starts later, the follower starts again
+from that offset.
+"""
+
+from enum import IntEnum
+from typing import NamedTuple, Protocol, assert_never
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import LeaderEpoch, Offset
+from ottla.protocol.now import Now
+
+NO_EPOCH = -1
+
+
+class CopiedLog(Protocol):
+    """The part of `PartitionLog` that a follower reads."""
+
+    @property
+    def log_start_offset(self) -> Offset: ...
+    @property
+    def log_end_offset(self) -> Offset: ...
+    @property
+    def latest_epoch(self) -> int:
+        """The epoch of the last record, or -1 if unknown."""
+
+    def end_offset_for_epoch(self, epoch: LeaderEpoch) -> tuple[int, int]:
+        """Return the largest known epoch up to `epoch` and its end offset, or (-1, -1) if unknown."""
+
+
+Records = bytes | bytearray | memoryview
+
+
+class Position(NamedTuple):
+    """The offsets and the epoch in a fetch request."""
+
+    offset: int
+    last_epoch: int
+    log_start: int
+
+
+class OffsetSpec(IntEnum):
+    """The special timestamps of ListOffsets."""
+
+    LATEST = -1
+    EARLIEST = -2
+
+
+class LeaderResponse(NamedTuple):
+    """The leader's response to a fetch from `offset`."""
+
+    offset: int
+    error: ErrorCode = ErrorCode.NONE
+    records: Records = b""
+    high_watermark: int = -1
+    log_start: int = -1
+    diverging: tuple[int, int] | None = None
+    """The leader's largest epoch up to the follower's last one, and its end offset."""
+
+
+class Located(NamedTuple):
+    """The response to `Locate`."""
+
+    spec: OffsetSpec
+    offset: int
+    error: ErrorCode = ErrorCode.NONE
+
+
+class AppendFailed(NamedTuple):
+    """The records could not be appended. They are fetched again."""
+
+
+class Append(NamedTuple):
+    """Effect: append these batches unchanged."""
+
+    records: Records
+
+
+class TruncateTo(NamedTuple):
+    """Effect: truncate the log to `offset`."""
+
+    offset: Offset
+
+
+class TruncateFullyAndStartAt(NamedTuple):
+    """Effect: remove all records. The log is then empty and starts at `offset`."""
+
+    offset: Offset
+
+
+class AdvanceLogStart(NamedTuple):
+    """Effect: delete records before `offset`, as the leader did, up to the high watermark at most."""
+
+    offset: Offset
+
+
+class Locate(NamedTuple):
+    """Effect: request the start or end offset of the leader's log."""
+
+    spec: OffsetSpec
+
+
+Event = LeaderResponse | Located | AppendFailed
+Effect = Append | TruncateTo | TruncateFullyAndStartAt | AdvanceLogStart | Locate
+
+
+class FollowerReplica:
+    """The state of the follower. Each leader epoch has its own object. Effects are applied immediately."""
+
+    __slots__ = (
+        "_backoff_ms",
+        "_committed",
+        "_is_locating",
+        "_is_stopped",
+        "_log",
+        "_not_before_ms",
+        "epoch",
+        "leader",
+    )
+
+    def __init__(
+        self, leader: int, epoch: int, log: CopiedLog, *, high_watermark: Offset, backoff_ms: int
+    ) -> None:
+        """Start following `leader`, which is -1 while the partition has no leader.
+
+        Args:
+            leader: the broker to copy from.
+            epoch: its leader epoch.
+            log: the log of the follower, which the effects change.
+            high_watermark: the high watermark that this broker knows.
+            backoff_ms: `replica.fetch.backoff.ms`.
+        """
+        self.leader, self.epoch = leader, LeaderEpoch(epoch)
+        self._log, self._committed, self._backoff_ms = log, high_watermark, backoff_ms
+        self._not_before_ms = 0
+        self._is_locating = False
+        self._is_stopped = False
+
+    @property
+    def high_watermark(self) -> Offset:
+        """The leader's high watermark, limited to the records in this log."""
+        return max(min(self._committed, self._log.log_end_offset), self._log.log_start_offset)
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether this log lacks committed records."""
+        return self._committed > self._log.log_end_offset
+
+    def position(self, now: Now) -> Position | None:
+        """Return what to fetch, or None if the follower must wait."""
+        if self._is_stopped or self._is_locating or now.mono_ms < self._not_before_ms:
+            return None
+        log = self._log
+        return Position(log.log_end_offset, log.latest_epoch, log.log_start_offset)
+
+    def next_deadline(self) -> int | None:
+        """Return the monotonic time after which the partition can be fetched. It may be in the past."""
+        return None if self._is_stopped or self._is_locating else self._not_before_ms
+
+    def stop(self) -> None:
+        """Stop fetching."""
+        self._is_stopped = True
+        assert self.next_deadline() is None, "a stopped follower is never due for a fetch"
+
+    def step(self, event: Event, now: Now) -> list[Effect]:
+        match event:
+            case LeaderResponse():
+                return self._handle_response(event, now)
+            case Located(spec, offset, error):
+                return self._located(spec, offset, error, now)
+            case AppendFailed():
+                return self._back_off(now)
+            case _:
+                assert_never(event)
+
+    def _handle_response(self, response: LeaderResponse, now: Now) -> list[Effect]:
+        if response.offset != self._log.log_end_offset or self._is_locating:
+            return []  # the response to an earlier fetch
+        match response.error:
+            case ErrorCode.NONE:
+                if response.diverging is not None:
+                    return self._truncate_to_common_offset(*response.diverging)
+                return self._append(response)
+            case ErrorCode.OFFSET_OUT_OF_RANGE:
+                return self._locate(OffsetSpec.LATEST)
+            case ErrorCode.FENCED_LEADER_EPOCH:
+                self.stop()  # the metadata will contain the new epoch
+                return []
+            case _:
+                return self._back_off(now)
+
+    def _append(self, response: LeaderResponse) -> list[Effect]:
+        assert response.offset == self._log.log_end_offset, "only a fetch from the log end is appended"
+        self._committed = max(self._committed, Offset(response.high_watermark))
+        effects: list[Effect] = [Append(response.records)] if response.records else []
+        if response.log_start > self._log.log_start_offset:
+            effects.append(AdvanceLogStart(Offset(response.log_start)))
+        return effects
+
+    def _truncate_to_common_offset(self, leader_epoch: int, leader_end: int) -> list[Effect]:
+        """Truncate to the last offset that both logs can share."""
+        epoch, end = self._log.end_offset_for_epoch(LeaderEpoch(leader_epoch))
+        if epoch == leader_epoch:
+            end = min(end, leader_end)
+        elif epoch == NO_EPOCH:
+            end = leader_end
+        return self._truncate(end)
+
+    def _truncate(self, offset: int) -> list[Effect]:
+        cut = min(Offset(offset), self._log.log_end_offset)
+        self._committed = min(self._committed, cut)
+        assert self._committed <= self._log.log_end_offset, "the high watermark is at most the log end"
+        return [TruncateTo(cut)]
+
+    def _locate(self, spec: OffsetSpec) -> list[Effect]:
+        assert not self._is_locating, "the leader is asked for one offset at a time"
+        self._is_locating = True
+        return [Locate(spec)]
+
+    def _located(self, spec: OffsetSpec, offset: int, error: ErrorCode, now: Now) -> list[Effect]:
+        assert self._is_locating, "the leader's offsets are used only if they were requested"
+        self._is_locating = False
+        if error is not ErrorCode.NONE:
+            return self._back_off(now)
+        own_end = self._log.log_end_offset
+        if spec is OffsetSpec.LATEST:
+            return self._truncate(offset) if offset < own_end else self._locate(OffsetSpec.EARLIEST)
+        if offset <= own_end:
+            return []
+        self._committed = Offset(offset)
+        return [TruncateFullyAndStartAt(self._committed)]
+
+    def _back_off(self, now: Now) -> list[Effect]:
+        assert not self._is_locating, "a follower backs off only after its request has ended"
+        self._not_before_ms = now.mono_ms + self._backoff_ms
+        return []

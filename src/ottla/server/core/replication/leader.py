@@ -1,0 +1,353 @@
+"""The leader of one partition in one leader epoch: decides which records are committed and proposes the ISR.
+
+**The high watermark** is the smallest log end offset in the *maximal* ISR. This contains the committed ISR
+and the followers that the leader has proposed to add, because the controller may have added them already
+(KIP-497). A follower that the leader has proposed to remove stays in it until the controller agrees. A
+follower that is about to join counts as well. The high watermark never decreases, and does not advance while
+fewer than `min.insync.replicas` are in sync (KIP-966).
+
+**The ISR** gains followers that have reached the high watermark and the first offset of this epoch. It loses
+followers that were not caught up for `replica.lag.time.max.ms`. The leader proposes one change at a time. If
+the result of a proposal is unknown, the proposal counts until the metadata shows the result.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from typing import NamedTuple, assert_never
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import BrokerId, LeaderEpoch, Offset
+from ottla.protocol.now import Now
+from ottla.server.core.metadata.brokers import BrokersImage
+from ottla.server.core.metadata.partitions import PartitionRegistration
+from ottla.server.core.replication.ack_waiters import Committed, Ticked
+from ottla.server.core.replication.follower_state import NEVER_MS, UNKNOWN, FollowerState
+
+_ANY_EPOCH = -1
+_NOT_APPLIED = frozenset({ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED})
+_OVERTAKEN = frozenset(
+    {
+        ErrorCode.UNKNOWN_TOPIC_ID,
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode.FENCED_LEADER_EPOCH,
+        ErrorCode.INVALID_UPDATE_VERSION,
+        ErrorCode.INVALID_REQUEST,
+        ErrorCode.NEW_LEADER_ELECTED,
+    }
+)
+"""The partition has changed. The metadata will contain its new state."""
+
+
+class Fetched(NamedTuple):
+    """A follower fetches from `offset`. It may follow, and its log does not diverge from the leader's."""
+
+    follower: int
+    broker_epoch: int
+    offset: int
+    log_start: int
+
+
+class StateChanged(NamedTuple):
+    """The metadata contains a new state of the partition in the same leader epoch."""
+
+    state: PartitionRegistration
+
+
+class ProposeIsr(NamedTuple):
+    """Effect: propose this ISR to the controller (AlterPartition).
+
+    `members` are broker ids with their epochs.
+    """
+
+    members: tuple[tuple[int, int], ...]
+    partition_epoch: int
+
+    @property
+    def isr(self) -> frozenset[int]:
+        return frozenset(broker for broker, _ in self.members)
+
+
+class IsrResponse(NamedTuple):
+    """The controller's response to `proposal`. The epochs and `isr` are only valid without an error."""
+
+    proposal: ProposeIsr
+    error: ErrorCode
+    leader_epoch: int = UNKNOWN
+    partition_epoch: int = UNKNOWN
+    isr: Iterable[int] = ()
+
+
+class LowWatermarkMoved(NamedTuple):
+    """Effect: the smallest log start offset of the replicas may have changed."""
+
+
+Event = Fetched | StateChanged | IsrResponse | Ticked
+Effect = Committed | ProposeIsr | LowWatermarkMoved
+
+
+class LeaderReplica:
+    """The state of the leader. Each leader epoch has its own object."""
+
+    __slots__ = (
+        "_brokers",
+        "_check_ms",
+        "_followers",
+        "_lag_max_ms",
+        "_last_fetch_ms",
+        "_min_insync",
+        "_proposal",
+        "broker",
+        "epoch",
+        "epoch_start",
+        "high_watermark",
+        "isr",
+        "log_end",
+        "min_isr",
+        "partition_epoch",
+    )
+
+    def __init__(
+        self,
+        broker: BrokerId,
+        state: PartitionRegistration,
+        *,
+        high_watermark: Offset,
+        log_end: Offset,
+        min_insync_replicas: int,
+        lag_max_ms: int,
+        brokers: Callable[[], BrokersImage],
+        last_fetch_ms: Mapping[int, int],
+        now: Now,
+    ) -> None:
+        """Start leading with the log as it is.
+
+        Args:
+            broker: this broker.
+            state: the state of the partition in the metadata.
+            high_watermark: the high watermark that this broker knows.
+            log_end: the end offset of its log.
+            min_insync_replicas: `min.insync.replicas`.
+            lag_max_ms: `replica.lag.time.max.ms`.
+            brokers: returns the brokers in the current metadata.
+            last_fetch_ms: monotonic time of each broker's last fetch, of any partition.
+            now: the time.
+        """
+        self.broker, self.epoch = broker, LeaderEpoch(state.leader_epoch)
+        self.isr, self.partition_epoch = frozenset(state.isr), state.partition_epoch
+        self.high_watermark, self.log_end, self.epoch_start = high_watermark, log_end, log_end
+        self._lag_max_ms, self._brokers, self._last_fetch_ms = lag_max_ms, brokers, last_fetch_ms
+        self._proposal: ProposeIsr | None = None
+        self._check_ms = now.mono_ms + lag_max_ms // 2
+        self._followers = {
+            each: FollowerState(each, now.mono_ms if each in self.isr else NEVER_MS)
+            for each in state.replicas
+            if each != broker
+        }
+        self.set_min_insync_replicas(min_insync_replicas)
+
+    def set_min_insync_replicas(self, min_insync_replicas: int) -> None:
+        """Set `min.insync.replicas`. The leader never requires more than there are replicas."""
+        assert min_insync_replicas >= 1, "the leader itself is in sync"
+        self._min_insync = min_insync_replicas
+        self.min_isr = min(min_insync_replicas, len(self._followers) + 1)
+
+    @property
+    def has_enough_in_sync_replicas(self) -> bool:
+        """Whether records with acks=all can be appended."""
+        return len(self.isr) >= self.min_isr
+
+    @property
+    def has_reached_epoch_start(self) -> bool:
+        """Whether the high watermark has reached the first offset of this leader epoch.
+
+        Before that, this leader may not know all committed records. It does after the ISR has fetched.
+        """
+        return self.high_watermark >= self.epoch_start
+
+    def has_in_sync(self, follower: int) -> bool:
+        """Return whether the follower is in the ISR and no change of the ISR is proposed."""
+        return follower in self.isr and self._proposal is None
+
+    def appended(self, log_end: Offset, now: Now) -> bool:
+        """Record that the leader's log ends at `log_end`. Return whether the high watermark advanced.
+
+        Called for every produce request.
+        """
+        assert log_end >= self.log_end, "a leader never truncates"
+        if self._followers:
+            for follower in self._followers.values():
+                follower.before_append(self.log_end, self._last_fetch_ms.get(follower.broker_id, NEVER_MS))
+            self.log_end = log_end
+            return self._advance(now.mono_ms)
+        self.log_end = log_end
+        has_advanced = log_end > self.high_watermark
+        if has_advanced:
+            self.high_watermark = log_end
+        return has_advanced
+
+    def follower_error(self, follower: int, broker_epoch: int, leader_epoch: int) -> ErrorCode:
+        """Return the error for a broker that is not a replica, or whose incarnation has ended.
+
+        If the request contains the `leader_epoch`, the broker may know a newer assignment, so the error is
+        retriable.
+        """
+        if follower not in self._followers:
+            has_epoch = leader_epoch != _ANY_EPOCH
+            return ErrorCode.UNKNOWN_LEADER_EPOCH if has_epoch else ErrorCode.NOT_LEADER_OR_FOLLOWER
+        known = self._brokers().get(follower)
+        if broker_epoch != _ANY_EPOCH and known and not known.fenced and known.epoch > broker_epoch:
+            return ErrorCode.NOT_LEADER_OR_FOLLOWER
+        return ErrorCode.NONE
+
+    def step(self, event: Event, now: Now) -> list[Effect]:
+        match event:
+            case Fetched(broker, broker_epoch, offset, log_start):
+                follower = self._followers[broker]
+                moved = [LowWatermarkMoved()] if log_start != follower.log_start_offset else []
+                follower.record_fetch(offset, log_start, broker_epoch, self.log_end, now.mono_ms)
+                return [*self._add(follower), *self._commit(now), *moved]
+            case StateChanged(state):
+                return self._apply_state(state, now)
+            case IsrResponse():
+                return self._handle_response(event, now)
+            case Ticked():
+                return [*self._remove_lagging(now.mono_ms), *self._commit(now)]
+            case _:
+                assert_never(event)
+
+    def next_deadline(self) -> int | None:
+        """Return the monotonic time of the next check for lagging followers, or None without followers."""
+        return self._check_ms if self._followers else None
+
+    def preferred_read_replica(self, rack: str, offset: int) -> int | None:
+        """Return the follower in `rack` that has the most records after `offset` (KIP-392).
+
+        Return None if the leader is in the rack too, or no follower is.
+        """
+        brokers = self._brokers()
+
+        def is_in_rack(broker: int) -> bool:
+            known = brokers.get(broker)
+            return known is not None and not known.fenced and known.rack == rack
+
+        if is_in_rack(self.broker):
+            return None
+        candidates = [
+            each
+            for each in self._followers.values()
+            if each.broker_id in self.isr
+            and each.log_start_offset <= offset <= each.log_end_offset
+            and is_in_rack(each.broker_id)
+        ]
+        best = max(
+            candidates,
+            key=lambda each: (each.log_end_offset, each.last_caught_up_ms, each.broker_id),
+            default=None,
+        )
+        return None if best is None else best.broker_id
+
+    def low_watermark(self, log_start: Offset) -> int:
+        """Return the smallest log start offset of the leader, `log_start`, and its live followers."""
+        brokers = self._brokers()
+        starts = [
+            each.log_start_offset
+            for each in self._followers.values()
+            if (known := brokers.get(each.broker_id)) is not None and not known.fenced
+        ]
+        return min([log_start, *starts])
+
+    # The high watermark
+
+    def _commit(self, now: Now) -> list[Committed]:
+        return [Committed(self.high_watermark)] if self._advance(now.mono_ms) else []
+
+    def _advance(self, now_ms: int) -> bool:
+        assert self.high_watermark <= self.log_end, "only records of the log are committed"
+        if len(self.isr) < self.min_isr:
+            return False
+        lowest: int = self.log_end
+        for follower in self._followers.values():
+            if follower.log_end_offset < lowest and self._is_in_maximal_isr(follower, now_ms):
+                lowest = follower.log_end_offset
+        if lowest <= self.high_watermark:
+            return False
+        self.high_watermark = Offset(lowest)
+        return True
+
+    def _is_in_maximal_isr(self, follower: FollowerState, now_ms: int) -> bool:
+        """Return whether the follower is in the maximal ISR, or is about to join it."""
+        if follower.broker_id in self.isr or (self._proposal and follower.broker_id in self._proposal.isr):
+            return True
+        return follower.is_in_sync(self.log_end, now_ms, self._lag_max_ms) and self._is_eligible(follower)
+
+    # The ISR
+
+    def _add(self, follower: FollowerState) -> list[ProposeIsr]:
+        """Propose to add the follower if it is in sync but not in the ISR."""
+        if (
+            follower.broker_id in self.isr
+            or self._proposal is not None
+            or follower.log_end_offset < max(self.high_watermark, self.epoch_start)
+            or not self._is_eligible(follower)
+        ):
+            return []
+        return self._propose(self.isr | {follower.broker_id})
+
+    def _remove_lagging(self, now_ms: int) -> list[ProposeIsr]:
+        self._check_ms = now_ms + self._lag_max_ms // 2
+        lagging = {
+            each.broker_id
+            for each in self._followers.values()
+            if each.broker_id in self.isr and not each.is_in_sync(self.log_end, now_ms, self._lag_max_ms)
+        }
+        assert self.broker not in lagging, "a leader never removes itself from the ISR"
+        return self._propose(self.isr - lagging) if lagging and self._proposal is None else []
+
+    def _is_eligible(self, follower: FollowerState) -> bool:
+        """Return whether the controller accepts the follower: it is active and has not restarted."""
+        known = self._brokers().get(follower.broker_id)
+        return known is not None and known.active and follower.broker_epoch in (_ANY_EPOCH, known.epoch)
+
+    def _propose(self, isr: frozenset[int]) -> list[ProposeIsr]:
+        assert self._proposal is None, "the controller decides one change of the ISR at a time"
+        assert self.broker in isr, "the leader is always in sync"
+        members = tuple((each, self._epoch_of(each)) for each in sorted(isr))
+        self._proposal = ProposeIsr(members, self.partition_epoch)
+        return [self._proposal]
+
+    def _epoch_of(self, member: int) -> int:
+        """Return the epoch of the broker that is in sync, or -1 if it has not fetched from this leader."""
+        if member == self.broker:
+            known = self._brokers().get(member)
+            return _ANY_EPOCH if known is None else known.epoch
+        epoch = self._followers[member].broker_epoch
+        return _ANY_EPOCH if epoch is None else epoch
+
+    def _handle_response(self, response: IsrResponse, now: Now) -> list[Effect]:
+        if response.proposal != self._proposal or response.error in _OVERTAKEN:
+            return []
+        if response.error in _NOT_APPLIED:
+            self._proposal = None
+            return []
+        if response.error is not ErrorCode.NONE:
+            return [response.proposal]  # it is unknown whether the controller applied it
+        if response.leader_epoch != self.epoch:
+            return []
+        self._proposal = None
+        assert response.partition_epoch >= self.partition_epoch, "an older ISR never replaces a newer one"
+        self.isr, self.partition_epoch = frozenset(response.isr), response.partition_epoch
+        return [*self._commit(now)]
+
+    def _apply_state(self, state: PartitionRegistration, now: Now) -> list[Effect]:
+        """Apply a state from the metadata if it is newer than the last response of the controller."""
+        assert state.leader_epoch == self.epoch, "each leader epoch has its own leader"
+        if state.partition_epoch <= self.partition_epoch:
+            return []
+        self.isr, self.partition_epoch = frozenset(state.isr), state.partition_epoch
+        self._proposal = None
+        self._followers = {
+            each: self._followers.get(each) or FollowerState(each, NEVER_MS)
+            for each in state.replicas
+            if each != self.broker
+        }
+        self.set_min_insync_replicas(self._min_insync)
+        return [*self._commit(now), LowWatermarkMoved()]

@@ -1,0 +1,69 @@
+"""Replication throttles (KIP-73): limit the bytes per second of replicas that catch up.
+
+A throttle applies only to replicas that the topic's configuration names, and never to replicas in sync. The
+rate is measured over the last windows, like Kafka's `SimpleRate`.
+"""
+
+from collections import deque
+from typing import Final, NamedTuple
+
+from ottla.server.core.replication.config import ReplicationConfig
+
+UNLIMITED: Final = 2**63 - 1
+EVERY_REPLICA: Final = "*"
+
+
+class Throttle:
+    """The throttle for one direction, leader or follower."""
+
+    def __init__(self, windows: int, window_ms: int) -> None:
+        self.bytes_per_s = UNLIMITED
+        self._windows, self._window_ms = windows, window_ms
+        self._samples: deque[tuple[int, int]] = deque()
+        """The monotonic start time and the bytes of each window."""
+
+    def record(self, size: int, now_ms: int) -> None:
+        """Count bytes that were transferred for throttled replicas."""
+        assert size >= 0, "bytes that were transferred count once"
+        if self._samples and now_ms - self._samples[-1][0] < self._window_ms:
+            since_ms, before = self._samples.pop()
+            self._samples.append((since_ms, before + size))
+        else:
+            self._samples.append((now_ms, size))
+
+    def is_exceeded(self, now_ms: int) -> bool:
+        """Return whether the rate is above the limit."""
+        if self.bytes_per_s == UNLIMITED:
+            return False
+        while self._samples and now_ms - self._samples[0][0] >= self._windows * self._window_ms:
+            self._samples.popleft()
+        if not self._samples:
+            return False
+        assert now_ms >= self._samples[-1][0], "samples have monotonic times"
+        measured_ms = max(now_ms - self._samples[0][0], self._window_ms)
+        return sum(size for _, size in self._samples) * 1000 > self.bytes_per_s * measured_ms
+
+
+class Throttles(NamedTuple):
+    """The throttles of one broker."""
+
+    leader: Throttle
+    follower: Throttle
+    directories: Throttle
+    """For moves between the log directories of the broker."""
+
+
+def is_throttled(replicas: frozenset[str], partition: int, broker: int) -> bool:
+    """Return whether `replicas`, a set of `partition:broker`, contains this one."""
+    return bool(replicas) and (EVERY_REPLICA in replicas or f"{partition}:{broker}" in replicas)
+
+
+def throttles(config: ReplicationConfig) -> Throttles:
+    """Return the throttles of a broker without limits."""
+    windows = config.replication_quota_window_num
+    window_ms = 1000 * config.replication_quota_window_size_seconds
+    between_directories = Throttle(
+        config.alter_log_dirs_replication_quota_window_num,
+        1000 * config.alter_log_dirs_replication_quota_window_size_seconds,
+    )
+    return Throttles(Throttle(windows, window_ms), Throttle(windows, window_ms), between_directories)

@@ -1,0 +1,91 @@
+"""Validates the access tokens of an identity provider: JSON Web Tokens (RFC 7519, KIP-768)."""
+
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple
+
+import jwt
+
+from ottla.server.core.security.sasl.mechanism import Identity
+from ottla.server.core.security.sasl.oauth_bearer import InvalidToken
+
+_ALGORITHMS: Final = [
+    "RS256",
+    "RS384",
+    "RS512",
+    "PS256",
+    "PS384",
+    "PS512",
+    "ES256",
+    "ES384",
+    "ES512",
+    "EdDSA",
+]
+"""Signatures with private keys. Others could be made with the public key of the provider."""
+
+
+class TokenRules(NamedTuple):
+    """Which tokens are accepted, by the last part of Kafka's keys `sasl.oauthbearer.*`."""
+
+    expected_issuer: str | None
+    """None accepts any issuer."""
+    expected_audience: tuple[str, ...]
+    """A token must name one of them. Empty accepts any."""
+    sub_claim_name: str = "sub"
+    """The claim that names the user."""
+    clock_skew_seconds: int = 30
+
+
+class AccessTokens:
+    """Validates access tokens (`BrokerJwtValidator`)."""
+
+    def __init__(
+        self, rules: TokenRules, find_key: Callable[[str | None], Any], wall_ms: Callable[[], int]
+    ) -> None:
+        """`find_key` returns the provider's public key with an id, or None. `wall_ms` returns the time."""
+        self._rules, self._find_key, self._wall_ms = rules, find_key, wall_ms
+
+    def validate(self, token: str) -> Identity:
+        """Return the user of a token. Raises InvalidToken."""
+        rules = self._rules
+        try:
+            key_id = jwt.get_unverified_header(token).get("kid")
+            key = self._find_key(key_id)
+            if key is None:
+                raise InvalidToken(f"The identity provider has no key {key_id!r}")
+            claims = jwt.decode(
+                token,
+                key,
+                algorithms=_ALGORITHMS,
+                issuer=rules.expected_issuer,
+                audience=rules.expected_audience or None,
+                options={
+                    "require": ["exp", "iat"],
+                    "verify_aud": bool(rules.expected_audience),
+                    "verify_iss": rules.expected_issuer is not None,
+                    "verify_sub": False,
+                    # The library reads the clock itself.
+                    "verify_exp": False,
+                    "verify_iat": False,
+                    "verify_nbf": False,
+                },
+            )
+        except (jwt.PyJWTError, ValueError, TypeError) as error:
+            raise InvalidToken(f"{type(error).__name__}: {error}") from None
+        return self._identity(claims)
+
+    def _identity(self, claims: dict[str, Any]) -> Identity:
+        user, expires_s, valid_from_s = (
+            claims.get(self._rules.sub_claim_name),
+            claims["exp"],
+            claims.get("nbf", 0),
+        )
+        if not isinstance(user, str) or not user.strip():
+            raise InvalidToken(f"{self._rules.sub_claim_name} names no user")
+        if not isinstance(expires_s, int | float) or not isinstance(valid_from_s, int | float):
+            raise InvalidToken("exp or nbf is not a time")
+        now_s, skew_s = self._wall_ms() / 1000, self._rules.clock_skew_seconds
+        if now_s - skew_s >= expires_s:
+            raise InvalidToken("The token has expired")
+        if now_s + skew_s < valid_from_s:
+            raise InvalidToken("The token is not valid yet")
+        return Identity(user.strip(), expires_ms=int(expires_s * 1000))

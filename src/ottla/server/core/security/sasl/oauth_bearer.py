@@ -1,0 +1,49 @@
+"""OAUTHBEARER: the client sends an access token (RFC 7628, KIP-255)."""
+
+import re
+from collections.abc import Callable
+
+from ottla.server.core.security.sasl.mechanism import SASL_NAME, Identity, LoginFailed
+
+_PAIR = "[A-Za-z]+=[\x21-\x7e \t\r\n]+\x01"
+_MESSAGE = re.compile(rf"n,(?:a=(?P<authorization_id>{SASL_NAME}))?,\x01(?P<pairs>(?:{_PAIR})*)\x01")
+_AUTH = re.compile(r"auth=(?i:bearer) +(?P<token>[-_~+/.a-zA-Z0-9]+=*)")
+_ACKNOWLEDGEMENT = b"\x01"
+_REFUSAL = '{"status":"invalid_token"}'
+
+
+class InvalidToken(Exception):
+    """An access token is not accepted. The text is for the log of this node."""
+
+
+class OauthBearerServer:
+    """Checks the access token of a client (`OAuthBearerSaslServer`)."""
+
+    def __init__(self, validate: Callable[[str], Identity]) -> None:
+        """`validate` returns the user of a token. Raises InvalidToken."""
+        self._validate = validate
+        self._refusal: InvalidToken | None = None
+        self.identity: Identity | None = None
+        self.claimed_user: str | None = None
+
+    def respond(self, message: bytes) -> bytes:
+        if self._refusal is not None and message == _ACKNOWLEDGEMENT:
+            raise LoginFailed(_REFUSAL, detail=str(self._refusal))
+        found = _MESSAGE.fullmatch(message.decode(errors="replace"))
+        auth = [pair for pair in found["pairs"].split("\x01") if pair.startswith("auth=")] if found else []
+        token = _AUTH.fullmatch(auth[0]) if len(auth) == 1 else None
+        if found is None or token is None:
+            raise LoginFailed
+        try:
+            identity = self._validate(token["token"])
+        except InvalidToken as refusal:
+            self._refusal = refusal
+            return _REFUSAL.encode()
+        authorization_id = found["authorization_id"] or ""
+        if authorization_id not in ("", identity.user):
+            raise LoginFailed(
+                f"Authentication failed: Client requested an authorization id ({authorization_id}) that is "
+                f"different from the token's principal name ({identity.user})"
+            )
+        self.identity = identity
+        return b""

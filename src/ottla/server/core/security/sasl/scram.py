@@ -1,0 +1,91 @@
+"""SCRAM: the client proves that it knows the password, without sending it (RFC 5802, RFC 7677)."""
+
+import hmac
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ottla.protocol.scram import SCRAM_HASHES
+from ottla.server.core.metadata.scram import ScramCredential
+from ottla.server.core.security.sasl.mechanism import SASL_NAME, Identity, LoginFailed
+
+_VALUE = r"[\x01-\x2b\x2d-\x7f]+"
+_PRINTABLE = r"[\x21-\x2b\x2d-\x7e]+"
+_BASE64 = r"(?:[a-zA-Z0-9/+]{4})*(?:[a-zA-Z0-9/+]{3}=|[a-zA-Z0-9/+]{2}==)?"
+_EXTENSIONS = rf"(?:,[A-Za-z]+={_VALUE})*"
+_FIRST = re.compile(
+    rf"n,(?:a=(?P<authorization_id>{SASL_NAME}))?,"
+    rf"(?P<bare>(?:m={_VALUE},)?n=(?P<user>{SASL_NAME}),r=(?P<nonce>{_PRINTABLE})(?P<extensions>{_EXTENSIONS}))"
+)
+_FINAL = re.compile(
+    rf"(?P<unproved>c={_BASE64},r=(?P<nonce>{_PRINTABLE}){_EXTENSIONS}),p=(?P<proof>{_BASE64})"
+)
+
+
+class ScramUser(NamedTuple):
+    """A user, and the data that verifies its password."""
+
+    credential: ScramCredential
+    identity: Identity
+
+
+class _Exchange(NamedTuple):
+    """The first messages of both sides."""
+
+    user: ScramUser
+    client_first: re.Match[str]
+    server_first: str
+    nonce: str
+
+
+class ScramServer:
+    """Verifies a password with the stored credential (`ScramSaslServer`)."""
+
+    def __init__(self, mechanism: str, find: Callable[[str, bool], ScramUser], nonce: str) -> None:
+        """Create the server for one login.
+
+        `find` returns the credential for a user name or, if its second argument is true, for the id of a
+        delegation token. For unknown ones it returns an invented credential, so that an attacker can't find
+        out which users exist. `nonce` is a random text without commas.
+        """
+        self._hash, self._find, self._nonce = SCRAM_HASHES[mechanism], find, nonce
+        self._exchange: _Exchange | None = None
+        self.identity: Identity | None = None
+        self.claimed_user: str | None = None
+
+    def respond(self, message: bytes) -> bytes:
+        text = message.decode(errors="replace")
+        return (self._challenge(text) if self._exchange is None else self._verify(text)).encode()
+
+    def _challenge(self, message: str) -> str:
+        first = _FIRST.fullmatch(message)
+        if first is None:
+            raise LoginFailed
+        name = self.claimed_user = first["user"].replace("=2C", ",").replace("=3D", "=")
+        is_by_token = ",tokenauth=true" in first["extensions"].lower()
+        user = self._find(name, is_by_token)
+        if (first["authorization_id"] or first["user"]) != first["user"]:
+            raise LoginFailed(
+                "Authentication failed: Client requested an authorization id that is different from username"
+            )
+        salt, nonce = b64encode(user.credential.salt).decode(), first["nonce"] + self._nonce
+        response = f"r={nonce},s={salt},i={user.credential.iterations}"
+        self._exchange = _Exchange(user, first, response, nonce)
+        return response
+
+    def _verify(self, message: str) -> str:
+        assert self._exchange is not None, "the challenge comes first"
+        final, (user, first, server_first, nonce) = _FINAL.fullmatch(message), self._exchange
+        if final is None or final["nonce"] != nonce:
+            raise LoginFailed
+        credential = user.credential
+        signed = f"{first['bare']},{server_first},{final['unproved']}".encode()
+        proof, signature = b64decode(final["proof"]), self._hash.hmac(credential.stored_key, signed)
+        if len(proof) != len(signature):
+            raise LoginFailed
+        client_key = bytes(byte ^ mask for byte, mask in zip(proof, signature, strict=True))
+        if not hmac.compare_digest(self._hash.stored_key(client_key), credential.stored_key):
+            raise LoginFailed
+        self.identity = user.identity
+        return f"v={b64encode(self._hash.hmac(credential.server_key, signed)).decode()}"

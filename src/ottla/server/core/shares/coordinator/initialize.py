@@ -1,0 +1,43 @@
+"""InitializeShareGroupState: a group starts to read a partition, or an administrator moves its offset."""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.initialize_share_group_state_request import PartitionData
+from ottla.protocol.wire.messages.initialize_share_group_state_response import PartitionResult
+from ottla.server.core.shares.coordinator.context import SharesContext, check_not_negative
+from ottla.server.core.shares.coordinator.state import UNKNOWN, StoredState
+from ottla.server.core.shares.partition_key import SharePartitionKey
+
+
+class InitializeState(NamedTuple):
+    """Forget the state of all records, and start at the given offset."""
+
+    key: SharePartitionKey
+    data: PartitionData
+
+    def decide(self, context: SharesContext) -> PartitionResult:
+        key, (state_epoch, start_offset) = self.key, (self.data.state_epoch, self.data.start_offset)
+        check_not_negative(partition_id=key.partition, state_epoch=state_epoch)
+        before = context.state.partitions.get(key)
+        if before is not None and before.state_epoch > state_epoch:
+            raise ApiError(ErrorCode.FENCED_STATE_EPOCH)
+        context.check_exists(key)
+        now_ms = context.now.wall_ms
+        context.write_snapshot(
+            key,
+            StoredState(
+                snapshot_epoch=0 if before is None else before.snapshot_epoch + 1,
+                state_epoch=state_epoch,
+                leader_epoch=0,
+                start_offset=start_offset,
+                delivery_complete_count=UNKNOWN if start_offset == UNKNOWN else 0,
+                batches=(),
+                created_ms=now_ms,
+                written_ms=now_ms,
+            ),
+        )
+        return PartitionResult(partition=key.partition)
+
+    def refused(self, error: ApiError) -> PartitionResult:
+        return PartitionResult(partition=self.key.partition, error_code=error.code, error_message=str(error))

@@ -1,0 +1,89 @@
+"""The share coordinator as a replicated state machine. Each command is in the file of its subject."""
+
+from collections.abc import Sequence
+from functools import reduce
+from typing import Any, NamedTuple
+
+from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, Ticket
+from ottla.protocol.now import Now
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
+from ottla.server.core.shares.coordinator.context import SharesContext
+from ottla.server.core.shares.coordinator.records import ShareRecord, decode_record, encode_record
+from ottla.server.core.shares.coordinator.state import ShareState, apply
+from ottla.server.core.shares.coordinator.upkeep import Prune, SnapshotColdPartitions
+from ottla.server.core.state_machine.decision import NO_TICKET, Command, Event
+
+
+class ShareMachine(NamedTuple):
+    """The state in one partition of `__share_group_state`."""
+
+    config: ShareCoordinatorConfig
+    image: MetadataImage
+    """The cluster metadata that decisions may use."""
+
+    # Loading
+
+    def initial_state(self, offset: int) -> ShareState:
+        """Return the state before the first record, which is at `offset` or later."""
+        return ShareState(next_offset=offset)
+
+    def replay(
+        self, state: ShareState, key: bytes, value: bytes | None, offset: int, producer_id: int
+    ) -> ShareState:
+        """Apply a record of the log."""
+        del producer_id
+        return apply(state, decode_record(key, value), offset)
+
+    def replay_marker(
+        self, state: ShareState, producer_id: int, offset: int, *, is_committed: bool
+    ) -> ShareState:
+        """Ignore markers: no producer writes to this topic in a transaction."""
+        del producer_id, is_committed
+        return self.skip_to(state, offset + 1)
+
+    def skip_to(self, state: ShareState, offset: int) -> ShareState:
+        """Continue at `offset`, because there are no records before it."""
+        return state._replace(next_offset=max(offset, state.next_offset))
+
+    def start(self, state: ShareState, now: Now) -> SharesContext:
+        """Start the regular upkeep after loading."""
+        context = SharesContext(state, NO_TICKET, now, self.image, self.config)
+        context.set_timer(Prune, self.config.state_topic_prune_interval_ms, Prune())
+        interval_ms = self.config.cold_partition_snapshot_interval_ms
+        context.set_timer(SnapshotColdPartitions, interval_ms, SnapshotColdPartitions())
+        return context
+
+    # Running
+
+    def decide(
+        self,
+        state: ShareState,
+        soft: None,
+        command: Command[SharesContext, Any] | Event[SharesContext],
+        ticket: Ticket,
+        now: Now,
+    ) -> SharesContext:
+        """Run `command`, and return the context with its results."""
+        del soft
+        context = SharesContext(state, ticket, now, self.image, self.config)
+        context.run(command)
+        return context
+
+    def apply_all(self, state: ShareState, records: Sequence[ShareRecord]) -> ShareState:
+        return reduce(apply, records, state)
+
+    def forget(self, soft: None, tickets: frozenset[Ticket]) -> None:
+        """No command waits for a later decision."""
+
+    def encode(self, record: ShareRecord) -> tuple[bytes, bytes | None]:
+        return encode_record(record)
+
+    def producer_of(self, record: ShareRecord) -> ProducerIdAndEpoch:
+        """Return no producer: the coordinator writes all records itself."""
+        del record
+        return NO_PRODUCER
+
+    def is_larger(self, record: ShareRecord, size_max: int) -> bool:
+        """Return whether a record may not fit into a batch."""
+        return len(encode_record(record)[1] or b"") > size_max

@@ -1,0 +1,90 @@
+"""States of consecutive records, as runs with the same state.
+
+The cost of a change depends on the number of runs, not of records.
+"""
+
+from bisect import bisect_right
+from collections.abc import Callable, Iterable
+from typing import Final, NamedTuple
+
+from ottla.server.core.shares.record_state import FINAL_STATES, RecordState
+
+NO_WRITE: Final = 0
+_NO_MEMBER: Final = ""
+
+
+class Run(NamedTuple):
+    """Records that follow each other and have the same state."""
+
+    first: int
+    last: int
+    state: RecordState
+    delivery_count: int
+    member_id: str = _NO_MEMBER
+    """The member that has acquired the records."""
+    lock_until_ms: int = 0
+    write_id: int = NO_WRITE
+    """The write that must be finished before `state` takes effect, or the copy to the dead-letter queue."""
+    reason: str = ""
+    """Why the records are in the state ARCHIVING, or an empty text if another leader has archived them."""
+
+    @property
+    def is_available(self) -> bool:
+        return self.state is RecordState.AVAILABLE and not self.write_id
+
+    @property
+    def is_locked(self) -> bool:
+        """Whether a member has the records, and has not acknowledged them."""
+        return self.state is RecordState.ACQUIRED
+
+    @property
+    def is_finished(self) -> bool:
+        return self.state in FINAL_STATES and not self.write_id
+
+
+class Runs(list[Run]):
+    """Runs of consecutive records, in the order of offsets. Neighbours have different states."""
+
+    def overlapping(self, first: int, last: int) -> list[Run]:
+        """Return the runs that have records from `first` to `last`."""
+        return self[self._position(first) : bisect_right(self, last, key=_first_offset)]
+
+    def change(self, first: int, last: int, change: Callable[[Run], Run]) -> None:
+        """Change the records from `first` to `last`, if there are any."""
+        if first > last:
+            return
+        low, high = self._position(first), bisect_right(self, last, key=_first_offset)
+        changed: list[Run] = []
+        for run in self[low:high]:
+            inside = run._replace(first=max(run.first, first), last=min(run.last, last))
+            if run.first < first:
+                changed.append(run._replace(last=min(run.last, first - 1)))
+            if inside.first <= inside.last:
+                changed.append(change(inside))
+            if run.last > last:
+                changed.append(run._replace(first=last + 1))
+        # Neighbours may have the same state now.
+        left, right = self[max(0, low - 1) : low], self[high : high + 1]
+        self[low - len(left) : high + len(right)] = _joined([*left, *changed, *right])
+
+    def change_all(self, change: Callable[[Run], Run]) -> None:
+        self[:] = _joined([change(run) for run in self])
+
+    def _position(self, offset: int) -> int:
+        """Return the position of the run that contains `offset`, or of the last one before it."""
+        return max(0, bisect_right(self, offset, key=_first_offset) - 1)
+
+
+def _first_offset(run: Run) -> int:
+    return run.first
+
+
+def _joined(runs: Iterable[Run]) -> list[Run]:
+    """Join neighbours with the same state."""
+    joined: list[Run] = []
+    for run in runs:
+        if joined and joined[-1][2:] == run[2:]:
+            joined[-1] = joined[-1]._replace(last=run.last)
+        else:
+            joined.append(run)
+    return joined

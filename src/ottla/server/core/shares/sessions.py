@@ -1,0 +1,65 @@
+"""Sessions of share consumers with this broker: the partitions that a member reads (KIP-932)."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Final
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.partition_key import SharePartitionKey
+
+INITIAL_EPOCH: Final = 0
+FINAL_EPOCH: Final = -1
+_EPOCH_MAX: Final = 2**31 - 1
+
+
+@dataclass(slots=True, eq=False)
+class ShareSession:
+    """The session of one member."""
+
+    group_id: str
+    member_id: str
+    partitions: dict[SharePartitionKey, None]
+    """An ordered set."""
+    epoch: int = 1
+    """The epoch of the next request."""
+
+
+class ShareSessions:
+    """All sessions of a broker."""
+
+    def __init__(self, count_max: int) -> None:
+        """`count_max`: `group.share.max.share.sessions`."""
+        self._count_max = count_max
+        self._sessions: dict[tuple[str, str], ShareSession] = {}
+
+    def open(self, group_id: str, member_id: str, partitions: Iterable[SharePartitionKey]) -> ShareSession:
+        """Replace the session of the member. Raises ApiError if there are too many."""
+        self._sessions.pop((group_id, member_id), None)
+        if len(self._sessions) >= self._count_max:
+            raise ApiError(ErrorCode.SHARE_SESSION_LIMIT_REACHED)
+        session = ShareSession(group_id, member_id, dict.fromkeys(partitions))
+        self._sessions[group_id, member_id] = session
+        return session
+
+    def find(self, group_id: str, member_id: str, epoch: int) -> ShareSession:
+        """Return the session for a request with this epoch, which is not the initial one. Raises ApiError."""
+        session = self._sessions.get((group_id, member_id))
+        if session is None:
+            raise ApiError(ErrorCode.SHARE_SESSION_NOT_FOUND)
+        if epoch != FINAL_EPOCH:
+            if epoch != session.epoch:
+                raise ApiError(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
+            session.epoch = 1 if epoch == _EPOCH_MAX else epoch + 1
+        return session
+
+    def close(self, session: ShareSession) -> bool:
+        """Remove the session. Return False if it was removed or replaced before."""
+        key = (session.group_id, session.member_id)
+        is_open = self._sessions.get(key) is session
+        if is_open:
+            del self._sessions[key]
+        return is_open
+
+    def has_members(self, group_id: str) -> bool:
+        """Return whether the group has a session."""
+        return any(group == group_id for group, _ in self._sessions)

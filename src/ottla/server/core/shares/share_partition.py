@@ -1,0 +1,393 @@
+"""Delivers the records of one partition to the members of one share group (KIP-932).
+
+The group has a window of the log, from `start_offset` to `end_offset`. All records before it are finished,
+and those after it were never delivered.
+
+A member acquires records for a limited time. Its acknowledgement takes effect when the share coordinator has
+stored the new state. Until then no member can acquire or acknowledge these records. If the state can't be
+stored, the member still has them.
+"""
+
+from bisect import bisect_right
+from collections.abc import Iterable, Sequence
+from functools import partial
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.record_state import FINAL_STATES, AcknowledgeType, RecordState, StateBatch
+from ottla.server.core.shares.runs import NO_WRITE, Run, Runs
+
+
+class DeliverySettings(NamedTuple):
+    """The configuration of a group that concerns the delivery of records."""
+
+    record_lock_duration_ms: int = 30_000
+    delivery_count_limit: int = 5
+    partition_max_record_locks: int = 2_000
+    """Largest size of the window. It may be larger by a part of a batch, because batches are not divided."""
+    renew_acknowledge_enable: bool = True
+    has_dead_letter_queue: bool = False
+    """Whether to copy records that were not processed to another topic (KIP-1191)."""
+
+
+class LogBatch(NamedTuple):
+    """First and last offset of a batch in the log."""
+
+    first: int
+    last: int
+
+
+class Acknowledgement(NamedTuple):
+    """Reports of a member about the records from `first` to `last`: one for all, or one for each."""
+
+    first: int
+    last: int
+    types: Sequence[int]
+
+
+class StateWrite(NamedTuple):
+    """New state that the share coordinator must store."""
+
+    id: int
+    """For `finish_write`, or NO_WRITE if the state has changed already."""
+    start_offset: int
+    delivery_complete_count: int
+    """Number of records in the window that are not delivered again."""
+    batches: list[StateBatch]
+
+
+class DeadLetters(NamedTuple):
+    """Consecutive records to copy to the dead-letter queue."""
+
+    id: int
+    """For `finish_copy`."""
+    first: int
+    last: int
+    delivery_count: int
+    reason: str
+    """Why the records were not processed, in Kafka's words."""
+
+
+REJECTED: Final = "Offset rejected by client."
+DELIVERED_TOO_OFTEN: Final = "Offset delivery count exceeded the threshold."
+
+
+class SharePartition:
+    """One partition of the log for one share group, on the leader of the partition."""
+
+    def __init__(self, start_offset: int, stored: Iterable[StateBatch], settings: DeliverySettings) -> None:
+        """Continue with the state that the share coordinator has stored."""
+        self.settings = settings
+        self.start_offset = self.end_offset = start_offset
+        self._runs = Runs()
+        """All records of the window, in order."""
+        self._last_write = NO_WRITE
+        for batch in stored:
+            self._extend(batch.first, RecordState.AVAILABLE)  # acquired by a member, but never acknowledged
+            self._extend(batch.last + 1, batch.state, batch.delivery_count)
+        self._advance_start()
+
+    @property
+    def next_fetch_offset(self) -> int:
+        """The first offset from which a member can get records."""
+        return next((run.first for run in self._runs if run.is_available), self.end_offset)
+
+    @property
+    def can_acquire(self) -> bool:
+        """Whether a member can get records, if the log has any."""
+        return self._room > 0 or self.next_fetch_offset < self.end_offset
+
+    @property
+    def _room(self) -> int:
+        return self.settings.partition_max_record_locks - (self.end_offset - self.start_offset)
+
+    def next_deadline(self) -> int | None:
+        """Return when `expire_locks` must be called, or None if no member has records."""
+        return min([run.lock_until_ms for run in self._runs if run.is_locked], default=None)
+
+    # Acquiring
+
+    def acquire(
+        self,
+        member_id: str,
+        log: Sequence[LogBatch],
+        now_ms: int,
+        *,
+        max_records: int,
+        batch_size: int = 1,
+        is_strict: bool = False,
+        aborted: Iterable[LogBatch] = (),
+    ) -> list[StateBatch]:
+        """Give records to a member.
+
+        Args:
+            member_id: the member.
+            log: batches that were read from `next_fetch_offset` on. At least one.
+            now_ms: monotonic time.
+            max_records: how many records the member wants.
+            batch_size: how many records it wants to process at once. Results with more are divided.
+            is_strict: whether it can't take more than `max_records`. Otherwise log batches are not divided.
+            aborted: those of `log` whose transaction was aborted, if the member must not see them.
+        """
+        last, fetched_from = log[-1].last, self.next_fetch_offset
+        room = min(max_records, self._room)
+        # Offsets without a record, for example after compaction, are finished.
+        self._archive(fetched_from, log[0].first - 1)
+        if room > 0:
+            self._extend(log[0].first, RecordState.ARCHIVED)
+            self._extend(1 + min(last, _end_of_batch(log, self.end_offset + room - 1)), RecordState.AVAILABLE)
+        for batch in aborted:
+            self._archive(*batch)
+        acquired: list[StateBatch] = []
+        for run in self._runs.overlapping(fetched_from, last):
+            if not run.is_available or max_records <= 0:
+                continue
+            first, run_last = run.first, min(run.last, last)
+            portion = self._portion(run.delivery_count, run_last - first + 1)
+            if portion is not None and acquired:
+                break
+            taken = min(max_records, portion or max_records)
+            end = first + taken - 1
+            if portion is None and not is_strict:
+                end = _end_of_batch(log, end)
+            end = min(end, run_last)
+            self._lock(first, end, member_id, now_ms)
+            acquired += _divide(first, end, run.delivery_count + 1, log, batch_size)
+            max_records -= end - first + 1
+            if portion is not None:
+                break
+        self._advance_start()
+        return acquired
+
+    def _portion(self, delivery_count: int, available: int) -> int | None:
+        """Return how many of `available` records to deliver together, or None for all.
+
+        Records that were delivered often are delivered in ever smaller portions, and alone the last time.
+        So one record that its consumers can't process does not cause others to be archived.
+        """
+        limit = self.settings.delivery_count_limit
+        divided_from = max(2, (limit + 1) // 2)
+        if delivery_count < divided_from:
+            return None
+        return 1 if delivery_count >= limit - 1 else max(1, available >> (delivery_count - divided_from + 1))
+
+    def _lock(self, first: int, last: int, member_id: str, now_ms: int) -> None:
+        until_ms = now_ms + self.settings.record_lock_duration_ms
+        self._runs.change(
+            first,
+            last,
+            lambda run: run._replace(
+                state=RecordState.ACQUIRED,
+                delivery_count=run.delivery_count + 1,
+                member_id=member_id,
+                lock_until_ms=until_ms,
+            ),
+        )
+
+    # Acknowledging
+
+    def acknowledge(
+        self, member_id: str, acknowledgements: Sequence[Acknowledgement], now_ms: int
+    ) -> StateWrite | None:
+        """Accept the reports of a member, in the order of offsets. Return the state to store, if any.
+
+        Raises ApiError if the member does not have one of the records. Then nothing changes.
+        """
+        for acknowledgement in acknowledgements:
+            self._check(member_id, acknowledgement)
+        write_id = self._last_write = self._last_write + 1
+        for first, last, types in acknowledgements:
+            at = first
+            for type_, equal in groupby(types):
+                end = last if len(types) == 1 else at + len(list(equal)) - 1
+                if type_ == AcknowledgeType.RENEW:
+                    self._runs.change(at, end, partial(self._renew, now_ms=now_ms))
+                else:
+                    kind = AcknowledgeType(type_)
+                    self._runs.change(at, end, partial(self._start_write, kind=kind, write_id=write_id))
+                at = end + 1
+        return self._write(write_id)
+
+    def release(self, member_id: str) -> StateWrite | None:
+        """Make all records of a member available that it has not acknowledged, because it has left."""
+        write_id = self._last_write = self._last_write + 1
+        self._runs.change_all(
+            lambda run: (
+                self._start_write(run, AcknowledgeType.RELEASE, write_id)
+                if run.is_locked and run.member_id == member_id
+                else run
+            )
+        )
+        return self._write(write_id)
+
+    def finish_write(self, write_id: int, *, is_stored: bool) -> None:
+        """Continue after the response of the share coordinator."""
+
+        def finish(run: Run) -> Run:
+            if run.write_id != write_id:
+                return run
+            if is_stored:
+                return Run(*run[:4], reason=run.reason)
+            return run._replace(state=RecordState.ACQUIRED, write_id=NO_WRITE, reason="")
+
+        self._runs.change_all(finish)
+        self._advance_start()
+
+    def expire_locks(self, now_ms: int) -> StateWrite | None:
+        """Make records available whose member has not acknowledged them in time."""
+        expired: list[StateBatch] = []
+
+        def expire(run: Run) -> Run:
+            if not run.is_locked or run.lock_until_ms > now_ms:
+                return run
+            released = self._release(Run(*run[:4]))
+            expired.append(StateBatch(*released[:4]))
+            return released
+
+        self._runs.change_all(expire)
+        return self._write_now(expired)
+
+    def _check(self, member_id: str, acknowledgement: Acknowledgement) -> None:
+        first, last, types = acknowledgement
+        if last < self.start_offset:
+            return  # finished before, or deleted from the log
+        if last >= self.end_offset:
+            raise ApiError(
+                ErrorCode.INVALID_REQUEST if self._runs else ErrorCode.INVALID_RECORD_STATE,
+                "Batch record not found. The last offset in request is past acquired records.",
+            )
+        for run in self._runs.overlapping(first, last):
+            if not run.is_locked:
+                raise _invalid_state(
+                    "The batch cannot be acknowledged. The batch is not in the acquired state."
+                )
+            if run.member_id != member_id:
+                raise _invalid_state("Member is not the owner of batch record")
+        if AcknowledgeType.RENEW in types and not self.settings.renew_acknowledge_enable:
+            raise _invalid_state("Renewing acquisition locks is not enabled for the group.")
+
+    def _renew(self, run: Run, now_ms: int) -> Run:
+        return run._replace(lock_until_ms=now_ms + self.settings.record_lock_duration_ms)
+
+    def _start_write(self, run: Run, kind: AcknowledgeType, write_id: int) -> Run:
+        if kind is AcknowledgeType.RELEASE:
+            run = self._release(run)
+        elif kind is AcknowledgeType.REJECT:
+            run = self._give_up(run, REJECTED)
+        else:
+            accepted = kind is AcknowledgeType.ACCEPT
+            run = run._replace(state=RecordState.ACKNOWLEDGED if accepted else RecordState.ARCHIVED)
+        return run._replace(write_id=write_id)
+
+    def _release(self, run: Run) -> Run:
+        """Make records available again, unless they were delivered too often."""
+        if run.delivery_count >= self.settings.delivery_count_limit:
+            return self._give_up(run, DELIVERED_TOO_OFTEN)
+        return run._replace(state=RecordState.AVAILABLE)
+
+    def _give_up(self, run: Run, reason: str) -> Run:
+        """Finish records that were not processed. If there is a dead-letter queue, it gets them first."""
+        if self.settings.has_dead_letter_queue:
+            return run._replace(state=RecordState.ARCHIVING, reason=reason)
+        return run._replace(state=RecordState.ARCHIVED)
+
+    def _write(self, write_id: int) -> StateWrite | None:
+        batches = [StateBatch(*run[:4]) for run in self._runs if run.write_id == write_id]
+        return StateWrite(write_id, self.start_offset, self._finished_count(), batches) if batches else None
+
+    def _write_now(self, changed: list[StateBatch]) -> StateWrite | None:
+        """Return the state to store after a change that does not wait for the response."""
+        if not changed:
+            return None
+        write = StateWrite(NO_WRITE, self.start_offset, self._finished_count(), changed)
+        self._advance_start()
+        return write
+
+    def _finished_count(self) -> int:
+        return sum([run.last - run.first + 1 for run in self._runs if run.state in FINAL_STATES])
+
+    # The dead-letter queue
+
+    def start_copies(self) -> list[DeadLetters]:
+        """Return the records that must be copied to the dead-letter queue now."""
+        copies: list[DeadLetters] = []
+
+        def start(run: Run) -> Run:
+            if run.state is not RecordState.ARCHIVING or run.write_id:
+                return run
+            self._last_write += 1
+            is_last = run.delivery_count >= self.settings.delivery_count_limit
+            reason = run.reason or (DELIVERED_TOO_OFTEN if is_last else REJECTED)
+            copies.append(DeadLetters(self._last_write, run.first, run.last, run.delivery_count, reason))
+            return run._replace(write_id=self._last_write)
+
+        if any(run.state is RecordState.ARCHIVING for run in self._runs):
+            self._runs.change_all(start)
+        return copies
+
+    def finish_copy(self, copy_id: int) -> StateWrite | None:
+        """Finish records that were copied to the dead-letter queue. Return the state to store, if any."""
+        archived: list[StateBatch] = []
+
+        def finish(run: Run) -> Run:
+            if run.write_id != copy_id:
+                return run
+            archived.append(StateBatch(run.first, run.last, RecordState.ARCHIVED, run.delivery_count))
+            return Run(*archived[-1])
+
+        self._runs.change_all(finish)
+        return self._write_now(archived)
+
+    # The window
+
+    def advance_to(self, log_start_offset: int) -> None:
+        """Skip records that were deleted from the log."""
+        self._runs[:] = [
+            run if run.first >= log_start_offset else run._replace(first=log_start_offset)
+            for run in self._runs
+            if run.last >= log_start_offset
+        ]
+        self.start_offset = max(self.start_offset, log_start_offset)
+        self.end_offset = max(self.end_offset, log_start_offset)
+        self._advance_start()
+
+    def _advance_start(self) -> None:
+        """Remove finished records from the start of the window."""
+        finished = next((at for at, run in enumerate(self._runs) if not run.is_finished), len(self._runs))
+        del self._runs[:finished]
+        self.start_offset = self._runs[0].first if self._runs else self.end_offset
+
+    def _extend(self, end_offset: int, state: RecordState, delivery_count: int = 0) -> None:
+        """Add the records before `end_offset` to the window, if they are not in it."""
+        if end_offset > self.end_offset:
+            self._runs.append(Run(self.end_offset, end_offset - 1, state, delivery_count))
+            self.end_offset = end_offset
+
+    def _archive(self, first: int, last: int) -> None:
+        """Finish available records without delivery."""
+        self._runs.change(
+            first, last, lambda run: run._replace(state=RecordState.ARCHIVED) if run.is_available else run
+        )
+
+
+def _end_of_batch(log: Sequence[LogBatch], offset: int) -> int:
+    """Return the last offset of the batch that contains `offset`, or `offset` if none does."""
+    at = bisect_right(log, offset, key=lambda batch: batch.first) - 1
+    return max(offset, log[at].last) if at >= 0 else offset
+
+
+def _divide(
+    first: int, last: int, delivery_count: int, log: Sequence[LogBatch], size: int
+) -> list[StateBatch]:
+    """Divide acquired records where a batch of the log starts, so that each part has `size` or more."""
+    divided: list[StateBatch] = []
+    for batch in log:
+        if first < batch.first <= last and batch.first - first >= size:
+            divided.append(StateBatch(first, batch.first - 1, RecordState.ACQUIRED, delivery_count))
+            first = batch.first
+    return [*divided, StateBatch(first, last, RecordState.ACQUIRED, delivery_count)]
+
+
+def _invalid_state(message: str) -> ApiError:
+    return ApiError(ErrorCode.INVALID_RECORD_STATE, message)

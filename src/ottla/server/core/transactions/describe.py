@@ -1,0 +1,58 @@
+"""DescribeTransactions and ListTransactions: the state of transactional ids (KIP-664, KIP-994, KIP-1152)."""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple, Protocol
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.transactions.context import TransactionsContext
+from ottla.server.core.transactions.transaction_metadata import NOT_STARTED, Status, TransactionMetadata
+
+
+class Pattern(Protocol):
+    """A compiled regular expression."""
+
+    def fullmatch(self, text: str) -> Any: ...
+
+
+class DescribeTransaction(NamedTuple):
+    """Return the transaction of one transactional id."""
+
+    transactional_id: str
+
+    def decide(self, context: TransactionsContext) -> TransactionMetadata | ErrorCode:
+        return context.state.transactions.get(self.transactional_id) or ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+
+    def refused(self, error: ApiError) -> TransactionMetadata | ErrorCode:
+        return error.code
+
+
+class ListTransactions(NamedTuple):
+    """Return all transactions that match. Without producer ids or statuses, all of them match."""
+
+    producer_ids: frozenset[int]
+    statuses: frozenset[Status] | None
+    running_longer_than_ms: int
+    """-1 for no limit."""
+    id_pattern: Pattern | None = None
+
+    def decide(self, context: TransactionsContext) -> Sequence[tuple[str, TransactionMetadata]] | ErrorCode:
+        return [
+            (transactional_id, transaction)
+            for transactional_id, transaction in context.state.transactions.sorted_items()
+            if self._matches(transactional_id, transaction, context.now.wall_ms)
+        ]
+
+    def refused(self, error: ApiError) -> Sequence[tuple[str, TransactionMetadata]] | ErrorCode:
+        return error.code
+
+    def _matches(self, transactional_id: str, transaction: TransactionMetadata, now_ms: int) -> bool:
+        if self.producer_ids and transaction.producer.id not in self.producer_ids:
+            return False
+        if self.statuses is not None and transaction.status not in self.statuses:
+            return False
+        if self.running_longer_than_ms >= 0 and (
+            transaction.started_at_ms == NOT_STARTED
+            or now_ms - transaction.started_at_ms <= self.running_longer_than_ms
+        ):
+            return False
+        return self.id_pattern is None or self.id_pattern.fullmatch(transactional_id) is not None

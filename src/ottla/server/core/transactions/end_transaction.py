@@ -1,0 +1,154 @@
+"""EndTxn: a transaction is committed or aborted, in two steps (KIP-98).
+
+The coordinator first writes the outcome (PrepareCommit or PrepareAbort). When this record is committed, it
+writes a marker to each partition of the transaction. When all have their marker, the transaction is complete.
+"""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch
+from ottla.protocol.records.batch import NO_PRODUCER_ID
+from ottla.protocol.transaction_version import TV_0, TV_2
+from ottla.server.core.transactions.context import TransactionsContext
+from ottla.server.core.transactions.transaction_metadata import LAST_EPOCH, Status, TransactionMetadata
+from ottla.server.core.transactions.waiting import decide_waiting
+
+_S = Status
+_OUTCOME = {True: (_S.PREPARE_COMMIT, _S.COMPLETE_COMMIT), False: (_S.PREPARE_ABORT, _S.COMPLETE_ABORT)}
+
+
+class EndedTransaction(NamedTuple):
+    """The producer for the client's next transaction, or an error."""
+
+    error: ErrorCode
+    producer: ProducerIdAndEpoch = NO_PRODUCER
+
+
+class EndTransaction(NamedTuple):
+    """Commit or abort the producer's transaction."""
+
+    transactional_id: str
+    producer: ProducerIdAndEpoch
+    is_commit: bool
+    client_transaction_version: int
+    """The `transaction.version` that the client follows."""
+
+    def decide(self, context: TransactionsContext) -> EndedTransaction:
+        transaction = context.find(self.transactional_id)
+        is_retry = self._check_producer(transaction)
+        prepared, complete = _OUTCOME[self.is_commit]
+        if transaction.status is prepared:
+            raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
+        if transaction.status is complete and is_retry:
+            return EndedTransaction(ErrorCode.NONE, transaction.producer)
+        if transaction.status is not _S.ONGOING and not self._aborts_nothing(transaction, is_retry=is_retry):
+            raise ApiError(ErrorCode.INVALID_TXN_STATE)
+        ended = _prepare(
+            context, self.transactional_id, transaction, prepared, self.client_transaction_version
+        )
+        return EndedTransaction(ErrorCode.NONE, ended.next_producer)
+
+    def refused(self, error: ApiError) -> EndedTransaction:
+        return EndedTransaction(error.code)
+
+    def _check_producer(self, transaction: TransactionMetadata) -> bool:
+        """Return whether this request may be a retry. Raises ApiError if the producer may not end it."""
+        current, status = transaction.producer, transaction.status
+        if self.client_transaction_version < TV_2:
+            if current.id != self.producer.id:
+                raise ApiError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+            if current.epoch != self.producer.epoch:
+                raise ApiError(ErrorCode.PRODUCER_FENCED)
+            return True
+        # The end of a transaction changes the epoch, and the id when its epochs are exhausted. A client that
+        # missed the response sends the old ones again.
+        has_new_epoch = current.epoch == self.producer.epoch + 1
+        has_new_id = (
+            transaction.previous_producer_id == self.producer.id
+            and self.producer.epoch == LAST_EPOCH
+            and current.epoch == 0
+        )
+        if current.id != self.producer.id and not has_new_id:
+            raise ApiError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+        is_current = current.epoch == self.producer.epoch
+        if transaction.is_prepared:
+            is_valid = has_new_epoch
+        elif status in (_S.COMPLETE_COMMIT, _S.COMPLETE_ABORT):
+            is_valid = has_new_epoch or has_new_id or is_current
+        else:
+            is_valid = is_current
+        if not is_valid:
+            raise ApiError(ErrorCode.PRODUCER_FENCED)
+        return has_new_epoch or has_new_id
+
+    def _aborts_nothing(self, transaction: TransactionMetadata, *, is_retry: bool) -> bool:
+        """Return whether the client aborts a transaction that has not started, to get a new epoch."""
+        return (
+            self.client_transaction_version >= TV_2
+            and not self.is_commit
+            and not is_retry
+            and not transaction.is_prepared
+        )
+
+
+class MarkersWritten(NamedTuple):
+    """Complete a transaction, because all its partitions have a marker."""
+
+    transactional_id: str
+    producer: ProducerIdAndEpoch
+
+    def decide(self, context: TransactionsContext) -> None:
+        transaction = context.state.transactions.get(self.transactional_id)
+        if transaction is None or not transaction.is_prepared or transaction.producer != self.producer:
+            return
+        context.save(
+            self.transactional_id,
+            transaction._replace(
+                status=_OUTCOME[transaction.status is _S.PREPARE_COMMIT][1],
+                producer=transaction.next_producer,
+                next_producer_id=NO_PRODUCER_ID,
+                partitions=frozenset(),
+            ),
+        )
+        decide_waiting(context, self.transactional_id)
+
+
+def fence_producer(
+    context: TransactionsContext, transactional_id: str, transaction: TransactionMetadata
+) -> None:
+    """Abort an ongoing transaction on behalf of the coordinator. Its producer can't continue."""
+    assert transaction.status is _S.ONGOING, "only an ongoing transaction is aborted"
+    if context.transaction_version >= TV_2:
+        _prepare(context, transactional_id, transaction, _S.PREPARE_ABORT, context.transaction_version)
+        return
+    producer = transaction.producer
+    fenced = transaction._replace(producer=producer._replace(epoch=producer.epoch + 1))
+    context.soft = context.soft.with_last_epoch(transactional_id, None)
+    _prepare(context, transactional_id, fenced, _S.PREPARE_ABORT, client_transaction_version=TV_0)
+
+
+def _prepare(
+    context: TransactionsContext,
+    transactional_id: str,
+    transaction: TransactionMetadata,
+    status: Status,
+    client_transaction_version: int,
+) -> TransactionMetadata:
+    """Write the outcome, and return the new state."""
+    next_producer_id, producer = NO_PRODUCER_ID, transaction.producer
+    if client_transaction_version >= TV_2:
+        if producer.epoch >= LAST_EPOCH:
+            next_producer_id = context.new_producer_id()
+        context.soft = context.soft.with_last_epoch(transactional_id, producer.epoch)
+        producer = producer._replace(epoch=producer.epoch + 1)
+    has_started = transaction.status is _S.ONGOING
+    prepared = transaction._replace(
+        status=status,
+        producer=producer,
+        next_producer_id=next_producer_id,
+        started_at_ms=transaction.started_at_ms if has_started else context.now.wall_ms,
+        client_transaction_version=client_transaction_version,
+    )
+    context.save(transactional_id, prepared)
+    return prepared

@@ -1,0 +1,144 @@
+"""The transaction coordinator as a replicated state machine. Each command is in the file of its subject."""
+
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
+
+from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, Ticket, TopicPartition
+from ottla.protocol.now import Now
+from ottla.server.core.state_machine.decision import NO_TICKET, Command, Event
+from ottla.server.core.transactions.config import TransactionsConfig
+from ottla.server.core.transactions.context import TransactionsContext
+from ottla.server.core.transactions.end_transaction import MarkersWritten
+from ottla.server.core.transactions.records import TransactionRecord, decode_record, encode_record
+from ottla.server.core.transactions.state import Soft, TransactionsState, apply, apply_all
+from ottla.server.core.transactions.timeouts import TimeoutReached, timeout_at_ms
+from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
+
+
+class WriteMarkers(NamedTuple):
+    """An effect: end a transaction in its partitions. Post `MarkersWritten` when all have a marker."""
+
+    transactional_id: str
+    producer: ProducerIdAndEpoch
+    is_commit: bool
+    partitions: frozenset[TopicPartition]
+    transaction_version: int
+    """The `transaction.version` that the client follows."""
+
+
+class TransactionMachine(NamedTuple):
+    """The transactional ids in one partition of `__transaction_state`."""
+
+    config: TransactionsConfig
+    transaction_version: int
+    """The finalized feature level of the cluster."""
+    new_producer_id: Callable[[], int]
+    """Returns a producer id that was never used. Raises ApiError if none is available yet."""
+
+    # Loading
+
+    def initial_state(self, offset: int) -> TransactionsState:
+        """Return the state before the first record."""
+        del offset
+        return TransactionsState()
+
+    def replay(
+        self, state: TransactionsState, key: bytes, value: bytes | None, offset: int, producer_id: int
+    ) -> TransactionsState:
+        """Apply a record of the log."""
+        del offset, producer_id
+        return apply(state, decode_record(key, value))
+
+    def replay_marker(
+        self, state: TransactionsState, producer_id: int, offset: int, *, is_committed: bool
+    ) -> TransactionsState:
+        """Ignore markers: no producer writes to this topic in a transaction."""
+        del producer_id, offset, is_committed
+        return state
+
+    def skip_to(self, state: TransactionsState, offset: int) -> TransactionsState:
+        """The state does not depend on offsets."""
+        del offset
+        return state
+
+    def start(self, state: TransactionsState, now: Now) -> TransactionsContext:
+        """Continue after loading: set all timers, and complete the transactions whose outcome is decided."""
+        context = self._context(state, Soft(), NO_TICKET, now)
+        for transactional_id, transaction in state.transactions.sorted_items():
+            self._follow_up(context, transactional_id, transaction)
+        return context
+
+    # Running
+
+    def decide(
+        self,
+        state: TransactionsState,
+        soft: Soft,
+        command: Command[TransactionsContext, Any] | Event[TransactionsContext],
+        ticket: Ticket,
+        now: Now,
+    ) -> TransactionsContext:
+        """Run `command`, and return the context with its results."""
+        context = self._context(state, soft, ticket, now)
+        context.run(command)
+        for record in context.records:
+            self._follow_up(context, record.transactional_id, record.transaction)
+        return context
+
+    def apply_all(self, state: TransactionsState, records: Sequence[TransactionRecord]) -> TransactionsState:
+        return apply_all(state, records)
+
+    def forget(self, soft: Soft, tickets: frozenset[Ticket]) -> Soft:
+        return soft.forget(tickets)
+
+    def encode(self, record: TransactionRecord) -> tuple[bytes, bytes | None]:
+        return encode_record(record)
+
+    def producer_of(self, record: TransactionRecord) -> ProducerIdAndEpoch:
+        """Return no producer: the coordinator writes all records itself."""
+        del record
+        return NO_PRODUCER
+
+    def is_larger(self, record: TransactionRecord, size_max: int) -> bool:
+        """Return whether a record may not fit into a batch."""
+        transaction = record.transaction
+        if transaction is None or len(transaction.partitions) * _PARTITION_BYTES_MAX <= size_max:
+            return False
+        return len(encode_record(record)[1] or b"") > size_max
+
+    def _context(self, state: TransactionsState, soft: Soft, ticket: Ticket, now: Now) -> TransactionsContext:
+        return TransactionsContext(
+            state, soft, ticket, now, self.config, self.transaction_version, self.new_producer_id
+        )
+
+    def _follow_up(
+        self, context: TransactionsContext, transactional_id: str, transaction: TransactionMetadata | None
+    ) -> None:
+        """Set the timer for a changed transactional id. If its outcome is decided, write the markers."""
+        timeout_ms = (
+            None if transaction is None else timeout_at_ms(transaction, self.config, context.now.wall_ms)
+        )
+        if timeout_ms is None:
+            context.cancel_timer(transactional_id)
+        else:
+            delay_ms = max(0, timeout_ms - context.now.wall_ms)
+            context.set_timer(transactional_id, delay_ms, TimeoutReached(transactional_id))
+        if transaction is not None and transaction.is_prepared:
+            if transaction.partitions:
+                context.effects.append(_markers(transactional_id, transaction))
+            else:
+                context.set_timer(transactional_id, 0, MarkersWritten(transactional_id, transaction.producer))
+
+
+_PARTITION_BYTES_MAX = 4 + 2 + 249
+"""Index, and topic name with its length."""
+
+
+def _markers(transactional_id: str, transaction: TransactionMetadata) -> WriteMarkers:
+    return WriteMarkers(
+        transactional_id,
+        transaction.producer,
+        transaction.status is Status.PREPARE_COMMIT,
+        transaction.partitions,
+        transaction.client_transaction_version,
+    )

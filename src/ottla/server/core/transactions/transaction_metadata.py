@@ -1,0 +1,65 @@
+"""The state of one transactional id (`TransactionMetadata`)."""
+
+from enum import Enum
+from typing import Final, NamedTuple
+
+from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.records.batch import NO_PRODUCER_ID
+from ottla.protocol.transaction_version import TV_0
+
+LAST_EPOCH: Final = 2**15 - 2
+"""The last epoch that clients get. One more is left to fence the producer."""
+NOT_STARTED: Final = -1
+"""The start time if there is no transaction."""
+
+
+class Status(Enum):
+    """The state of a transaction, with Kafka's id and name."""
+
+    EMPTY = 0, "Empty"
+    ONGOING = 1, "Ongoing"
+    PREPARE_COMMIT = 2, "PrepareCommit"
+    PREPARE_ABORT = 3, "PrepareAbort"
+    COMPLETE_COMMIT = 4, "CompleteCommit"
+    COMPLETE_ABORT = 5, "CompleteAbort"
+    DEAD = 6, "Dead"
+    PREPARE_EPOCH_FENCE = 7, "PrepareEpochFence"
+
+    def __init__(self, id_: int, kafka_name: str) -> None:
+        self.id, self.kafka_name = id_, kafka_name
+
+
+BY_ID: Final = {status.id: status for status in Status}
+BY_NAME: Final = {status.kafka_name: status for status in Status}
+
+
+class TransactionMetadata(NamedTuple):
+    """The producer of a transactional id, and its current or last transaction."""
+
+    producer: ProducerIdAndEpoch
+    timeout_ms: int
+    status: Status = Status.EMPTY
+    partitions: frozenset[TopicPartition] = frozenset()
+    started_at_ms: int = NOT_STARTED
+    """Wall-clock time."""
+    updated_at_ms: int = 0
+    """Wall-clock time."""
+    previous_producer_id: int = NO_PRODUCER_ID
+    next_producer_id: int = NO_PRODUCER_ID
+    """Replaces the producer's id when the transaction is complete, because its epochs are exhausted."""
+    client_transaction_version: int = TV_0
+    """The `transaction.version` that the client follows."""
+
+    @property
+    def is_prepared(self) -> bool:
+        """Whether the outcome is decided, but not all partitions have a marker yet."""
+        return self.status in (Status.PREPARE_COMMIT, Status.PREPARE_ABORT)
+
+    @property
+    def next_producer(self) -> ProducerIdAndEpoch:
+        """The producer as it is after the current transaction."""
+        return (
+            self.producer
+            if self.next_producer_id == NO_PRODUCER_ID
+            else ProducerIdAndEpoch(self.next_producer_id, 0)
+        )

@@ -1,0 +1,58 @@
+"""Requests that start a transaction before all markers of the previous one are written.
+
+Kafka refuses them with CONCURRENT_TRANSACTIONS, and clients retry after 20 ms. The markers usually need less
+time, so here the request waits for them.
+"""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.state_machine.decision import Command
+from ottla.server.core.transactions.context import TransactionsContext
+from ottla.server.core.transactions.state import WaitingRequest
+
+
+def wait_for_markers(
+    context: TransactionsContext, transactional_id: str, command: Command[TransactionsContext, ErrorCode]
+) -> None:
+    """Decide on `command` again when the transaction is complete. Refuse it when a client would retry."""
+    waiting = context.soft.waiting.get(transactional_id, ())
+    if not waiting:
+        delay_ms = context.config.add_partitions_to_txn_retry_backoff_ms
+        context.set_timer(_timer_key(transactional_id), delay_ms, WaitedTooLong(transactional_id))
+    context.soft = context.soft.with_waiting(
+        transactional_id, (*waiting, WaitingRequest(context.ticket, command))
+    )
+
+
+def decide_waiting(context: TransactionsContext, transactional_id: str) -> None:
+    """Respond to the requests that waited, because the transaction is complete."""
+    for ticket, command in _pop_waiting(context, transactional_id):
+        try:
+            response = command.decide(context)
+        except ApiError as error:
+            response = command.refused(error)
+        context.respond(ticket, response)
+
+
+class WaitedTooLong(NamedTuple):
+    """Refuse the requests that wait for the markers of a transaction."""
+
+    transactional_id: str
+
+    def decide(self, context: TransactionsContext) -> None:
+        error = ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
+        for ticket, command in _pop_waiting(context, self.transactional_id):
+            context.respond(ticket, command.refused(error))
+
+
+def _pop_waiting(context: TransactionsContext, transactional_id: str) -> tuple[WaitingRequest, ...]:
+    waiting = context.soft.waiting.get(transactional_id, ())
+    if waiting:
+        context.soft = context.soft.with_waiting(transactional_id, ())
+        context.cancel_timer(_timer_key(transactional_id))
+    return waiting
+
+
+def _timer_key(transactional_id: str) -> tuple[str, str]:
+    return "waiting", transactional_id

@@ -1,0 +1,46 @@
+"""The file of the audit log. A full file is renamed to `FILE.1`, that one to `FILE.2`, and so on."""
+
+import logging
+import os
+from functools import partial
+from typing import Final
+
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.node.storage.log_directories import StorageError
+from ottla.server.requests.audit_log import AuditLog
+from ottla.server.runtime.loop.clock import Clock
+
+_log = logging.getLogger("ottla.server")
+BYTES_MAX: Final = 100 * 1024 * 1024
+_OLDER_FILES_MAX: Final = 9
+
+
+def open_audit_log(values: BrokerValues, clock: Clock) -> AuditLog:
+    """Return the log in `ottla.audit.log.file`. Raises StorageError."""
+    path = values.text("ottla.audit.log.file")
+    try:
+        append_line(path, "")
+    except OSError as error:
+        raise StorageError(
+            f"Can't write the audit log {path}: {error.strerror}. Change ottla.audit.log.file."
+        ) from None
+    return AuditLog(partial(_append_or_report, path), clock)
+
+
+def _append_or_report(path: str, line: str) -> None:
+    try:
+        append_line(path, line + "\n")
+    except OSError as error:
+        _log.error("Can't write the audit log %s: %s. Lost: %s", path, error.strerror, line)
+
+
+def append_line(path: str, line: str) -> None:
+    """Append to the file. It is opened for each line, so that other programs can rename it."""
+    with open(path, "a", encoding="utf-8") as file:
+        file.write(line)
+        is_full = file.tell() >= BYTES_MAX
+    if is_full:
+        for number in range(_OLDER_FILES_MAX, 0, -1):
+            newer = f"{path}.{number - 1}" if number > 1 else path
+            if os.path.exists(newer):
+                os.replace(newer, f"{path}.{number}")

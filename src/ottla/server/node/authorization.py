@@ -1,0 +1,29 @@
+"""Builds the authorizer that the configuration names."""
+
+import logging
+
+from ottla.server.config.authorizer_keys import allows_without_acls, super_users
+from ottla.server.core.security.authorizer import StandardAuthorizer
+from ottla.server.node.config import NodeConfig
+from ottla.server.runtime.quorum.node_metadata import NodeMetadata
+
+_log = logging.getLogger("org.apache.kafka.metadata.authorizer.StandardAuthorizerData")
+
+
+def build_authorizer(config: NodeConfig, metadata: NodeMetadata) -> StandardAuthorizer | None:
+    """Return the authorizer, which follows the ACLs in `metadata`, or None if clients may do everything."""
+    if not config.values.text("authorizer.class.name"):
+        return None
+    users, allows = super_users(config.values.given), allows_without_acls(config.values.given)
+    for user in users:
+        if ",User:" in user:
+            _log.warning("super.users has one user named %s. Separate users with semicolons.", user)
+    _log.info(
+        "[StandardAuthorizer %d] set super.users=%s, default result=%s",
+        config.node_id,
+        ",".join(sorted(users)),
+        "ALLOWED" if allows else "DENIED",
+    )
+    authorizer = StandardAuthorizer(users, allows_without_acls=allows, is_loaded=metadata.caught_up.is_set)
+    metadata.subscribe(lambda image, delta: authorizer.update(delta.acls()))
+    return authorizer

@@ -1,0 +1,106 @@
+"""The broker role of a node: registers the broker, loads its logs, and opens its listeners."""
+
+from typing import TYPE_CHECKING
+
+import ottla.server.requests.apis
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import Uuid
+from ottla.server.core.metadata.delta import MetadataDelta, between
+from ottla.server.core.metadata.image import EMPTY, MetadataImage
+from ottla.server.requests.api import served_apis
+from ottla.server.requests.context import Services
+from ottla.server.runtime.partitions.directory_moves import DirectoryMoves
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.upkeep import Upkeep
+from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
+from ottla.server.runtime.peers.replica_fetchers import ReplicaFetchers
+from ottla.server.runtime.publishers.broker_metadata_publisher import BrokerMetadataPublisher
+from ottla.server.runtime.publishers.configs_publisher import ConfigsPublisher
+
+if TYPE_CHECKING:
+    from ottla.server.node.node import Node
+
+
+class BrokerServer:
+    """Starts and stops a broker in Kafka's order."""
+
+    def __init__(
+        self,
+        node: "Node",
+        services: Services,
+        lifecycle: BrokerLifecycle,
+        configs: ConfigsPublisher,
+        publisher: BrokerMetadataPublisher,
+        logs: LogDirectories,
+        upkeep: Upkeep,
+        fetchers: ReplicaFetchers,
+        moves: DirectoryMoves,
+    ) -> None:
+        self._node, self._services, self._logs, self._upkeep = node, services, logs, upkeep
+        self._fetchers, self._moves = fetchers, moves
+        self.lifecycle, self._configs, self._publisher = lifecycle, configs, publisher
+        self._loaded = False
+        """Whether all logs were loaded. Only then can they be marked as cleanly closed."""
+
+    async def start(self) -> None:
+        lifecycle, broker = self.lifecycle, self._services.broker
+        assert broker is not None, "built before it is started"
+        self._logs.read_last_stop()
+        await lifecycle.register()
+        broker.metadata.subscribe(self._report_progress)
+        self._node.tasks.start(lifecycle.run())
+        await lifecycle.caught_up.wait()
+        self._configs.publish(broker.image, between(EMPTY, broker.image))
+        await self._logs.load(
+            lambda name, topic_id: _is_assigned(broker.image, self._node.config.node_id, name, topic_id)
+        )
+        self._publisher.publish(broker.image, between(EMPTY, broker.image))
+        broker.metadata.subscribe(self._publisher.publish)
+        await self._publisher.wait()
+        self._loaded = True
+        lifecycle.set_ready()
+        await lifecycle.unfenced.wait()
+        await self._listen()
+        self._upkeep.start()
+        self._moves.resume()
+
+    async def stop(self) -> bool:
+        """Hand over partitions and close the logs. Return False if no controller confirmed the shutdown."""
+        is_confirmed = True
+        if self.lifecycle.epoch >= 0 and self._node.config.values.flag("controlled.shutdown.enable"):
+            is_confirmed = await self.lifecycle.leave()
+        broker = self._services.broker
+        assert broker is not None, "built before it is stopped"
+        self._node.acceptor.close_clients()
+        await self._publisher.stop()
+        await self._upkeep.stop()
+        broker.groups.close()
+        broker.transactions.close()
+        broker.shares.close()
+        self._fetchers.close()
+        self._moves.close()
+        if self._loaded:
+            self._logs.close(
+                self.lifecycle.epoch, broker.partitions.high_watermarks(), self._node.platform.clock.now()
+            )
+        return is_confirmed
+
+    def _report_progress(self, image: MetadataImage, delta: MetadataDelta) -> None:
+        """Tell the controller soon how much metadata a fenced broker has read."""
+        if not self.lifecycle.unfenced.is_set():
+            self.lifecycle.send_heartbeat_soon()
+
+    async def _listen(self) -> None:
+        apis = served_apis(ottla.server.requests.apis, "broker")
+        for listener in self._node.config.listeners:
+            if listener.kind == "broker":
+                await self._node.listen(listener, apis, self._services)
+
+
+def _is_assigned(image: MetadataImage, broker: int, name: TopicPartition, topic_id: Uuid | None) -> bool:
+    """Return whether the metadata assigns this log to this broker."""
+    topic = image.topics.by_name(name.topic)
+    if topic is None or topic_id not in (None, topic.id):
+        return False
+    partition = topic.partitions.get(name.partition)
+    return partition is not None and broker in partition.replicas

@@ -1,0 +1,52 @@
+"""Certificates and private keys in a directory, signed by an authority that is in it too."""
+
+import os
+from collections.abc import Iterable
+
+AUTHORITY, _AUTHORITY_KEY = "authority.pem", "authority.key"
+
+
+def create_certificate(directory: str, name: str, hosts: Iterable[str], wall_ms: int) -> str:
+    """Create NAME.pem, with a private key and a certificate for it, and return its path.
+
+    If the directory has no authority, create one first. Raises OSError, and ValueError for invalid names.
+    """
+    from ottla.net.tls.issuing import Authority  # takes 20 ms to import
+
+    os.makedirs(directory, exist_ok=True)
+    certificate_path, key_path = f"{directory}/{AUTHORITY}", f"{directory}/{_AUTHORITY_KEY}"
+    if os.path.exists(key_path):
+        authority = Authority(_read(key_path), _read(certificate_path))
+    else:
+        authority = Authority.create(wall_ms)
+        write_private(key_path, authority.key)
+        with open(certificate_path, "wb") as file:
+            file.write(authority.certificate)
+    path = f"{directory}/{name}.pem"
+    write_private(path, authority.issue(name, hosts, wall_ms))
+    return path
+
+
+def create_client_properties(directory: str, name: str) -> str:
+    """Create NAME.properties, with which Kafka's tools use the certificate `name`. Raises OSError."""
+    path, absolute = f"{directory}/{name}.properties", os.path.abspath(directory)
+    properties = {
+        "security.protocol": "SSL",
+        "ssl.truststore.type": "PEM",
+        "ssl.truststore.location": f"{absolute}/{AUTHORITY}",
+        "ssl.keystore.type": "PEM",
+        "ssl.keystore.location": f"{absolute}/{name}.pem",
+    }
+    write_private(path, "".join(f"{key}={value}\n" for key, value in properties.items()).encode())
+    return path
+
+
+def write_private(path: str, content: bytes) -> None:
+    """Write a file that only this user can read. Raises OSError."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+        file.write(content)
+
+
+def _read(path: str) -> bytes:
+    with open(path, "rb") as file:
+        return file.read()

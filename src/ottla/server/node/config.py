@@ -1,0 +1,110 @@
+"""The configuration of a node: server.properties after validation."""
+
+from collections.abc import Iterable, Mapping
+from typing import Literal, NamedTuple
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.security_protocol import SecurityProtocol
+from ottla.server.config.addresses import HostPort, quorum_bootstrap_servers, quorum_voters
+from ottla.server.config.broker_checks import check_values, log_dirs
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.definitions import BROKER, OWN_BROKER
+from ottla.server.config.listeners import Endpoint, Listeners, read_listeners
+from ottla.server.config.misspelt import unknown_names
+from ottla.server.core.raft.voters import Address
+from ottla.server.requests.listener import Listener
+
+
+class NodeConfig(NamedTuple):
+    """The configuration of a broker, a controller, or both."""
+
+    node_id: int
+    roles: frozenset[str]
+    listeners: tuple[Listener, ...]
+    """Addresses to listen on. An empty host means all interfaces."""
+    advertised: tuple[Listener, ...]
+    """Addresses for clients and other nodes. An empty host means the name of this machine."""
+    controller_listener_name: str
+    log_dirs: tuple[str, ...]
+    metadata_log_dir: str
+    voters: Mapping[int, HostPort]
+    """The members of a static quorum: `controller.quorum.voters`."""
+    bootstrap_servers: tuple[HostPort, ...]
+    protocols: Mapping[str, SecurityProtocol]
+    """The security protocol of each listener that this node has or connects to, by name."""
+    values: BrokerValues
+
+    @property
+    def controller_listener(self) -> Listener:
+        """The listener of this node's controller: the first of `controller.listener.names`."""
+        return next(listener for listener in self.advertised if listener.kind == "controller")
+
+    def static_voters(self) -> dict[int, Address]:
+        return {node_id: Address(*voter) for node_id, voter in self.voters.items()}
+
+
+def node_config(properties: Mapping[str, str]) -> NodeConfig:
+    """Return the configuration in `properties`. Raises ConfigException."""
+    try:
+        return _node_config(properties)
+    except ConfigException as error:
+        # A required key may be missing because it is misspelt.
+        alike = {name: meant for name, meant in unknown_names(properties).items() if meant}
+        error.hint = " ".join(f"Did you mean {meant} by {name}?" for name, meant in alike.items())
+        raise
+
+
+def _node_config(properties: Mapping[str, str]) -> NodeConfig:
+    given = _with_synonyms(properties)
+    BROKER.check(given)
+    OWN_BROKER.check(given)
+    values = BrokerValues(given)
+    listeners = read_listeners(values)
+    check_values(values, listeners)
+    directories = log_dirs(values)
+    used = {*(each.listener for each in listeners.bound), listeners.controller_names[0].upper()}
+    return NodeConfig(
+        node_id=values.number("node.id"),
+        roles=frozenset(values.words("process.roles")),
+        listeners=_listeners(listeners.bound, listeners),
+        advertised=_listeners((*listeners.advertised_brokers, *listeners.advertised_controllers), listeners),
+        controller_listener_name=listeners.controller_names[0],
+        log_dirs=directories,
+        metadata_log_dir=values.optional_text("metadata.log.dir") or directories[0],
+        voters=quorum_voters(values.words("controller.quorum.voters")),
+        bootstrap_servers=tuple(
+            quorum_bootstrap_servers(values.words("controller.quorum.bootstrap.servers"))
+        ),
+        protocols={name: protocol for name, protocol in listeners.protocols.items() if name in used},
+        values=values,
+    )
+
+
+def with_overrides(properties: Mapping[str, str], overrides: Iterable[str]) -> dict[str, str]:
+    """Return `properties` with the `key=value` of each `--override`. Raises ConfigException."""
+    found = dict(properties)
+    for override in overrides:
+        key, equals, value = override.partition("=")
+        if not equals or not key.strip():
+            raise ConfigException(f"--override takes key=value, not '{override}'")
+        found[key.strip()] = value
+    return found
+
+
+def _with_synonyms(properties: Mapping[str, str]) -> dict[str, str]:
+    """Add `broker.id`, the older name of `node.id`, or the other way round."""
+    given = dict(properties)
+    for name, other in (("broker.id", "node.id"), ("node.id", "broker.id")):
+        if name not in given and other in given:
+            given[name] = given[other]
+    return given
+
+
+def _listeners(endpoints: Iterable[Endpoint], listeners: Listeners) -> tuple[Listener, ...]:
+    def kind(endpoint: Endpoint) -> Literal["broker", "controller"]:
+        return "controller" if endpoint.listener in listeners.controller_names else "broker"
+
+    return tuple(
+        Listener(endpoint.listener, kind(endpoint), endpoint.host or "", endpoint.port, endpoint.protocol)
+        for endpoint in endpoints
+    )

@@ -1,0 +1,75 @@
+"""Reads properties from server.properties and from `KAFKA_*` variables, like Kafka's image."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.misspelt import unknown_names
+from ottla.server.node.storage.properties_file import parse_properties
+
+_NOT_PROPERTIES: Final = frozenset(
+    {
+        "KAFKA_VERSION",
+        "KAFKA_HEAP_OPTS",
+        "KAFKA_LOG4J_OPTS",
+        "KAFKA_OPTS",
+        "KAFKA_JMX_OPTS",
+        "KAFKA_JVM_PERFORMANCE_OPTS",
+        "KAFKA_GC_LOG_OPTS",
+        "KAFKA_LOG4J_ROOT_LOGLEVEL",
+        "KAFKA_LOG4J_LOGGERS",
+        "KAFKA_TOOLS_LOG4J_LOGLEVEL",
+        "KAFKA_JMX_HOSTNAME",
+    }
+)
+
+
+def file_properties(path: str) -> dict[str, str]:
+    """Return the properties in a file. Raises ConfigException."""
+    try:
+        with open(path, "rb") as file:
+            content = file.read()
+    except OSError as error:
+        raise ConfigException(f"Can't read the properties file {path}: {error.strerror}") from error
+    try:
+        return parse_properties(content)
+    except ValueError as error:
+        raise ConfigException(f"Can't read the properties file {path}: {error}") from error
+
+
+def environment_properties(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the properties in `KAFKA_*` variables."""
+    return parse_properties(environment_lines(environment))
+
+
+def environment_lines(environment: Mapping[str, str]) -> bytes:
+    """Convert `KAFKA_*` variables to a properties file: `_` is a dot, `__` an underscore, `___` a hyphen."""
+    return "".join(f"{key}={environment[name]}\n" for key, name in _variables(environment).items()).encode()
+
+
+def misspelt_variables(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the misspelt variables, each with the right name."""
+    variables = _variables(environment)
+    return {
+        variables[key]: _variable(meant)
+        for key, meant in unknown_names(variables).items()
+        if meant is not None
+    }
+
+
+def _variables(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the name of the variable for each property."""
+    return {
+        _property(name): name
+        for name in environment
+        if name.startswith("KAFKA_") and name not in _NOT_PROPERTIES
+    }
+
+
+def _variable(key: str) -> str:
+    return "KAFKA_" + key.replace("_", "__").replace("-", "___").replace(".", "_").upper()
+
+
+def _property(variable: str) -> str:
+    name = variable.removeprefix("KAFKA_").lower()
+    return name.replace("_", ".").replace("...", "-").replace("..", "_")

@@ -1,0 +1,91 @@
+"""Validation and defaults of configurations, for the controller (`KafkaConfigSchema`)."""
+
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.definitions import BROKER, TOPIC, ConfigKey, Definitions
+from ottla.server.config.topic_defaults import given_synonym, topic_defaults
+from ottla.server.core.controller.settings import EffectiveConfig
+
+_DEFINITIONS: Mapping[ConfigResourceType, Definitions] = {
+    ConfigResourceType.TOPIC: TOPIC,
+    ConfigResourceType.BROKER: BROKER,
+}
+"""Resources whose lists support APPEND and SUBTRACT (`KafkaRaftServer.configSchema`)."""
+_DEFAULT, _STATIC, _DYNAMIC_DEFAULT, _DYNAMIC_BROKER, _TOPIC = 5, 4, 3, 2, 1
+"""Kafka's ConfigSource."""
+
+
+class NodeConfigRules:
+    """The `ConfigRules` port. `values` is the static configuration of this controller."""
+
+    def __init__(self, values: BrokerValues) -> None:
+        self._values = values
+
+    def validate(
+        self, resource: ConfigResource, configs: Mapping[str, str], existing: Mapping[str, str]
+    ) -> None:
+        try:
+            match resource.type:
+                case ConfigResourceType.TOPIC:
+                    from ottla.server.config.topic_rules import check_topic
+
+                    check_topic(configs, existing, self._topic_defaults)
+                case ConfigResourceType.GROUP:
+                    from ottla.server.config.group_rules import check_group
+
+                    check_group(configs, self._values)
+                case ConfigResourceType.CLIENT_METRICS:
+                    from ottla.server.config.client_metrics_rules import check_client_metrics
+
+                    check_client_metrics(resource.name, configs)
+                case _:
+                    pass
+        except ConfigException as error:
+            raise ApiError(ErrorCode.INVALID_CONFIG, str(error)) from None
+
+    @cached_property
+    def _topic_defaults(self) -> dict[str, str]:
+        return topic_defaults(self._values)
+
+    def is_list(self, type_: ConfigResourceType, name: str) -> bool:
+        key = self._key(type_, name)
+        return key is not None and key.type == "LIST"
+
+    def default(self, type_: ConfigResourceType, name: str) -> str | None:
+        key = self._key(type_, name)
+        return None if key is None else key.default
+
+    def effective_topic_configs(
+        self, topic: Mapping[str, str], broker: Mapping[str, str], cluster: Mapping[str, str]
+    ) -> Sequence[EffectiveConfig]:
+        layers = (
+            (broker, _DYNAMIC_BROKER),
+            (cluster, _DYNAMIC_DEFAULT),
+            (self._values.given, _STATIC),
+        )
+        keys = sorted(key for key in TOPIC if key.name in topic or not key.is_internal)
+        return [_effective(key, topic, layers) for key in keys]
+
+    def _key(self, type_: ConfigResourceType, name: str) -> ConfigKey | None:
+        definitions = _DEFINITIONS.get(type_)
+        return None if definitions is None else definitions.get(name)
+
+
+def _effective(
+    key: ConfigKey, topic: Mapping[str, str], layers: Sequence[tuple[Mapping[str, str], int]]
+) -> EffectiveConfig:
+    """Return the value of the topic, or the first one in `layers`, or the default."""
+    if key.name in topic:
+        return EffectiveConfig(key.name, topic[key.name], _TOPIC, key.is_sensitive)
+    for given, source in layers:
+        found = given_synonym(key.name, given)
+        if found is not None:
+            name, factor = found
+            value = given[name] if factor == 1 else str(int(given[name]) * factor)
+            return EffectiveConfig(key.name, value, source, key.is_sensitive)
+    return EffectiveConfig(key.name, key.default, _DEFAULT, key.is_sensitive)

@@ -1,0 +1,128 @@
+"""The controller role of a node: creates the controller and opens its listeners."""
+
+from typing import TYPE_CHECKING
+
+import ottla.server.requests.apis
+from ottla.server.core.metadata.delta import between
+from ottla.server.core.metadata.features import SUPPORTED
+from ottla.server.core.metadata.image import EMPTY
+from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.node.config_rules import NodeConfigRules
+from ottla.server.node.config_settings import controller_config
+from ottla.server.node.quorum_replica import QuorumReplica
+from ottla.server.node.storage.bootstrap_checkpoint import read_bootstrap
+from ottla.server.requests.api import served_apis
+from ottla.server.requests.context import Services
+from ottla.server.requests.controller import Controller
+from ottla.server.runtime.quorum.active_controller import ActiveController
+
+if TYPE_CHECKING:
+    from ottla.protocol.wire.messages.controller_registration_request import ControllerRegistrationRequest
+    from ottla.server.node.config import NodeConfig
+    from ottla.server.node.node import Node
+    from ottla.server.requests.listener import Listener
+
+
+class ControllerServer:
+    """The controller of a node."""
+
+    def __init__(self, node: "Node", services: Services, replica: QuorumReplica) -> None:
+        self._node, self._services, self._metadata = node, services, replica.metadata
+
+    async def listen(self, *, early: bool) -> None:
+        """Open the listeners that start early, or the others when the ACLs are loaded.
+
+        Early listeners open before the quorum starts, so that peers can connect.
+        """
+        apis = served_apis(ottla.server.requests.apis, "controller")
+        for listener in self._node.config.listeners:
+            if listener.kind == "controller" and self._starts_early(listener) is early:
+                if not early:
+                    await self._metadata.caught_up.wait()
+                await self._node.listen(listener, apis, self._services)
+
+    def _starts_early(self, listener: "Listener") -> bool:
+        values, key = self._node.config.values, "early.start.listeners"
+        waits = self._services.authorizer is not None and values.is_given(key)
+        return not waits or listener.name in values.words(key)
+
+    def announce(self) -> None:
+        """Register this controller with the active one, after the start."""
+        from ottla.server.runtime.peers.controller_channel import ControllerChannel
+        from ottla.server.runtime.peers.controller_registration_manager import ControllerRegistrationManager
+
+        node, config, metadata = self._node, self._node.config, self._metadata
+        channel = ControllerChannel(
+            f"controller-{config.node_id}-registration",
+            config.controller_listener_name,
+            metadata.leader_address,
+            node.dialer,
+            node.tasks,
+        )
+        request = _registration(config, node.platform.entropy.uuid())
+        registration = ControllerRegistrationManager(channel, lambda: request, node.tasks)
+        metadata.subscribe(registration.publish)
+        if config.values.flag("ottla.dead.process.detection.enable"):
+            self._watch_brokers()
+
+    def _watch_brokers(self) -> None:
+        from ottla.server.runtime.quorum.broker_watch import BrokerWatch
+
+        node, controller, metadata = self._node, self._services.controller, self._metadata
+        assert controller is not None, "set when the controller was built"
+        watch = BrokerWatch(
+            node.config.node_id, controller.active_controller, node.platform.clock, node.dialer, node.tasks
+        )
+        watch.publish(metadata.image, between(EMPTY, metadata.image))
+        metadata.subscribe(watch.publish)
+
+
+def build_controller(node: "Node", services: Services, replica: QuorumReplica) -> ControllerServer:
+    """Return the controller that the configuration describes."""
+    config, platform = node.config, node.platform
+    voters = replica.driver.core.replica.voters
+    controller = replica.metadata.controller = ActiveController(
+        controller_config(
+            config.values,
+            cluster_id=services.cluster_id,
+            rules=NodeConfigRules(config.values),
+            voter_ids=tuple(voters.last.ids),
+            kraft_version=voters.kraft_version,
+        ),
+        platform.entropy,
+        platform.clock,
+        node.deadlines,
+        lambda: [
+            MetadataRecord(record, 0)
+            for record in read_bootstrap(platform.disk, config.metadata_log_dir).records
+        ],
+    )
+    services.controller = Controller(replica.driver, replica.metadata, controller)
+    return ControllerServer(node, services, replica)
+
+
+def _registration(config: "NodeConfig", incarnation_id: bytes) -> "ControllerRegistrationRequest":
+    from ottla.protocol.wire.messages.controller_registration_request import (
+        ControllerRegistrationRequest,
+        Feature,
+        Listener,
+    )
+
+    return ControllerRegistrationRequest(
+        controller_id=config.node_id,
+        incarnation_id=incarnation_id,
+        listeners=[
+            Listener(
+                name=each.name,
+                host=each.host or "localhost",
+                port=each.port,
+                security_protocol=each.security_protocol,
+            )
+            for each in config.advertised
+            if each.kind == "controller"
+        ],
+        features=[
+            Feature(name=name, min_supported_version=low, max_supported_version=high)
+            for name, (low, high) in sorted(SUPPORTED.items())
+        ],
+    )

@@ -1,0 +1,27 @@
+"""Formats the log directories that a configuration names."""
+
+from ottla.protocol.ports import Disk, Entropy
+from ottla.server.node.config import NodeConfig
+from ottla.server.node.storage.formatter import FormatOptions, NodeToFormat, PrintLine, format_storage
+
+
+def format_node(
+    config: NodeConfig,
+    options: FormatOptions,
+    disk: Disk,
+    entropy: Entropy,
+    wall_ms: int,
+    print_line: PrintLine,
+) -> None:
+    """Format every directory that is not formatted yet. Raises StorageError, and OSError."""
+    controllers = [each for each in config.advertised if each.kind == "controller"]
+    node = NodeToFormat(
+        node_id=config.node_id,
+        process_roles=config.roles,
+        log_dirs=config.log_dirs,
+        metadata_log_dir=config.metadata_log_dir,
+        controller_listener=config.controller_listener_name,
+        advertised_controller=(controllers[0].host, controllers[0].port) if controllers else None,
+        has_static_voters=bool(config.voters),
+    )
+    format_storage(node, options, disk, entropy, wall_ms, print_line)

@@ -1,0 +1,54 @@
+"""The JAAS file that Kafka's users name in KAFKA_OPTS: `-Djava.security.auth.login.config=FILE`."""
+
+import re
+from collections.abc import Mapping
+from typing import Final
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.jaas import LoginModule, parse_jaas_file
+
+_OPTION: Final = re.compile(r"-Djava\.security\.auth\.login\.config=(\"[^\"]*\"|'[^']*'|\S+)")
+_MECHANISMS: Final = {
+    "PlainLoginModule": ("plain",),
+    "ScramLoginModule": ("scram-sha-256", "scram-sha-512"),
+    "OAuthBearerLoginModule": ("oauthbearer",),
+    "Krb5LoginModule": ("gssapi",),
+}
+"""The mechanisms that use a login module, by the end of its Java class."""
+
+
+def with_jaas_file(properties: Mapping[str, str], environment: Mapping[str, str]) -> dict[str, str]:
+    """Return `properties` with the login modules of the file. Raises ConfigException.
+
+    The section `KafkaServer` is for all listeners, and `NAME.KafkaServer` for one. `sasl.jaas.config` in
+    `properties` has priority.
+    """
+    added = dict[str, str]()
+    for section, modules in _sections(environment).items():
+        listener, _, kind = section.rpartition(".")
+        if kind != "KafkaServer":
+            continue
+        prefix = f"listener.name.{listener.lower()}." if listener else ""
+        for module in modules:
+            for mechanism in _MECHANISMS.get(module.name.rpartition(".")[2], ()):
+                added[f"{prefix}{mechanism}.sasl.jaas.config"] = module.text
+    return {**added, **properties}
+
+
+def client_login_module(environment: Mapping[str, str]) -> str | None:
+    """Return the login module for clients, from the section `KafkaClient`. Raises ConfigException."""
+    modules = _sections(environment).get("KafkaClient", [])
+    return modules[0].text if modules else None
+
+
+def _sections(environment: Mapping[str, str]) -> dict[str, list[LoginModule]]:
+    """Return the login modules of the file by section."""
+    found = _OPTION.search(environment.get("KAFKA_OPTS", ""))
+    if found is None:
+        return {}
+    path = found[1].strip("\"'")
+    try:
+        with open(path, encoding="utf-8") as file:
+            return parse_jaas_file(file.read())
+    except (OSError, UnicodeDecodeError) as error:
+        raise ConfigException(f"Can't read the JAAS file {path} in KAFKA_OPTS: {error}") from None

@@ -1,0 +1,20 @@
+"""TLS contexts of listeners, from the configuration."""
+
+import ssl
+from collections.abc import Callable
+
+from ottla.net.tls.current_context import CurrentContext
+from ottla.net.tls.settings import TlsError, TlsSettings
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.listener_values import listener_values
+
+
+def listener_tls(
+    create: Callable[[TlsSettings], ssl.SSLContext], listener: str, current: Callable[[], BrokerValues]
+) -> CurrentContext:
+    """Return the context for one side of the connections to a listener. Raises ConfigException."""
+    try:
+        return CurrentContext(create, lambda: TlsSettings.read(listener_values(current(), listener).value))
+    except TlsError as error:
+        raise ConfigException(f"Listener {listener} can't use TLS. {error}") from None

@@ -1,0 +1,125 @@
+"""Configures the nodes of a local cluster. Each has a folder with its properties, data and log."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.uuid import uuid_text
+from ottla.server.node.config import node_config, with_overrides
+from ottla.server.node.formatting import format_node
+from ottla.server.node.ports import free_port, is_free
+from ottla.server.node.storage.formatter import FormatOptions
+from ottla.server.node.storage.log_directories import load_log_directories
+from ottla.server.node.storage.properties_file import properties_text
+from ottla.server.runtime.disk.local_disk import LocalDisk
+from ottla.server.runtime.loop.clock import Clock
+
+_REPLICAS_MAX = 3
+"""Maximum replication factor, which is also the usual one in production."""
+
+
+class LocalNode(NamedTuple):
+    """A node. Its folder contains server.properties, data/, ottla.log and pid."""
+
+    node_id: int
+    port: int
+    folder: Path
+    settings: dict[str, str]
+
+    @property
+    def properties(self) -> Path:
+        return self.folder / "server.properties"
+
+    @property
+    def log(self) -> Path:
+        return self.folder / "ottla.log"
+
+    @property
+    def pid(self) -> Path:
+        return self.folder / "pid"
+
+
+def local_nodes(directory: Path, count: int, port: int, overrides: Sequence[str]) -> list[LocalNode]:
+    """Return nodes 1 to `count`. Clients use `port` and the following ones, or any free ports for 0.
+
+    Raises ConfigException.
+    """
+    if (directory / "meta.properties").exists():
+        raise ConfigException(f"{directory} holds the data of a single node. Choose another --dir.")
+    present = len(list(directory.glob("node-*")))
+    if present not in (0, count):
+        raise ConfigException(
+            f"{directory} holds a cluster of {present} nodes. Start it with --nodes {present}, or choose "
+            "another --dir."
+        )
+    clients = _client_ports(count, port)
+    controllers = _free_ports(count)
+    voters = ",".join(f"{node_id}@127.0.0.1:{each}" for node_id, each in enumerate(controllers, 1))
+    return [
+        LocalNode(
+            node_id,
+            clients[node_id - 1],
+            folder := directory.resolve() / f"node-{node_id}",
+            with_overrides(
+                {
+                    "node.id": str(node_id),
+                    "process.roles": "broker,controller",
+                    "listeners": f"PLAINTEXT://localhost:{clients[node_id - 1]},"
+                    f"CONTROLLER://127.0.0.1:{controllers[node_id - 1]}",
+                    "controller.listener.names": "CONTROLLER",
+                    "controller.quorum.voters": voters,
+                    "log.dirs": f"{folder}/data",
+                    "default.replication.factor": str(min(count, _REPLICAS_MAX)),
+                    "offsets.topic.replication.factor": str(min(count, _REPLICAS_MAX)),
+                    "transaction.state.log.replication.factor": str(min(count, _REPLICAS_MAX)),
+                    "transaction.state.log.min.isr": str(min(count, _REPLICAS_MAX - 1)),
+                    "share.coordinator.state.topic.replication.factor": str(min(count, _REPLICAS_MAX)),
+                    "share.coordinator.state.topic.min.isr": str(min(count, _REPLICAS_MAX - 1)),
+                    "group.initial.rebalance.delay.ms": "0",
+                },
+                overrides,
+            ),
+        )
+        for node_id in range(1, count + 1)
+    ]
+
+
+def prepare(nodes: Sequence[LocalNode]) -> None:
+    """Write the nodes' properties and format their directories.
+
+    Raises ConfigException, StorageError, OSError.
+    """
+    disk, entropy = LocalDisk(_not_removed), SystemEntropy()
+    found = load_log_directories(disk, [node.settings["log.dirs"] for node in nodes])
+    cluster_ids = [meta.cluster_id for meta in found.formatted.values() if meta.cluster_id]
+    options = FormatOptions(
+        cluster_id=cluster_ids[0] if cluster_ids else uuid_text(entropy.uuid()), ignore_formatted=True
+    )
+    for node in nodes:
+        now_ms = Clock().now().wall_ms
+        node.folder.mkdir(parents=True, exist_ok=True)
+        node.properties.write_bytes(properties_text(node.settings, now_ms))
+        format_node(node_config(node.settings), options, disk, entropy, now_ms, lambda line: None)
+
+
+def _client_ports(count: int, port: int) -> list[int]:
+    if not port:
+        return _free_ports(count)
+    ports = list(range(port, port + count))
+    taken = [each for each in ports if not is_free(each)]
+    if taken:
+        raise ConfigException(f"Port {taken[0]} is taken. Choose others with --port.")
+    return ports
+
+
+def _free_ports(count: int) -> list[int]:
+    ports: set[int] = set()
+    while len(ports) < count:
+        ports.add(free_port())
+    return sorted(ports)
+
+
+def _not_removed(path: str, error: OSError) -> None:
+    raise error

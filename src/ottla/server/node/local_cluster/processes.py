@@ -1,0 +1,115 @@
+"""Runs the nodes of a local cluster as processes."""
+
+import asyncio
+import contextlib
+import signal
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+from ottla.net.channel import Channel, Disconnected
+from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
+from ottla.server.node.ottla_command import ottla_command
+from ottla.server.node.stop_signals import on_stop_signal
+
+_ASK_AGAIN_S = 0.05
+_STOP_TIMEOUT_S = 30.0
+"""Time after which a stopping node is killed."""
+
+
+def run_cluster(directory: str, count: int, port: int, overrides: Sequence[str], log_format: str) -> None:
+    """Run the nodes until a signal stops them or the last one ends.
+
+    Raises ConfigException, StorageError, OSError.
+    """
+    nodes = local_nodes(Path(directory), count, port, overrides)
+    prepare(nodes)
+    asyncio.run(_run(nodes, log_format))
+
+
+async def _run(nodes: Sequence[LocalNode], log_format: str) -> None:
+    stop_requested, kill_requested = asyncio.Event(), asyncio.Event()
+    on_stop_signal(lambda _: (kill_requested if stop_requested.is_set() else stop_requested).set())
+    processes = [await _start(node, log_format) for node in nodes]
+    watching = [
+        asyncio.create_task(_watch(node, process, stop_requested))
+        for node, process in zip(nodes, processes, strict=True)
+    ]
+    greeting = asyncio.create_task(_print_address(nodes))
+    await asyncio.wait(
+        (asyncio.create_task(stop_requested.wait()), asyncio.gather(*watching)),
+        return_when=asyncio.FIRST_COMPLETED,
+    )
+    stop_requested.set()
+    greeting.cancel()
+    _print_line("Stopping …")
+    hurry = asyncio.create_task(kill_requested.wait())
+    for node, process, watcher in zip(nodes, processes, watching, strict=True):
+        # Stop them one by one. Otherwise each would wait for another node to take over, until a timeout.
+        await _stop(node, process, watcher, hurry)
+    hurry.cancel()
+
+
+async def _stop(
+    node: LocalNode,
+    process: asyncio.subprocess.Process,
+    watcher: asyncio.Task[None],
+    hurry: asyncio.Task[bool],
+) -> None:
+    """Stop a node. Kill it if that takes too long, or after a second signal (`hurry`)."""
+    if process.returncode is None:
+        process.terminate()
+        await asyncio.wait((watcher, hurry), timeout=_STOP_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED)
+    if process.returncode is None:
+        _print_line(f"Node {node.node_id} is killed; its next start recovers its logs: see {node.log}")
+        process.kill()
+    await watcher
+
+
+async def _start(node: LocalNode, log_format: str) -> asyncio.subprocess.Process:
+    """Start a node in its own session, so that Ctrl-C does not reach it directly."""
+    command = (sys.executable, "-m", "ottla", "start", str(node.properties), "--log-format", log_format)
+    with node.log.open("ab") as log:
+        process = await asyncio.create_subprocess_exec(
+            *command, stdout=log, stderr=log, start_new_session=True
+        )
+    node.pid.write_text(f"{process.pid}\n")
+    return process
+
+
+async def _watch(node: LocalNode, process: asyncio.subprocess.Process, stop_requested: asyncio.Event) -> None:
+    """Print a message if the node ends unexpectedly."""
+    code = await process.wait()
+    node.pid.unlink(missing_ok=True)
+    if not stop_requested.is_set():
+        how = f"was ended by {signal.Signals(-code).name}" if code < 0 else f"ended with exit code {code}"
+        again = ottla_command("start", str(node.properties))
+        _print_line(f"Node {node.node_id} {how}: see {node.log}. Start it again: {again}")
+
+
+async def _print_address(nodes: Sequence[LocalNode]) -> None:
+    """Wait until all nodes accept clients, and print the address."""
+    for node in nodes:
+        await _until_served(node.port)
+    served = ",".join(f"localhost:{node.port}" for node in nodes)
+    _print_line(f"{len(nodes)} nodes are ready: Kafka clients connect to {served}")
+    _print_line(f"  data   {nodes[0].folder.parent}\n  stop   Ctrl-C")
+
+
+async def _until_served(port: int) -> None:
+    while True:
+        channel = Channel("localhost", port, "start")
+        try:
+            await channel.open()
+        except Disconnected:
+            await asyncio.sleep(_ASK_AGAIN_S)
+        else:
+            channel.close()
+            return
+
+
+def _print_line(text: str) -> None:
+    """Print a line, ignoring a closed terminal or pipe, so that the nodes can still be stopped."""
+    with contextlib.suppress(OSError):
+        sys.stdout.write(f"{text}\n")
+        sys.stdout.flush()

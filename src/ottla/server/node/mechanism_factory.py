@@ -1,0 +1,106 @@
+"""The mechanisms with which clients can log in to a listener, from the configuration."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.jaas import login_module
+from ottla.server.config.listener_values import mechanism_text
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.security.sasl.login import EnabledMechanism
+from ottla.server.core.security.sasl.mechanism import SaslServer
+from ottla.server.core.security.sasl.plain import PlainServer, users_of
+from ottla.server.core.security.sasl.scram import ScramServer
+from ottla.server.core.security.sasl.scram_users import ScramUsers
+from ottla.server.node.config_settings import token_secret
+from ottla.server.node.token_rules import required_url, token_rules
+
+if TYPE_CHECKING:
+    from ottla.server.node.node import Node
+
+_SESSION_MAX: Final = "connections.max.reauth.ms"
+
+
+class MechanismFactory:
+    """Creates the mechanisms of one listener."""
+
+    def __init__(
+        self, node: "Node", listener: str, values: BrokerValues, image: Callable[[], MetadataImage]
+    ) -> None:
+        self._node, self._listener, self._values, self._image = node, listener, values, image
+        assert node.services is not None, "created before the listeners"
+        self._cluster_id, self._entropy = node.services.cluster_id, node.platform.entropy
+
+    async def enabled(self) -> dict[str, EnabledMechanism]:
+        """Return the mechanisms by name. Raises ConfigException."""
+        names = self._values.words("sasl.enabled.mechanisms")
+        if not names:
+            raise ConfigException(
+                f"sasl.enabled.mechanisms is empty, so clients could not log in to listener {self._listener}."
+            )
+        try:
+            return {
+                name: EnabledMechanism(await self._server(name), self._session_max_ms(name)) for name in names
+            }
+        except ConfigException as error:
+            if self._values.is_given("sasl.enabled.mechanisms"):
+                raise
+            reason = str(error).removesuffix(".")
+            raise ConfigException(
+                f"{reason}. sasl.enabled.mechanisms is not set, so GSSAPI (Kerberos) is used. Set it, for "
+                "example to SCRAM-SHA-512."
+            ) from None
+
+    def _session_max_ms(self, mechanism: str) -> int:
+        """Return the limit of a session in ms. As in Kafka, 0 and negative numbers mean no limit."""
+        own = mechanism_text(self._values, mechanism, _SESSION_MAX)
+        values = self._values if own is None else BrokerValues({_SESSION_MAX: own})
+        return max(0, values.number(_SESSION_MAX))
+
+    async def _server(self, mechanism: str) -> Callable[[], SaslServer]:
+        """Return the function that starts a login with a mechanism."""
+        match mechanism:
+            case "PLAIN":
+                return partial(PlainServer, users_of(login_module(mechanism, self._listener, self._values)))
+            case "SCRAM-SHA-256" | "SCRAM-SHA-512":
+                users = ScramUsers(mechanism, self._image, self._cluster_id, token_secret(self._values))
+                return lambda: ScramServer(mechanism, users.find, self._entropy.uuid().hex())
+            case "OAUTHBEARER":
+                return await self._oauth_bearer()
+            case "GSSAPI":
+                return self._gssapi()
+            case _:
+                raise ConfigException(
+                    f"SASL mechanism {mechanism} of listener {self._listener} is not supported. Choose "
+                    "others in sasl.enabled.mechanisms."
+                )
+
+    def _gssapi(self) -> Callable[[], SaslServer]:
+        from ottla.net.kerberos import KerberosKeys, KerberosService
+        from ottla.server.core.security.kerberos_names import KerberosNames
+        from ottla.server.core.security.sasl.gssapi import GssapiServer
+
+        options = login_module("GSSAPI", self._listener, self._values).options
+        service = KerberosService(KerberosKeys.read(options))
+        rules = self._values.words("sasl.kerberos.principal.to.local.rules")
+        names = KerberosNames(rules, service.default_realm)
+        return lambda: GssapiServer(service.new_check(), names.user)
+
+    async def _oauth_bearer(self) -> Callable[[], SaslServer]:
+        from ottla.server.core.security.access_tokens import AccessTokens
+        from ottla.server.core.security.sasl.oauth_bearer import OauthBearerServer
+        from ottla.server.runtime.signing_keys import SigningKeys
+
+        values = self._values
+        rules, url = token_rules(values), required_url(values)
+        clock = self._node.platform.clock
+        refresh_ms = values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms")
+        keys = SigningKeys(url, refresh_ms, clock, self._node.tasks)
+        try:
+            await keys.start()
+        except (OSError, ValueError) as error:
+            raise ConfigException(f"Can't get the keys of the identity provider at {url}: {error}") from None
+        tokens = AccessTokens(rules, keys.find, lambda: clock.now().wall_ms)
+        return lambda: OauthBearerServer(tokens.validate)

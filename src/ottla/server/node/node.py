@@ -1,0 +1,156 @@
+"""One node: starts and stops its metadata log, controller and broker in Kafka's order."""
+
+import logging
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+
+from ottla.net.dialer import Dialer
+from ottla.protocol.ports import Disk, Entropy
+from ottla.server.config.broker_checks import connections_per_ip
+from ottla.server.config.broker_configs import BrokerConfigs
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.core.metadata.delta import MetadataDelta
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.node.authorization import build_authorizer
+from ottla.server.node.broker_assembly import build_broker
+from ottla.server.node.broker_server import BrokerServer
+from ottla.server.node.config import NodeConfig
+from ottla.server.node.config_settings import client_quotas, quota_windows
+from ottla.server.node.controller_server import ControllerServer, build_controller
+from ottla.server.node.peer_security import peer_security
+from ottla.server.node.quorum_replica import QuorumReplica, build_replica
+from ottla.server.node.server_security import server_security
+from ottla.server.node.storage.log_directories import prepare_log_directories
+from ottla.server.requests.acceptor import Acceptor
+from ottla.server.requests.api import Api
+from ottla.server.requests.context import Services
+from ottla.server.requests.listener import Listener
+from ottla.server.requests.pipeline import RequestPipeline
+from ottla.server.requests.throttling import Throttling
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.tasks import Tasks
+
+_log = logging.getLogger("kafka.server.KafkaRaftServer")
+_HANDOVER_TIMEOUT_MS = 5_000
+"""Time limit for handing over the leadership of the quorum when the node stops."""
+
+
+@dataclass(slots=True)
+class Platform:
+    """The machine as a node sees it: real in a process, simulated in the simulation."""
+
+    disk: Disk
+    entropy: Entropy
+    clock: Clock
+    halt: Callable[[str], None]
+    """Called when the node cannot continue. Must end it immediately."""
+
+
+class Node:
+    """A running node."""
+
+    def __init__(self, config: NodeConfig, platform: Platform) -> None:
+        self.config, self.platform = config, platform
+        self.configs = BrokerConfigs(config.values.given)
+        self.deadlines = Deadlines(platform.clock)
+        self.tasks = Tasks(lambda error: platform.halt(f"{type(error).__name__}: {error}"))
+        self.dialer = Dialer(peer_security(config, lambda: self.configs.values, platform.entropy))
+        self.replica: QuorumReplica | None = None
+        self.controller: ControllerServer | None = None
+        self.broker: BrokerServer | None = None
+        self.services: Services | None = None
+        self.acceptor = Acceptor(
+            platform.clock,
+            self.deadlines,
+            self.tasks,
+            quota_windows(config.values),
+            idle_max_ms=config.values.number("connections.max.idle.ms"),
+            frame_bytes_max=config.values.number("socket.request.max.bytes"),
+            backlog=config.values.number("socket.listen.backlog.size"),
+        )
+
+    async def start(self) -> None:
+        """Start the node. When this returns, the node is ready for clients.
+
+        Raises StorageError, OSError, RegistrationFailed.
+        """
+        config, platform = self.config, self.platform
+        found = prepare_log_directories(
+            platform.disk,
+            platform.entropy,
+            platform.clock.now().wall_ms,
+            config.node_id,
+            config.log_dirs,
+            config.metadata_log_dir,
+        )
+        meta = found.formatted[config.metadata_log_dir]
+        assert meta.cluster_id is not None, "checked when the directories were read"
+        services = self.services = Services(
+            node_id=config.node_id,
+            cluster_id=meta.cluster_id,
+            clock=platform.clock,
+            deadlines=self.deadlines,
+            entropy=platform.entropy,
+            throttling=Throttling(client_quotas(config.values), platform.clock, self.deadlines),
+        )
+        services.configs = self.configs
+        services.configs.follow(self._follow)
+        replica = self.replica = build_replica(self, meta)
+        replica.metadata.subscribe(self._apply_quotas)
+        if config.values.text("ottla.audit.log.file"):
+            from ottla.server.node.audit_file import open_audit_log
+
+            services.audit_log = open_audit_log(config.values, platform.clock)
+        services.authorizer = build_authorizer(config, replica.metadata)
+        if "controller" in config.roles:
+            self.controller = build_controller(self, services, replica)
+            await self.controller.listen(early=True)
+        replica.start()
+        if self.controller is not None:
+            await self.controller.listen(early=False)
+        if "broker" in config.roles:
+            self.broker = build_broker(self, services, replica.metadata, found.formatted)
+            await self.broker.start()
+        if self.controller is not None:
+            self.controller.announce()
+        _log.info("[KafkaRaftServer nodeId=%d] Kafka Server started", config.node_id)
+
+    async def listen(self, listener: Listener, apis: Mapping[int, Api], services: Services) -> None:
+        """Open a listener. Raises OSError."""
+        security = await server_security(self, listener, services.image)
+        pipeline = RequestPipeline(apis, listener, services, security)
+        await self.acceptor.listen(listener, pipeline, security.tls)
+
+    def _apply_quotas(self, image: MetadataImage, delta: MetadataDelta) -> None:
+        assert self.services is not None, "created before the metadata is read"
+        if self.services.throttling.use_image(image):
+            # The fast paths do not count what a client uses, so each request must be looked at again.
+            self.acceptor.forget_repeated()
+            self.acceptor.rates.quotas = image.client_quotas
+
+    def _follow(self, values: BrokerValues) -> None:
+        self.acceptor.rates.max_per_second = values.number("max.connection.creation.rate")
+        self.acceptor.limits.configure(
+            values.number("max.connections"),
+            values.number("max.connections.per.ip"),
+            connections_per_ip(values),
+        )
+
+    async def stop(self) -> None:
+        """Stop in order: hand over partitions, close the logs, leave the quorum."""
+        has_quorum = self.broker is None or await self.broker.stop()
+        if self.replica is not None:
+            await self.replica.stop(_HANDOVER_TIMEOUT_MS if has_quorum else 0)
+        await self.acceptor.close()
+        await self.tasks.cancel()
+        self.deadlines.close()
+        _log.info("[KafkaRaftServer nodeId=%d] shut down completed", self.config.node_id)
+
+    def kill(self) -> None:
+        """Stop immediately without cleaning up, like a killed process."""
+        self.deadlines.close()
+        self.tasks.drop()
+        self.acceptor.drop()
+        if self.replica is not None:
+            self.replica.driver.drop()

@@ -1,0 +1,38 @@
+"""How a node logs in to others, with the user in its configuration."""
+
+from collections.abc import Callable
+
+from ottla.net.sasl.client_login import ClientLogin
+from ottla.net.sasl.oauth_bearer import OauthBearer
+from ottla.net.sasl.with_password import login_with_password
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.ports import Entropy
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.jaas import login_module
+
+
+def peer_login(
+    name: str, listener: str, values: BrokerValues, entropy: Entropy
+) -> Callable[[str], ClientLogin]:
+    """Return the function that starts a login at a host with the mechanism `name`. Raises ConfigException."""
+    options = login_module(name, listener, values).options
+    if name == "OAUTHBEARER":
+        from ottla.net.access_token_source import configured_token_source
+
+        source = configured_token_source(values.optional_text, options)
+        return lambda host: OauthBearer(source())
+    if name == "GSSAPI":
+        from ottla.net.kerberos import KerberosKeys, KerberosLogin, service_name
+
+        service = service_name(options, values.optional_text)
+        return lambda host: KerberosLogin(service, host, KerberosKeys.read(options))
+    username, password = options.get("username", ""), options.get("password", "")
+
+    def start(host: str) -> ClientLogin:
+        mechanism = login_with_password(name, username, password, entropy)
+        if mechanism is None:
+            raise ConfigException(f"This node can't log in to others with {name}.")
+        return mechanism
+
+    start("")  # an unsupported mechanism must stop the start of the node, not its first connection
+    return start

@@ -1,0 +1,58 @@
+"""How a node authenticates at the listeners of other nodes, from the configuration."""
+
+import logging
+from collections.abc import Callable, Mapping
+
+from ottla.net.security import Security
+from ottla.protocol.ports import Entropy
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.listener_values import listener_values
+from ottla.server.config.listeners import inter_broker_listener
+from ottla.server.node.config import NodeConfig
+
+_log = logging.getLogger("kafka.server.KafkaRaftServer")
+
+
+def peer_security(
+    config: NodeConfig, current: Callable[[], BrokerValues], entropy: Entropy
+) -> Mapping[str, Security]:
+    """Return the security of each listener that this node connects to. Raises ConfigException.
+
+    `current` returns the latest configuration, in which certificates may change.
+    """
+    return {name: _security(name, config, current, entropy) for name in node_listeners(config)}
+
+
+def node_listeners(config: NodeConfig) -> set[str]:
+    """Return the listeners of other nodes that this node connects to."""
+    names = {config.controller_listener_name.upper()}
+    if "broker" in config.roles:
+        names.add(inter_broker_listener(config.values, config.protocols))
+    return names
+
+
+def _security(
+    listener: str, config: NodeConfig, current: Callable[[], BrokerValues], entropy: Entropy
+) -> Security:
+    values, protocol = listener_values(config.values, listener), config.protocols[listener]
+    tls = authenticate = None
+    if protocol.is_encrypted:
+        from ottla.net.tls.contexts import client_context
+        from ottla.server.node.listener_tls import listener_tls
+
+        tls = listener_tls(client_context, listener, current)
+    if protocol.has_login:
+        from ottla.server.node.peer_login import peer_login
+
+        is_controller = listener == config.controller_listener_name.upper()
+        purpose = "controller" if is_controller else "inter.broker"
+        name = config.values.text(f"sasl.mechanism.{purpose}.protocol")
+        authenticate = peer_login(name, listener, values, entropy)
+        if is_controller and "controller" in config.roles and name.startswith("SCRAM"):
+            _log.warning(
+                "Controllers that log in to each other with %s can't elect a leader, because the log has "
+                "the users. Unless this is the only controller, set sasl.mechanism.controller.protocol to "
+                "another mechanism.",
+                name,
+            )
+    return Security(tls, authenticate)

@@ -1,0 +1,60 @@
+"""Checks before a start that the ports of the listeners are free."""
+
+import errno
+import os
+import socket
+from typing import Final
+
+from ottla.server.requests.listener import Listener, bind_hosts
+
+_NEVER_OUTGOING: Final = range(16_384, 32_768)
+"""Below the ports that operating systems use for outgoing connections."""
+
+
+class PortTaken(Exception):
+    """A port is in use, or this process may not use it."""
+
+
+def check_ports(listeners: tuple[Listener, ...]) -> None:
+    """Raise PortTaken for the first listener that can't be bound."""
+    for listener in listeners:
+        hosts = bind_hosts(listener.host)
+        for host in [hosts] if isinstance(hosts, str) or hosts is None else hosts:
+            error = _bind_error(host, listener.port)
+            if error is not None:
+                shown = f"{listener.host or '0.0.0.0'}:{listener.port}"
+                raise PortTaken(
+                    f"Socket server failed to bind to {shown}: {error.strerror}. {_advice(error)}"
+                )
+
+
+def is_free(port: int) -> bool:
+    """Return whether clients on this machine can use `port`, over IPv4 and IPv6."""
+    return not any(_bind_error(host, port) for host in bind_hosts("localhost") or ())
+
+
+def free_port() -> int:
+    """Return a port that is free now."""
+    while True:
+        port = _NEVER_OUTGOING[int.from_bytes(os.urandom(2), "big") % len(_NEVER_OUTGOING)]
+        if is_free(port):
+            return port
+
+
+def _advice(error: OSError) -> str:
+    if error.errno == errno.EADDRINUSE:
+        return "Stop what uses the port, or change listeners (--port)."
+    return "Change listeners (--port)."
+
+
+def _bind_error(host: str | None, port: int) -> OSError | None:
+    family = socket.AF_INET6 if host is not None and ":" in host else socket.AF_INET
+    try:
+        with socket.socket(family, socket.SOCK_STREAM) as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            probe.bind((host or "", port))
+    except socket.gaierror as error:
+        return OSError(error.errno, f"the host {host} is not known")
+    except OSError as error:
+        return error
+    return None

@@ -1,0 +1,179 @@
+"""Runs a node as a process: event loop, signals and directory locks."""
+
+import asyncio
+import logging
+import os
+import signal
+import socket
+import sys
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final
+
+from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.uuid import uuid_text
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.log.recovery import SegmentOverflow
+from ottla.server.node.config import NodeConfig
+from ottla.server.node.config_support import check_node_supported, warn_about_ignored
+from ottla.server.node.node import Node, Platform
+from ottla.server.node.ottla_command import ottla_command
+from ottla.server.node.ports import PortTaken, check_ports
+from ottla.server.node.stop_signals import on_stop_signal
+from ottla.server.node.storage.directory_locks import DirectoryLocks
+from ottla.server.node.storage.log_directories import StorageError
+from ottla.server.runtime.disk.local_disk import LocalDisk
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.peers.broker_lifecycle import RegistrationFailed
+
+_log = logging.getLogger("kafka.server.KafkaServer")
+_FOREVER_MS: Final = 2**62
+_SILENCE_S: Final = 1.0
+"""Time after which the node logs why it is still stopping, and accepts a second signal."""
+
+
+class CannotStart(Exception):
+    """The node can't start. The message says why in one sentence."""
+
+
+def run_node(
+    config: NodeConfig,
+    *,
+    prepare: Callable[[NodeConfig, Platform], None] | None = None,
+    on_started: Callable[[Node], None] | None = None,
+    properties_file: str = "server.properties",
+) -> None:
+    """Serve until SIGTERM, SIGINT or SIGHUP. Raises CannotStart, ConfigException.
+
+    `prepare` is called after the directories are locked and before the node starts. `properties_file` is only
+    used in error messages.
+    """
+    check_node_supported(config)
+    warn_about_ignored(config)
+    config = _with_host_name(config)
+    try:
+        check_ports(config.listeners)
+        with DirectoryLocks((*config.log_dirs, config.metadata_log_dir)):
+            platform = _local_platform()
+            if prepare is not None:
+                prepare(config, platform)
+            _run(Node(config, platform), on_started)
+    except (PortTaken, StorageError, RegistrationFailed) as refusal:
+        raise CannotStart(f"{refusal}{_advice(config, refusal, properties_file)}") from refusal
+    except (CheckpointDamaged, SegmentOverflow, *UNREADABLE) as damage:
+        raise CannotStart(f"{damage}. Restore the file, or the whole directory that it is in") from damage
+    except OSError as error:
+        raise CannotStart(_sentence(config, error)) from error
+
+
+def _run(node: Node, on_started: Callable[[Node], None] | None) -> None:
+    loop = _new_loop()
+    try:
+        loop.run_until_complete(_serve(node, on_started))
+    finally:
+        loop.close()
+
+
+async def _serve(node: Node, on_started: Callable[[Node], None] | None) -> None:
+    """Start the node, wait for a signal and stop it. A signal can also interrupt the start."""
+    loop, stop_requested = asyncio.get_running_loop(), asyncio.Event()
+
+    def ask(received: signal.Signals) -> None:
+        _log.info("Terminating process due to signal %s", received.name)
+        stop_requested.set()
+
+    on_stop_signal(ask)
+    starting = loop.create_task(_start(node))
+    waiting = loop.create_task(stop_requested.wait())
+    await asyncio.wait((starting, waiting), return_when=asyncio.FIRST_COMPLETED)
+    if not starting.done():
+        starting.cancel()
+        await asyncio.gather(starting, return_exceptions=True)
+    elif starting.exception() is not None:
+        waiting.cancel()
+        node.kill()
+        starting.result()
+    else:
+        _log.info("[KafkaServer id=%d] started", node.config.node_id)
+        if on_started is not None:
+            on_started(node)
+        await waiting
+    await _stop(node, stop_requested)
+
+
+async def _stop(node: Node, stop_requested: asyncio.Event) -> None:
+    """Stop the node. If that takes long, log why, and stop without cleaning up at a second signal."""
+    stop_requested.clear()
+    stopping = asyncio.ensure_future(node.stop())
+    await asyncio.wait((stopping,), timeout=_SILENCE_S)
+    if not stopping.done():
+        _log.warning(
+            "Still stopping: the node waits a few seconds for a controller to take over. Ctrl-C stops it "
+            "immediately; the next start then recovers its logs."
+        )
+        again = asyncio.ensure_future(stop_requested.wait())
+        await asyncio.wait((stopping, again), return_when=asyncio.FIRST_COMPLETED)
+        again.cancel()
+    if stopping.done():
+        stopping.result()
+    else:
+        stopping.cancel()
+        node.kill()
+
+
+async def _start(node: Node) -> None:
+    limit_ms = node.config.values.number("server.max.startup.time.ms")
+    try:
+        async with asyncio.timeout(limit_ms / 1000 if limit_ms < _FOREVER_MS else None):
+            await node.start()
+    except TimeoutError:
+        raise StorageError(
+            f"The node did not start within server.max.startup.time.ms={limit_ms}. Give it more time, or "
+            "find out what holds it up."
+        ) from None
+
+
+def _local_platform() -> Platform:
+    disk = LocalDisk(lambda path, error: _log.error("Failed to remove %s: %s", path, error))
+    return Platform(disk, SystemEntropy(), Clock(), _halt)
+
+
+def _with_host_name(config: NodeConfig) -> NodeConfig:
+    """Advertise the name of this machine for listeners on all addresses, like Kafka."""
+    if all(listener.host for listener in config.advertised):
+        return config
+    name = socket.getfqdn()
+    advertised = (replace(each, host=each.host or name) for each in config.advertised)
+    return config._replace(advertised=tuple(advertised))
+
+
+def _new_loop() -> asyncio.AbstractEventLoop:
+    try:
+        import uvloop
+    except ImportError:
+        return asyncio.new_event_loop()
+    return uvloop.new_event_loop()
+
+
+def _advice(config: NodeConfig, refusal: Exception, properties_file: str) -> str:
+    """Return a sentence that says how to format the directories, if that is what is missing."""
+    if "No readable meta.properties" not in str(refusal):
+        return ""
+    begins_quorum = "controller" in config.roles and not config.voters
+    how = ["--config", properties_file, "--cluster-id", uuid_text(SystemEntropy().uuid())]
+    command = ottla_command("storage", "format", *how, *(["--standalone"] if begins_quorum else []))
+    joins = "use its id" + (", and --no-initial-controllers for --standalone" if begins_quorum else "")
+    return f" Format log.dirs={','.join(config.log_dirs)} (if the cluster exists, {joins}): {command}"
+
+
+def _sentence(config: NodeConfig, error: OSError) -> str:
+    where = error.filename or ",".join(config.log_dirs)
+    return f"{error.strerror or error}: {where}. See log.dirs (--dir)."
+
+
+def _halt(reason: str) -> None:
+    """Stop immediately without cleaning up."""
+    _log.critical("Halting: %s", reason)
+    sys.stdout.flush()
+    os._exit(1)

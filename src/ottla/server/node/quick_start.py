@@ -1,0 +1,85 @@
+"""A single node without configuration, formatted on first use."""
+
+import os
+from typing import Final, NamedTuple
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.uuid import uuid_text
+from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
+from ottla.server.node.config import NodeConfig
+from ottla.server.node.node import Platform
+from ottla.server.node.ports import free_port, is_free
+
+_NEAR: Final = 100
+ALONE: Final = {
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+    "share.coordinator.state.topic.replication.factor": "1",
+    "share.coordinator.state.topic.min.isr": "1",
+    "group.initial.rebalance.delay.ms": "0",
+    "group.consumer.assignment.interval.ms": "0",
+    "group.streams.assignment.interval.ms": "0",
+    "group.streams.initial.rebalance.delay.ms": "0",
+    "group.streams.topology.description.plugin.class": TOPOLOGY_DESCRIPTIONS,
+}
+"""Configuration of a single node: one replica of the internal topics, and no delay for new groups."""
+
+
+class Ports(NamedTuple):
+    """The ports for clients and for the controller."""
+
+    broker: int
+    controller: int
+
+
+def alone_properties(directory: str, ports: Ports) -> dict[str, str]:
+    """Return the configuration of a single node for this machine's own clients.
+
+    Raises ConfigException if the directory holds a cluster: its folder node-1 looks like a partition.
+    """
+    if os.path.exists(f"{directory}/node-1/server.properties"):
+        raise ConfigException(f"{directory} holds a cluster. Start it with --nodes, or choose another --dir.")
+    return {
+        "node.id": "1",
+        "process.roles": "broker,controller",
+        "listeners": f"PLAINTEXT://localhost:{ports.broker},CONTROLLER://127.0.0.1:{ports.controller}",
+        "controller.listener.names": "CONTROLLER",
+        "controller.quorum.bootstrap.servers": f"127.0.0.1:{ports.controller}",
+        "log.dirs": os.path.abspath(directory),
+        **ALONE,
+    }
+
+
+def choose_ports(port: int) -> Ports:
+    """Return `port` for clients, or any free one for 0, and one near it for the controller.
+
+    Raises ConfigException.
+    """
+    port = port or free_port()
+    for controller in range(port + 1, min(port + _NEAR, 65_536)):
+        if is_free(controller):
+            return Ports(port, controller)
+    raise ConfigException(f"No port near {port} is free for the controller. Choose another with --port.")
+
+
+def is_formatted(config: NodeConfig, platform: Platform) -> bool:
+    return platform.disk.exists(f"{config.metadata_log_dir}/meta.properties")
+
+
+def format_on_first_use(config: NodeConfig, platform: Platform) -> None:
+    """Format the directories if they are not formatted. Raises StorageError, OSError."""
+    if is_formatted(config, platform):
+        return
+    from ottla.server.node.formatting import format_node
+    from ottla.server.node.storage.formatter import FormatOptions
+
+    options = FormatOptions(
+        cluster_id=uuid_text(platform.entropy.uuid()),
+        standalone=not config.voters,
+        ignore_formatted=True,
+        features=("share.version=1", "streams.version=1"),
+    )
+    format_node(
+        config, options, platform.disk, platform.entropy, platform.clock.now().wall_ms, lambda line: None
+    )

@@ -1,0 +1,178 @@
+"""The replica of the metadata log that every node has (Kafka's `SharedServer`).
+
+The replica of a controller votes, that of a broker observes.
+"""
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING
+
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import METADATA_TOPIC
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.server.core.log.loading import open_log
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.raft.batches import InvalidBatch
+from ottla.server.core.raft.core import RaftCore
+from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError
+from ottla.server.core.raft.events import RequestFailed, ResponseReceived, ShutdownRequested, Started
+from ottla.server.core.raft.replica import Identity
+from ottla.server.core.raft.snapshot_recovery import InconsistentSnapshots
+from ottla.server.core.raft.voters import Address, ReplicaKey, VoterSet
+from ottla.server.core.raft.voters import Node as Peer
+from ottla.server.node.config_settings import (
+    metadata_log_config,
+    quorum_config,
+    snapshot_retention,
+    snapshot_schedule,
+)
+from ottla.server.node.storage.log_directories import StorageError
+from ottla.server.node.storage.meta_properties import MetaProperties
+from ottla.server.runtime.quorum.driver import QuorumDriver
+from ottla.server.runtime.quorum.metadata_log import MetadataLog
+from ottla.server.runtime.quorum.node_metadata import NodeMetadata
+from ottla.server.runtime.quorum.peers import QuorumPeers
+from ottla.server.runtime.quorum.snapshotting import Snapshotting
+
+if TYPE_CHECKING:
+    from ottla.server.node.config import NodeConfig
+    from ottla.server.node.node import Node
+
+_log = logging.getLogger("kafka.server.SharedServer")
+
+
+class QuorumReplica:
+    """Starts before the controller and the broker of the node, and stops after them."""
+
+    def __init__(self, driver: QuorumDriver, metadata: NodeMetadata, peers: QuorumPeers) -> None:
+        self.driver, self.metadata, self._peers = driver, metadata, peers
+
+    def start(self) -> None:
+        """Join the quorum."""
+        self.driver.step(Started())
+
+    async def stop(self, within_ms: int) -> None:
+        """Hand over leadership within `within_ms`, and close the log."""
+        left: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        self.driver.when_left().read(left.set_result)
+        self.driver.step(ShutdownRequested(within_ms))
+        await left
+        self._peers.close()
+        self.driver.close()
+        self.driver.log.close()
+
+
+def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
+    """Return the voter or observer that the configuration describes."""
+    config, platform = node.config, node.platform
+    directory = f"{config.metadata_log_dir}/{METADATA_TOPIC}-0"
+    identity = _identity(config, meta)
+    try:
+        log = MetadataLog(platform.disk, directory, _open(node, directory), platform.clock.now)
+        log.recover()
+        voters = log.voters(VoterSet.static(identity.listener, config.static_voters()))
+        settings = quorum_config(config.values, is_alone=voters.last.is_only_voter(identity.key))
+        core = RaftCore(identity, settings, platform.entropy, log.view(), voters, log.read_quorum_state())
+    except QuorumStateError as damage:
+        raise StorageError(
+            f"Error while reading the Quorum status from the file {directory}/{QUORUM_STATE_FILE}: "
+            f"{str(damage).removesuffix('.')}. Restore the file. If this is the only controller, you can "
+            "remove it instead."
+        ) from damage
+    except (InvalidBatch, InconsistentSnapshots, *UNREADABLE) as damage:
+        raise StorageError(
+            f"The metadata in {directory} is damaged: {damage}. Restore the directory. If all other "
+            "controllers run, you can remove it instead: the node then copies the metadata from them."
+        ) from damage
+
+    def on_outcome(event: ResponseReceived | RequestFailed) -> None:
+        driver.step(event)
+
+    peers = QuorumPeers(
+        f"raft-client-{config.node_id}",
+        identity.listener,
+        settings.request_timeout_ms,
+        node.dialer,
+        node.tasks,
+        on_outcome,
+    )
+    driver = QuorumDriver(
+        core,
+        log,
+        peers.send,
+        platform.clock,
+        node.deadlines,
+        lambda error: platform.halt(_failure_text(error)),
+    )
+
+    def on_applied(size: int) -> None:
+        snapshotting.applied(size)
+
+    metadata = driver.listener = NodeMetadata(driver, on_applied)
+    snapshotting = Snapshotting(
+        driver,
+        lambda: metadata.image,
+        snapshot_schedule(config.values, platform.clock.mono_ms()),
+        snapshot_retention(config.values),
+        platform.clock,
+        node.deadlines,
+        node.tasks,
+    )
+    snapshotting.start()
+    return QuorumReplica(driver, metadata, peers)
+
+
+def _failure_text(error: Exception) -> str:
+    if isinstance(error, UnsupportedVersion):
+        return f"{METADATA_TOPIC}-0 holds records that this version does not know. {error}"
+    if isinstance(error, StorageError):
+        return str(error)
+    if not isinstance(error, OSError):
+        _log.error("Unexpected error in the metadata quorum", exc_info=error)
+    return f"metadata log: {error}"
+
+
+def _open(node: "Node", directory: str) -> PartitionLog:
+    """Open and recover the metadata log. It is small, and recovered even after a clean shutdown."""
+    platform = node.platform
+    platform.disk.make_dir(directory)
+    loading = open_log(
+        platform.disk,
+        directory,
+        TopicPartition(METADATA_TOPIC, 0),
+        metadata_log_config(node.config.values),
+        entropy=platform.entropy,
+        now=platform.clock.now(),
+        clean=False,
+        has_gaps=False,
+    )
+    while True:
+        try:
+            next(loading)
+        except StopIteration as done:
+            log: PartitionLog = done.value
+            return log
+
+
+def _identity(config: "NodeConfig", meta: MetaProperties) -> Identity:
+    assert meta.directory_id is not None, "given when the directories were prepared"
+    return Identity(
+        key=ReplicaKey(config.node_id, meta.directory_id),
+        cluster_id=meta.cluster_id or "",
+        listener=config.controller_listener_name.upper(),
+        endpoints={
+            each.name.upper(): Address(each.host, each.port)
+            for each in config.advertised
+            if each.kind == "controller"
+        },
+        bootstrap_servers=_bootstrap_servers(config),
+        can_become_voter="controller" in config.roles,
+    )
+
+
+def _bootstrap_servers(config: "NodeConfig") -> tuple[Peer, ...]:
+    """Return the other nodes that may know the leader. Their ids are unknown, so they get negative ones."""
+    own = {(each.host, each.port) for each in config.advertised if each.kind == "controller"}
+    servers = config.bootstrap_servers or config.voters.values()
+    return tuple(Peer(-2 - at, *server) for at, server in enumerate(servers) if server not in own)

@@ -1,0 +1,1 @@
+"""Connections, the request pipeline and the APIs."""

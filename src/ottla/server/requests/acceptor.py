@@ -1,0 +1,168 @@
+"""Binds the listeners, accepts connections, and closes those that are idle for too long."""
+
+import asyncio
+import ssl
+from collections import OrderedDict
+from collections.abc import Callable
+from functools import partial
+
+from ottla.server.core.quotas.rate import Windows
+from ottla.server.requests.admission import Admission
+from ottla.server.requests.connection import Connection, PauseReason, Pipeline
+from ottla.server.requests.connection_limits import ConnectionLimits, log_refusal
+from ottla.server.requests.connection_rates import ConnectionRates
+from ottla.server.requests.fast.gathered_produce import start_together
+from ottla.server.requests.listener import Listener, bind_hosts
+from ottla.server.requests.loop_batch import LoopBatch
+from ottla.server.requests.receive_buffers import ReceiveBuffers
+from ottla.server.requests.tls_listener import TlsListener
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+from ottla.server.runtime.loop.tasks import Tasks
+
+
+class Acceptor:
+    """The listeners of one node and their connections."""
+
+    def __init__(
+        self,
+        clock: Clock,
+        deadlines: Deadlines,
+        tasks: Tasks,
+        windows: Windows,
+        *,
+        idle_max_ms: int,
+        frame_bytes_max: int,
+        backlog: int = 1_024,
+    ) -> None:
+        self._clock, self._deadlines, self._tasks = clock, deadlines, tasks
+        self._idle_max_ms, self._frame_bytes_max, self._backlog = idle_max_ms, frame_bytes_max, backlog
+        self.limits = ConnectionLimits()
+        """Limits for clients. Connections to controller listeners are not limited."""
+        self.rates = ConnectionRates(windows)
+        self._buffers, self._batch = ReceiveBuffers(), LoopBatch(partial(start_together, clock))
+        self._connections: OrderedDict[int, Connection] = OrderedDict()
+        self._clients: dict[Connection, None] = {}
+        self._servers: dict[asyncio.AbstractServer | TlsListener, Listener] = {}
+        self._accepted = 0
+        self._closed = False
+        self._sweep: Deadline | None = None
+
+    def __len__(self) -> int:
+        return len(self._connections)
+
+    @property
+    def held_bytes(self) -> int:
+        """Memory of all requests that are incomplete or not started yet."""
+        return sum(connection.held_bytes for connection in self._connections.values())
+
+    async def listen(
+        self, listener: Listener, pipeline: Pipeline, tls: Callable[[], ssl.SSLContext] | None = None
+    ) -> int:
+        """Bind the listener and return its port. `pipeline` handles the requests. Raises OSError.
+
+        `tls` returns the context for a new connection. None if the listener is not encrypted.
+        """
+        on_open = self._opened_by_client if listener.kind == "broker" else self._opened
+        create = partial(self._accept, pipeline, on_open)
+        if self._sweep is None and self._idle_max_ms >= 0:
+            self._sweep = self._deadlines.after(self._idle_max_ms, self._close_idle)
+        if tls is not None:
+            admission = Admission(self.limits, self.rates, self._clock) if listener.kind == "broker" else None
+            encrypted = TlsListener(create, tls, pipeline.log_failed_handshake, self._tasks, admission)
+            self._servers[encrypted] = listener
+            return encrypted.listen(listener.host, listener.port, self._backlog)
+        server = await asyncio.get_running_loop().create_server(
+            create, bind_hosts(listener.host), listener.port, backlog=self._backlog
+        )
+        self._servers[server] = listener
+        sockets = getattr(server, "sockets", None)
+        return sockets[0].getsockname()[1] if sockets else listener.port
+
+    def forget_repeated(self) -> None:
+        """Handle the next request of each connection on the general path."""
+        for connection in self._connections.values():
+            connection.repeated = None
+
+    def stop_accepting_clients(self) -> None:
+        """Stop accepting clients on unencrypted listeners, whose sockets stay open. Needs asyncio's loop."""
+        for server, listener in self._servers.items():
+            if listener.kind == "broker" and isinstance(server, asyncio.Server):
+                for bound in server.sockets:
+                    server.get_loop().remove_reader(bound.fileno())
+
+    def close_clients(self) -> None:
+        """Stop serving clients. Responses that are ready are still written."""
+        for server, listener in self._servers.items():
+            if listener.kind == "broker":
+                server.close()
+        for connection in list(self._clients):
+            connection.transport.close()
+
+    async def close(self) -> None:
+        self._closed = True
+        for server in self._servers:
+            server.close()
+        for connection in list(self._connections.values()):
+            connection.transport.close()
+        if self._sweep is not None:
+            self._sweep.cancel()
+
+    def drop(self) -> None:
+        """Simulate the end of the process: forget all connections without notifying the peers."""
+        self._closed = True
+        for server in self._servers:
+            server.close()
+        self._connections.clear()
+
+    def _accept(self, pipeline: Pipeline, on_open: Callable[[Connection], None]) -> Connection:
+        self._accepted += 1
+        return Connection(
+            pipeline,
+            self._buffers,
+            self._batch,
+            identity=self._accepted,
+            frame_bytes_max=self._frame_bytes_max,
+            on_open=on_open,
+            on_close=self._forget,
+        )
+
+    def _opened(self, connection: Connection) -> None:
+        connection.last_active_ms = self._clock.mono_ms()
+        self._connections[connection.identity] = connection
+        if self._closed:
+            connection.transport.close()
+
+    def _opened_by_client(self, connection: Connection) -> None:
+        self._opened(connection)
+        self._clients[connection] = None
+        address_max = self.limits.add(connection)
+        if address_max is not None:
+            log_refusal(connection.client_host, address_max)
+            connection.transport.abort()
+            return
+        if connection.transport.get_extra_info("ssl_object") is not None:
+            return  # counted before the handshake
+        delay = self.rates.add(connection.client_host, connection.last_active_ms)
+        if delay.ms:
+            connection.pause(PauseReason.CONNECTION_RATE)
+            end = connection.transport.abort if delay.is_refused else partial(self._resume, connection)
+            self._deadlines.after(delay.ms, end)
+
+    def _resume(self, connection: Connection) -> None:
+        connection.resume(PauseReason.CONNECTION_RATE)
+
+    def _forget(self, connection: Connection) -> None:
+        self._connections.pop(connection.identity, None)
+        self._clients.pop(connection, None)
+        self.limits.remove(connection)
+
+    def _close_idle(self) -> None:
+        """Close connections without requests or pending responses for `connections.max.idle.ms`."""
+        now_ms = self._clock.mono_ms()
+        for connection in list(self._connections.values()):
+            if connection.check_activity():
+                connection.last_active_ms = now_ms
+            elif now_ms - connection.last_active_ms >= self._idle_max_ms:
+                connection.transport.close()
+        self._sweep = self._deadlines.after(max(1_000, self._idle_max_ms // 4), self._close_idle)

@@ -1,0 +1,75 @@
+"""The served APIs: one for each file in `apis/`.
+
+Each file is imported at the first request, so that the number of APIs does not make the start slower.
+"""
+
+import pkgutil
+from collections.abc import Callable, Mapping
+from functools import cached_property
+from importlib import import_module
+from types import ModuleType
+from typing import Any, Literal
+
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.catalogue import request_class, response_class
+from ottla.protocol.wire.entry import ApiEntry
+from ottla.protocol.wire.index import REQUESTS
+
+
+class Api:
+    """One API, in the versions that Apache Kafka serves."""
+
+    def __init__(self, name: str, module: str, entry: ApiEntry) -> None:
+        self.name, self.module, self.entry = name, module, entry
+        self.title = entry.request[1].removesuffix("Request")
+        """Kafka's name, such as JoinGroup."""
+
+    @cached_property
+    def handle(self) -> Callable[[Any, Any], Any]:
+        """The function with the name of the file."""
+        handler: Callable[[Any, Any], Any] = getattr(import_module(self.module), self.name)
+        return handler
+
+    @cached_property
+    def remember(self) -> Callable[[memoryview, Any, Any], Any] | None:
+        """The function that prepares the fast path for repeats. Few APIs have one."""
+        return getattr(import_module(self.module), "remember", None)
+
+    @cached_property
+    def forwarded_by(self) -> Literal["pipeline", "handler"] | None:
+        """Which code forwards requests from a broker to the active controller (`forwarding.py`), if any."""
+        return getattr(import_module(self.module), "FORWARDED_BY", None)
+
+    @cached_property
+    def request(self) -> Any:
+        return request_class(self.entry.key)
+
+    @cached_property
+    def response(self) -> Any:
+        return response_class(self.entry.key)
+
+    def error_response(self, error: ApiError) -> Any:
+        """Return the response for a request that failed as a whole. APIs with errors per item have none."""
+        fields = self.response.__slots__
+        assert "error_code" in fields, f"{self.name} has errors per item, so its handler must not raise"
+        response = self.response(error_code=error.code)
+        if "error_message" in fields and error.message is not None:
+            response.error_message = error.message
+        return response
+
+
+def served_apis(package: ModuleType, listener: str) -> Mapping[int, Api]:
+    """Return the APIs under `package` that listeners of a kind (broker, controller) serve, by key."""
+    modules = pkgutil.walk_packages(package.__path__, f"{package.__name__}.", onerror=_refuse)
+    apis = [_api(info.name) for info in modules if not info.ispkg]
+    return {api.entry.key: api for api in apis if listener in api.entry.listeners}
+
+
+def _refuse(module: str) -> None:
+    raise ImportError(f"{module} can't be imported, so its APIs would be missing")
+
+
+def _api(module: str) -> Api:
+    name = module.rpartition(".")[2]
+    assert name in REQUESTS, f"{module} is not named after an API"
+    return Api(name, module, REQUESTS[name])

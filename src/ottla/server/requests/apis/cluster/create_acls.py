@@ -1,0 +1,24 @@
+"""CreateAcls (key 30): add access control lists (KIP-140).
+
+Versions: 1 to 3; 1 adds patterns with a prefix (KIP-290), 2 is flexible, 3 adds the resource type USER.
+Errors, per ACL: INVALID_REQUEST, UNSUPPORTED_VERSION for ranges of addresses before metadata.version 4.4,
+SECURITY_DISABLED without an authorizer, NOT_CONTROLLER.
+Permission: ALTER on the cluster.
+"""
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.wire.messages.create_acls_request import CreateAclsRequest
+from ottla.protocol.wire.messages.create_acls_response import CreateAclsResponse
+from ottla.server.core.controller.acls import CreateAcls
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import no_authorizer, submit
+
+FORWARDED_BY = "pipeline"
+
+
+def create_acls(request: CreateAclsRequest, context: RequestContext) -> Deferred[CreateAclsResponse]:
+    command = CreateAcls(request)
+    if context.authorizer is None:
+        return settled(command.refused(no_authorizer()))
+    return submit(command, Operation.ALTER, context)

@@ -1,0 +1,23 @@
+"""DeleteAcls (key 31): remove all access control lists that match a filter (KIP-140).
+
+Versions: 1 to 3; 1 adds patterns with a prefix (KIP-290), 2 is flexible, 3 adds the resource type USER.
+Errors, per filter: INVALID_REQUEST, SECURITY_DISABLED without an authorizer, NOT_CONTROLLER.
+Permission: ALTER on the cluster.
+"""
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.wire.messages.delete_acls_request import DeleteAclsRequest
+from ottla.protocol.wire.messages.delete_acls_response import DeleteAclsResponse
+from ottla.server.core.controller.acls import DeleteAcls
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import no_authorizer, submit
+
+FORWARDED_BY = "pipeline"
+
+
+def delete_acls(request: DeleteAclsRequest, context: RequestContext) -> Deferred[DeleteAclsResponse]:
+    command = DeleteAcls(request)
+    if context.authorizer is None:
+        return settled(command.refused(no_authorizer()))
+    return submit(command, Operation.ALTER, context)

@@ -1,0 +1,134 @@
+"""DescribeConfigs (key 32): return the configuration of topics, brokers, loggers, groups and client metrics.
+
+Versions: 1 to 4; 3 adds types and documentation, which is always null here; 4 is flexible.
+Errors, per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, INVALID_REQUEST.
+Permission: DESCRIBE_CONFIGS on the topic or group; for other resources, on the cluster.
+"""
+
+from collections.abc import Sequence
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.topics import name_refusal
+from ottla.protocol.wire.messages.describe_configs_request import (
+    DescribeConfigsRequest,
+    DescribeConfigsResource,
+)
+from ottla.protocol.wire.messages.describe_configs_response import (
+    DescribeConfigsResourceResult,
+    DescribeConfigsResponse,
+    DescribeConfigsResult,
+    DescribeConfigsSynonym,
+)
+from ottla.server.config.describing import (
+    DescribedConfig,
+    describe_all_brokers,
+    describe_broker,
+    describe_client_metrics,
+    describe_group,
+    describe_topic,
+)
+from ottla.server.core.metadata.configs import permission_error
+from ottla.server.requests.configs.loggers import describe_loggers
+from ottla.server.requests.configs.node_id import check_node_id
+from ottla.server.requests.context import RequestContext
+
+_TYPES = ("UNKNOWN", "BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST", "CLASS", "PASSWORD")
+
+
+def describe_configs(request: DescribeConfigsRequest, context: RequestContext) -> DescribeConfigsResponse:
+    if not all(_is_known(each.resource_type) for each in request.resources):
+        refusal = ApiError(ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST.text)
+        return DescribeConfigsResponse(results=[_error_result(each, refusal) for each in request.resources])
+    results = [_describe(each, context, request.include_synonyms) for each in request.resources]
+    return DescribeConfigsResponse(results=results)
+
+
+def _is_known(resource_type: int) -> bool:
+    return resource_type in list(ConfigResourceType) and resource_type != ConfigResourceType.UNKNOWN
+
+
+def _describe(
+    resource: DescribeConfigsResource, context: RequestContext, with_synonyms: bool
+) -> DescribeConfigsResult:
+    described = ConfigResource(ConfigResourceType(resource.resource_type), resource.resource_name)
+    if error := permission_error(described, Operation.DESCRIBE_CONFIGS, context.authorize):
+        return _error_result(resource, ApiError(error, error.text))
+    try:
+        configs = _configs_of(described, context)
+    except ApiError as refusal:
+        return _error_result(resource, refusal)
+    requested = resource.configuration_keys
+    return DescribeConfigsResult(
+        resource_type=resource.resource_type,
+        resource_name=resource.resource_name,
+        configs=[_entry(each, with_synonyms) for each in configs if not requested or each.name in requested],
+    )
+
+
+def _configs_of(resource: ConfigResource, context: RequestContext) -> Sequence[DescribedConfig]:
+    (type_, name), configs = resource, context.configs
+    overrides = dict(context.image.configs.get(resource).sorted_items())
+    match type_:
+        case ConfigResourceType.TOPIC:
+            _check_topic(name, context)
+            return describe_topic(configs, overrides)
+        case ConfigResourceType.BROKER if not name:
+            return describe_all_brokers(configs)
+        case ConfigResourceType.BROKER:
+            _check_broker_id(name, context, "expected {} or empty string, but received {}")
+            return describe_broker(configs)
+        case ConfigResourceType.BROKER_LOGGER:
+            _check_not_empty(name, "Broker id must not be empty")
+            _check_broker_id(name, context, "expected {} but received {}")
+            return describe_loggers()
+        case ConfigResourceType.CLIENT_METRICS:
+            _check_not_empty(name, "Client metrics subscription name must not be empty")
+            return describe_client_metrics(overrides)
+        case _:
+            _check_not_empty(name, "Group name must not be empty")
+            return describe_group(configs, overrides)
+
+
+def _check_topic(name: str, context: RequestContext) -> None:
+    refusal = name_refusal(name)
+    if refusal is not None:
+        raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
+    if context.image.topics.by_name(name) is None:
+        raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "")
+
+
+def _check_broker_id(name: str, context: RequestContext, mismatch: str) -> None:
+    check_node_id(name, context.node_id, "Broker id", f"Unexpected broker id, {mismatch}")
+
+
+def _check_not_empty(name: str, refusal: str) -> None:
+    if not name:
+        raise ApiError(ErrorCode.INVALID_REQUEST, refusal)
+
+
+def _error_result(resource: DescribeConfigsResource, refusal: ApiError) -> DescribeConfigsResult:
+    return DescribeConfigsResult(
+        error_code=refusal.code,
+        error_message=refusal.message,
+        resource_type=resource.resource_type,
+        resource_name=resource.resource_name,
+    )
+
+
+def _entry(config: DescribedConfig, with_synonyms: bool) -> DescribeConfigsResourceResult:
+    synonyms = [
+        DescribeConfigsSynonym(name=each.name, value=each.value, source=each.source)
+        for each in config.synonyms
+    ]
+    return DescribeConfigsResourceResult(
+        name=config.name,
+        value=config.value,
+        read_only=config.is_read_only,
+        config_source=config.source,
+        is_sensitive=config.is_sensitive,
+        synonyms=synonyms if with_synonyms else [],
+        config_type=_TYPES.index(config.type or "UNKNOWN"),
+        documentation=None,
+    )

@@ -1,0 +1,81 @@
+"""DescribeLogDirs (key 35): describe the log directories of this broker and the partitions in them.
+
+Versions: 1 to 5; 3 adds a top-level error, 4 the size of the volume (KIP-827), 5 cordoned directories
+(KIP-1066).
+Errors, per directory: KAFKA_STORAGE_ERROR if it can't be read.
+Permission: DESCRIBE on the cluster.
+"""
+
+from collections.abc import Mapping
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
+from ottla.protocol.wire.messages.describe_log_dirs_response import (
+    DescribeLogDirsPartition,
+    DescribeLogDirsResponse,
+    DescribeLogDirsResult,
+    DescribeLogDirsTopic,
+)
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import check_cluster
+from ottla.server.runtime.partitions.log_directory import LogDirectory
+
+
+def describe_log_dirs(request: DescribeLogDirsRequest, context: RequestContext) -> DescribeLogDirsResponse:
+    check_cluster(Operation.DESCRIBE, context)
+    requested = None
+    if request.topics is not None:
+        requested = {(topic.topic, index) for topic in request.topics for index in topic.partitions}
+    directories = context.broker.directories.all()
+    return DescribeLogDirsResponse(results=[_directory(each, requested, context) for each in directories])
+
+
+def _directory(
+    directory: LogDirectory, requested: set[tuple[str, int]] | None, context: RequestContext
+) -> DescribeLogDirsResult:
+    failed = DescribeLogDirsResult(log_dir=directory.path, error_code=ErrorCode.KAFKA_STORAGE_ERROR)
+    if directory.offline:
+        return failed
+    try:
+        total, usable = directory.usage()
+    except OSError:
+        return failed
+    sizes = {name: size for name, size in directory.sizes().items() if requested is None or name in requested}
+    topics = _topics(sizes, context)
+    for name, future in directory.futures.items():
+        if requested is None or name in requested:
+            topics.append(_copy(name, future, context))
+    return DescribeLogDirsResult(
+        log_dir=directory.path, topics=topics, total_bytes=total, usable_bytes=usable
+    )
+
+
+def _copy(name: TopicPartition, future: PartitionLog, context: RequestContext) -> DescribeLogDirsTopic:
+    """Describe a log that will replace the one in another directory."""
+    partition = context.broker.partitions.find(*name)
+    lag = 0 if partition is None else partition.log.log_end_offset - future.log_end_offset
+    described = DescribeLogDirsPartition(
+        partition_index=name.partition, partition_size=future.size, offset_lag=max(lag, 0), is_future_key=True
+    )
+    return DescribeLogDirsTopic(name=name.topic, partitions=[described])
+
+
+def _topics(sizes: Mapping[TopicPartition, int], context: RequestContext) -> list[DescribeLogDirsTopic]:
+    topics: dict[str, DescribeLogDirsTopic] = {}
+    for name, size in sizes.items():
+        topic = topics.setdefault(name.topic, DescribeLogDirsTopic(name=name.topic))
+        topic.partitions.append(
+            DescribeLogDirsPartition(
+                partition_index=name.partition, partition_size=size, offset_lag=_lag(name, context)
+            )
+        )
+    return list(topics.values())
+
+
+def _lag(name: TopicPartition, context: RequestContext) -> int:
+    """Return how many committed records the log lacks, which is 0 for a leader, or -1 if it is unknown."""
+    partition = context.broker.partitions.find(*name)
+    return -1 if partition is None else max(partition.high_watermark - partition.log.log_end_offset, 0)

@@ -1,0 +1,108 @@
+"""DescribeTopicPartitions (key 75): describe partitions in pages, with eligible leader replicas (KIP-966).
+
+Topics are sorted by name. The cursor is the first partition of the next page.
+Errors, per topic: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION; for all topics INVALID_REQUEST if the
+cursor is negative or on a topic that the request does not name.
+Permission: DESCRIBE on the topic. A list of all topics leaves out the others.
+"""
+
+from ottla.protocol.authorization import Operation, Resource, ResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topics import is_internal, name_refusal
+from ottla.protocol.wire.messages.describe_topic_partitions_request import DescribeTopicPartitionsRequest
+from ottla.protocol.wire.messages.describe_topic_partitions_response import (
+    Cursor,
+    DescribeTopicPartitionsResponse,
+    DescribeTopicPartitionsResponsePartition,
+    DescribeTopicPartitionsResponseTopic,
+)
+from ottla.server.core.metadata.partitions import PartitionRegistration
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.metadata_view import offline_replicas, usable_leader
+from ottla.server.requests.permissions import authorized_operations, permitted_topics
+
+
+def describe_topic_partitions(
+    request: DescribeTopicPartitionsRequest, context: RequestContext
+) -> DescribeTopicPartitionsResponse:
+    if refusal := _validate(request):
+        topics = [
+            DescribeTopicPartitionsResponseTopic(name=topic.name, error_code=refusal)
+            for topic in request.topics
+        ]
+        return DescribeTopicPartitionsResponse(topics=topics)
+    cursor = request.cursor
+    first_name, first_index = ("", 0) if cursor is None else (cursor.topic_name, cursor.partition_index)
+    asked = {topic.name for topic in request.topics}
+    requested = asked or {topic.name for topic in context.image.topics.sorted_by_name()}
+    names = {name for name in requested if name >= first_name}
+    permitted = permitted_topics(Operation.DESCRIBE, names, context)
+    left = max(1, min(request.response_partition_limit, context.broker.settings.partitions_per_response_max))
+    response = DescribeTopicPartitionsResponse()
+    for name in sorted(permitted):
+        if left <= 0:
+            response.next_cursor = Cursor(topic_name=name, partition_index=0)
+            break
+        topic, resume_at = _topic(name, first_index if name == first_name else 0, left, context)
+        response.topics.append(topic)
+        left -= len(topic.partitions)
+        if resume_at is not None:
+            response.next_cursor = Cursor(topic_name=name, partition_index=resume_at)
+            break
+    response.topics += [
+        DescribeTopicPartitionsResponseTopic(name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        for name in asked & names - permitted
+    ]
+    return response
+
+
+def _validate(request: DescribeTopicPartitionsRequest) -> ErrorCode | None:
+    """Return INVALID_REQUEST unless the cursor is on a requested topic."""
+    cursor = request.cursor
+    if cursor is None:
+        return None
+    names = {topic.name for topic in request.topics}
+    if cursor.partition_index < 0 or (names and cursor.topic_name not in names):
+        return ErrorCode.INVALID_REQUEST
+    return None
+
+
+def _topic(
+    name: str, first: int, limit: int, context: RequestContext
+) -> tuple[DescribeTopicPartitionsResponseTopic, int | None]:
+    """Describe a topic from partition `first` on. Also return where to continue if not all partitions fit."""
+    found = context.image.topics.by_name(name)
+    operations = authorized_operations(Resource(ResourceType.TOPIC, name), context)
+    if found is None:
+        error = (
+            ErrorCode.INVALID_TOPIC_EXCEPTION if name_refusal(name) else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        )
+        return DescribeTopicPartitionsResponseTopic(
+            name=name, error_code=error, topic_authorized_operations=operations
+        ), None
+    requested = [(index, partition) for index, partition in found.sorted_partitions() if index >= first]
+    topic = DescribeTopicPartitionsResponseTopic(
+        name=name,
+        topic_id=found.id,
+        is_internal=is_internal(name),
+        partitions=[_partition(index, partition, context) for index, partition in requested[:limit]],
+        topic_authorized_operations=operations,
+    )
+    return topic, requested[limit][0] if len(requested) > limit else None
+
+
+def _partition(
+    index: int, partition: PartitionRegistration, context: RequestContext
+) -> DescribeTopicPartitionsResponsePartition:
+    error, leader = usable_leader(partition, context, has_listener_error=True)
+    return DescribeTopicPartitionsResponsePartition(
+        error_code=error,
+        partition_index=index,
+        leader_id=leader,
+        leader_epoch=partition.leader_epoch,
+        replica_nodes=list(partition.replicas),
+        isr_nodes=list(partition.isr),
+        eligible_leader_replicas=list(partition.elr),
+        last_known_elr=list(partition.last_known_elr),
+        offline_replicas=offline_replicas(partition, context),
+    )

@@ -1,0 +1,31 @@
+"""ExpireDelegationToken (key 40): change when a delegation token expires, or remove it (KIP-48).
+
+Versions: 1 and 2; 2 is flexible.
+Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED for clients without a login, and for those that used a token;
+DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_NOT_FOUND, DELEGATION_TOKEN_EXPIRED, NOT_CONTROLLER;
+DELEGATION_TOKEN_OWNER_MISMATCH for everyone but the owner and the renewers of the token.
+Permission: none.
+"""
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.expire_delegation_token_request import ExpireDelegationTokenRequest
+from ottla.protocol.wire.messages.expire_delegation_token_response import ExpireDelegationTokenResponse
+from ottla.server.core.controller.delegation_tokens import ExpireDelegationToken
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.forwarding import forward_request
+from ottla.server.requests.permissions import may_use_tokens
+
+FORWARDED_BY = "handler"
+
+
+def expire_delegation_token(
+    request: ExpireDelegationTokenRequest, context: RequestContext
+) -> ExpireDelegationTokenResponse | Deferred[ExpireDelegationTokenResponse]:
+    if not may_use_tokens(context):
+        return ExpireDelegationTokenResponse(
+            error_code=ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, expiry_timestamp_ms=-1
+        )
+    if context.listener.kind == "broker":
+        return forward_request(request, context)
+    return context.controller.submit(ExpireDelegationToken(request, context.session.principal))

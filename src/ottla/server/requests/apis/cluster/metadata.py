@@ -1,0 +1,169 @@
+"""Metadata (key 3): describe the brokers, the topics and their partitions.
+
+Versions: 0 means all topics by an empty list, later versions by null; 4 can forbid auto-creation; 5 adds
+offline replicas, 7 leader epochs, 8 authorized operations; 9 is flexible; 10 adds topic ids; 12 takes them;
+13 adds a top-level error.
+Errors, for all topics: INVALID_REQUEST for a topic id before version 12, UNKNOWN_SERVER_ERROR for a topic
+with neither id nor name. Per topic: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_TOPIC_EXCEPTION.
+Per partition: LEADER_NOT_AVAILABLE, LISTENER_NOT_FOUND, REPLICA_NOT_AVAILABLE (version 0 only).
+Permissions: DESCRIBE on the topic; a list of all topics leaves out the others. For auto-creation, CREATE on
+the cluster or on the topic.
+"""
+
+from ottla.protocol.authorization import CLUSTER, Operation, Resource, ResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topics import is_internal, name_refusal
+from ottla.protocol.uuid import ZERO
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.protocol.wire.messages.metadata_response import (
+    MetadataResponse,
+    MetadataResponseBroker,
+    MetadataResponsePartition,
+    MetadataResponseTopic,
+)
+from ottla.server.core.metadata.brokers import BrokerRegistration
+from ottla.server.core.metadata.partitions import PartitionRegistration
+from ottla.server.core.metadata.topics import Topic
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.metadata_view import controller_for_clients, offline_replicas, usable_leader
+from ottla.server.requests.permission_log import TRACE
+from ottla.server.requests.permissions import NOT_REQUESTED, authorized_operations, cluster_operations
+
+_IDS_FROM, _ERROR_FROM = 12, 13
+
+
+def metadata(request: MetadataRequest, context: RequestContext) -> MetadataResponse:
+    image = context.image
+    if refusal := _validate(request, context.version):
+        return refusal
+    topics = (
+        _all_topics(context) if _requests_all_topics(request, context) else _named_topics(request, context)
+    )
+    if request.include_topic_authorized_operations:
+        for topic in topics:
+            if topic.name is not None and topic.error_code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+                topic.topic_authorized_operations = authorized_operations(
+                    Resource(ResourceType.TOPIC, topic.name), context
+                )
+    alive = [broker for broker in image.brokers.alive() if broker.endpoint(context.listener.name)]
+    return MetadataResponse(
+        brokers=[_broker(broker, context.listener.name) for broker in alive],
+        cluster_id=context.cluster_id,
+        controller_id=controller_for_clients([broker.id for broker in alive], context),
+        topics=topics,
+        cluster_authorized_operations=(
+            cluster_operations(context) if request.include_cluster_authorized_operations else NOT_REQUESTED
+        ),
+    )
+
+
+def _requests_all_topics(request: MetadataRequest, context: RequestContext) -> bool:
+    return request.topics is None or (context.version == 0 and not request.topics)
+
+
+def _all_topics(context: RequestContext) -> list[MetadataResponseTopic]:
+    return [
+        _topic(topic, context)
+        for topic in context.image.topics.sorted_by_name()
+        if context.authorize_topic(Operation.DESCRIBE, topic.name, if_denied=TRACE)
+    ]
+
+
+def _named_topics(request: MetadataRequest, context: RequestContext) -> list[MetadataResponseTopic]:
+    topics = request.topics or []
+    if any(topic.topic_id != ZERO for topic in topics):
+        topics = [topic for topic in topics if topic.topic_id != ZERO]
+    creates = request.allow_auto_topic_creation and context.broker.settings.auto_create_topics_enable
+    absent: list[str] = []
+    once = {(topic.topic_id, topic.name): topic for topic in topics}
+    responses = [_find_topic(requested, context, absent, creates=creates) for requested in once.values()]
+    if absent and creates:
+        context.broker.auto_creation.create(absent, context.session)
+    return responses
+
+
+def _validate(request: MetadataRequest, version: int) -> MetadataResponse | None:
+    """Refuse all topics if one has neither id nor name, or an id although the version has none."""
+    topics = request.topics or []
+    if version < _IDS_FROM and any(topic.topic_id != ZERO or topic.name is None for topic in topics):
+        error = ErrorCode.INVALID_REQUEST
+    elif any(topic.topic_id == ZERO and topic.name is None for topic in topics):
+        error = ErrorCode.UNKNOWN_SERVER_ERROR
+    else:
+        return None
+    return MetadataResponse(
+        error_code=error if version >= _ERROR_FROM else ErrorCode.NONE,
+        topics=[
+            MetadataResponseTopic(name=topic.name or "", topic_id=topic.topic_id, error_code=error)
+            for topic in topics
+        ],
+    )
+
+
+def _find_topic(
+    requested: MetadataRequestTopic, context: RequestContext, absent: list[str], *, creates: bool
+) -> MetadataResponseTopic:
+    """Describe one topic. `absent` collects the names of topics to create."""
+    topics = context.image.topics
+    if requested.topic_id != ZERO:
+        found = topics.by_id(requested.topic_id)
+        if found is None:
+            return MetadataResponseTopic(
+                name=None, topic_id=requested.topic_id, error_code=ErrorCode.UNKNOWN_TOPIC_ID
+            )
+        if not context.authorize_topic(Operation.DESCRIBE, found.name):
+            return MetadataResponseTopic(
+                name=None, topic_id=requested.topic_id, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED
+            )
+        return _topic(found, context)
+    name = requested.name or ""
+    if not context.authorize_topic(Operation.DESCRIBE, name):
+        return MetadataResponseTopic(name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    found = topics.by_name(name)
+    if found is not None:
+        return _topic(found, context)
+    if creates and not _may_create(name, context):
+        return MetadataResponseTopic(
+            name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED, is_internal=is_internal(name)
+        )
+    if name_refusal(name) is not None:
+        return MetadataResponseTopic(name=name, error_code=ErrorCode.INVALID_TOPIC_EXCEPTION)
+    absent.append(name)
+    return MetadataResponseTopic(
+        name=name, error_code=ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, is_internal=is_internal(name)
+    )
+
+
+def _may_create(name: str, context: RequestContext) -> bool:
+    may_create_all = context.authorize(Operation.CREATE, CLUSTER, if_denied=TRACE)
+    return may_create_all or context.authorize_topic(Operation.CREATE, name)
+
+
+def _topic(topic: Topic, context: RequestContext) -> MetadataResponseTopic:
+    return MetadataResponseTopic(
+        name=topic.name,
+        topic_id=topic.id,
+        is_internal=is_internal(topic.name),
+        partitions=[_partition(index, each, context) for index, each in topic.sorted_partitions()],
+    )
+
+
+def _partition(
+    index: int, partition: PartitionRegistration, context: RequestContext
+) -> MetadataResponsePartition:
+    error, leader = usable_leader(partition, context, has_listener_error=context.version >= 6)
+    return MetadataResponsePartition(
+        error_code=error,
+        partition_index=index,
+        leader_id=leader,
+        leader_epoch=partition.leader_epoch,
+        replica_nodes=list(partition.replicas),
+        isr_nodes=list(partition.isr),
+        offline_replicas=offline_replicas(partition, context),
+    )
+
+
+def _broker(broker: BrokerRegistration, listener: str) -> MetadataResponseBroker:
+    endpoint = broker.endpoint(listener)
+    assert endpoint is not None, "brokers without this listener are left out"
+    return MetadataResponseBroker(node_id=broker.id, host=endpoint.host, port=endpoint.port, rack=broker.rack)

@@ -1,0 +1,23 @@
+"""UnregisterController (key 94): remove the registration of a controller that will not come back.
+
+Versions: 0.
+Errors: CONTROLLER_ID_NOT_REGISTERED; INVALID_REQUEST for the active controller; UNSUPPORTED_VERSION while the
+metadata.version is below 4.4-IV2; NOT_CONTROLLER.
+Permission: ALTER on the cluster.
+"""
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.wire.messages.unregister_controller_request import UnregisterControllerRequest
+from ottla.protocol.wire.messages.unregister_controller_response import UnregisterControllerResponse
+from ottla.server.core.controller.controllers import UnregisterController
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import submit
+
+FORWARDED_BY = "pipeline"
+
+
+def unregister_controller(
+    request: UnregisterControllerRequest, context: RequestContext
+) -> Deferred[UnregisterControllerResponse]:
+    return submit(UnregisterController(request.controller_id), Operation.ALTER, context)

@@ -1,0 +1,155 @@
+"""Fetch (key 1): read records from an offset, for consumers and followers.
+
+Versions: 4 adds isolation levels, 7 sessions (KIP-227), 9 leader epochs (KIP-320), 11 racks (KIP-392); 12 is
+flexible and adds diverging epochs; 13 names topics by id; 15 moves the replica id (KIP-903); 16 adds current
+leaders (KIP-951), 18 the follower's high watermark (KIP-1166).
+Errors: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR. Per partition:
+NOT_LEADER_OR_FOLLOWER, OFFSET_OUT_OF_RANGE, FENCED_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
+UNKNOWN_TOPIC_ID, UNKNOWN_LEADER_EPOCH (also for a broker that is not a replica).
+Permission: READ on the topic for consumers; CLUSTER_ACTION on the cluster for followers.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from functools import cache
+
+from ottla.protocol.authorization import CLUSTER, Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.fetch_request import FetchRequest
+from ottla.protocol.wire.messages.fetch_response import FetchableTopicResponse, FetchResponse, PartitionData
+from ottla.server.core.replication.fetch_plan import FetchingFollower
+from ottla.server.core.replication.fetch_sessions import (
+    FINAL_EPOCH,
+    INITIAL_EPOCH,
+    INVALID_SESSION,
+    FetchResult,
+    FetchSession,
+    Key,
+    RequestedPartition,
+)
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.fetch_params import (
+    fetch_params,
+    fetched_partitions,
+    follower_of,
+    forgotten_partitions,
+)
+from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
+from ottla.server.requests.fast.repeated_fetch import remember
+from ottla.server.runtime.partitions.fetching import PendingFetch
+
+__all__ = ["fetch", "remember"]
+
+_BY_TOPIC_ID_FROM = 13
+
+
+def fetch(
+    request: FetchRequest, context: RequestContext
+) -> FileBackedResponse | FetchResponse | Deferred[FileBackedResponse | FetchResponse]:
+    if context.listener.kind == "controller":
+        if not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
+            return _error_response(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, context.version)
+        return context.controller.handle_request(request, context.version, context.listener.name)
+    session, named = _session(request, context)
+    known = session if request.session_epoch != INITIAL_EPOCH else None
+    params = fetch_params(request, context)
+    partitions = named.values()
+    may_read = _check(partitions, params.follower, context) if context.authorizer is not None else None
+    fetch = PendingFetch(context.broker.partitions, context.deadlines, partitions, params, known, may_read)
+
+    def respond(results: list[FetchResult]) -> FileBackedResponse | FetchResponse:
+        throttle_ms = _throttle_ms(results, context) if params.follower is None else 0
+        if throttle_ms:
+            # The client asks for the same records again. A new session would not know that they are missing.
+            if session is not None and known is None:
+                context.broker.fetch_sessions.close(session.session_id)
+            session_id = INVALID_SESSION if known is None else known.session_id
+            return FetchResponse(session_id=session_id, throttle_time_ms=throttle_ms)
+        if known is not None:
+            results = [result for result in results if result.is_unsent]
+        if session is not None:
+            session.record_sent(results)
+        return build_fetch_response(
+            context, INVALID_SESSION if session is None else session.session_id, results
+        )
+
+    results = fetch.begin(context.now)
+    if isinstance(results, Deferred):
+        context.on_close(fetch.cancel)
+        return results.then(respond)
+    return respond(results)
+
+
+def _throttle_ms(results: list[FetchResult], context: RequestContext) -> int:
+    """Return how long the client must wait for these records, because it has used up its quota."""
+    quotas = context.quotas
+    if quotas is None:
+        return 0
+    size = sum(result.slice.length for result in results if result.slice is not None)
+    return context.throttling.throttle_fetch(quotas, size, context.clock.mono_ms())
+
+
+def _error_response(request: FetchRequest, error: ErrorCode, version: int) -> FetchResponse:
+    """Refuse the whole request. Clients that name topics also get the error for each partition."""
+    response = FetchResponse(error_code=error)
+    if version < _BY_TOPIC_ID_FROM:
+        response.responses = [
+            FetchableTopicResponse(
+                topic=topic.topic,
+                partitions=[
+                    PartitionData(
+                        partition_index=partition.partition, error_code=error, high_watermark=-1, records=b""
+                    )
+                    for partition in topic.partitions
+                ],
+            )
+            for topic in request.topics
+        ]
+    return response
+
+
+def _check(
+    partitions: Iterable[RequestedPartition], follower: FetchingFollower | None, context: RequestContext
+) -> Callable[[RequestedPartition], bool]:
+    """Return a function that returns whether the client may read a partition."""
+    if follower is not None:
+        may_copy = context.authorize(Operation.CLUSTER_ACTION, CLUSTER)
+        return lambda requested: may_copy
+    references = Counter((partition.topic, partition.topic_id) for partition in partitions)
+
+    @cache
+    def may_read_topic(name: str, topic_id: bytes) -> bool:
+        # A topic that the request does not name is in its session.
+        count = references[name, topic_id] or 1
+        return context.authorize_topic(Operation.READ, name, topic_id, references=count)
+
+    return lambda requested: may_read_topic(requested.topic, requested.topic_id)
+
+
+def _session(
+    request: FetchRequest, context: RequestContext
+) -> tuple[FetchSession | None, dict[Key, RequestedPartition]]:
+    """Return the session that the request opens or continues, and the partitions that it names."""
+    sessions, by_id = context.broker.fetch_sessions, context.version >= _BY_TOPIC_ID_FROM
+    named = fetched_partitions(request)
+    if request.session_epoch not in (INITIAL_EPOCH, FINAL_EPOCH):
+        session = sessions.find(
+            request.session_id, request.session_epoch, uses_topic_ids=by_id, now_ms=context.now.mono_ms
+        )
+        session.update(named, forgotten_partitions(request))
+        return session, named
+    if request.session_id:
+        sessions.close(request.session_id)
+    if request.session_epoch == FINAL_EPOCH:
+        return None, named
+    opened = sessions.open(
+        1 + context.entropy.below(2**31 - 1),
+        len(named),
+        privileged=follower_of(request) is not None,
+        uses_topic_ids=by_id,
+        now_ms=context.now.mono_ms,
+    )
+    if opened is not None:
+        opened.update(named, [])
+    return opened, named

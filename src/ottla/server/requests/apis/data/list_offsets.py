@@ -1,0 +1,143 @@
+"""ListOffsets (key 2): find offsets by timestamp, or by a special one such as earliest and latest.
+
+Versions: 1 to 11; 2 adds isolation levels, 4 leader epochs, 7 the record with the largest timestamp
+(KIP-734), 8 and 9 special timestamps for tiered storage (KIP-405, KIP-1005), 10 a timeout, 11 the earliest
+record that is not uploaded yet (KIP-1023). Any replica handles requests with the replica id -2.
+Errors, per partition: INVALID_REQUEST for one that is named twice, UNSUPPORTED_VERSION for a special
+timestamp that is newer than the request's version, UNKNOWN_TOPIC_OR_PARTITION, FENCED_LEADER_EPOCH,
+UNKNOWN_LEADER_EPOCH, OFFSET_NOT_AVAILABLE until a new leader knows the high watermark, CORRUPT_MESSAGE if the
+log is damaged.
+Permission: DESCRIBE on the topic.
+"""
+
+import logging
+from collections import Counter
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Offset
+from ottla.protocol.uuid import ZERO
+from ottla.protocol.wire.messages.list_offsets_request import (
+    ListOffsetsPartition,
+    ListOffsetsRequest,
+    ListOffsetsTopic,
+)
+from ottla.protocol.wire.messages.list_offsets_response import (
+    ListOffsetsPartitionResponse,
+    ListOffsetsResponse,
+    ListOffsetsTopicResponse,
+)
+from ottla.server.core.log.offset_lookup import FoundOffset
+from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.requests.context import RequestContext
+from ottla.server.runtime.partitions.partition import Partition
+
+_log = logging.getLogger("kafka.server.ReplicaManager")
+_READ_COMMITTED = 1
+LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = range(-1, -7, -1)
+_SINCE_VERSION = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
+_EPOCHS_FROM = 4
+_NOT_AVAILABLE_FROM = 5
+_CONSUMER, _DEBUGGING_CONSUMER = -1, -2
+_NOT_FOUND = FoundOffset(-1, -1, -1)
+
+
+def list_offsets(request: ListOffsetsRequest, context: RequestContext) -> ListOffsetsResponse:
+    named = Counter(
+        (topic.name, partition.partition_index) for topic in request.topics for partition in topic.partitions
+    )
+    return ListOffsetsResponse(
+        topics=[
+            ListOffsetsTopicResponse(name=topic.name, partitions=_partitions(topic, named, context, request))
+            for topic in request.topics
+        ]
+    )
+
+
+def _partitions(
+    topic: ListOffsetsTopic,
+    named: Counter[tuple[str, int]],
+    context: RequestContext,
+    request: ListOffsetsRequest,
+) -> list[ListOffsetsPartitionResponse]:
+    """Return the results of one topic. `named` counts how often the request names each partition."""
+    if not context.authorize_topic(Operation.DESCRIBE, topic.name):
+        return [_error_result(each, ErrorCode.TOPIC_AUTHORIZATION_FAILED) for each in topic.partitions]
+    return [
+        _error_result(each, ErrorCode.INVALID_REQUEST)
+        if named[topic.name, each.partition_index] > 1
+        else _find_offset(topic.name, each, context, request)
+        for each in {each.partition_index: each for each in topic.partitions}.values()
+    ]
+
+
+def _find_offset(
+    topic: str, requested: ListOffsetsPartition, context: RequestContext, request: ListOffsetsRequest
+) -> ListOffsetsPartitionResponse:
+    if requested.timestamp < EARLIEST_PENDING_UPLOAD or context.version < _SINCE_VERSION.get(
+        requested.timestamp, 0
+    ):
+        return _error_result(requested, ErrorCode.UNSUPPORTED_VERSION)
+    partitions = context.broker.partitions
+    find = partitions.find_replica if request.replica_id == _DEBUGGING_CONSUMER else partitions.find_leader
+    partition, error = find(topic, ZERO, requested.partition_index)
+    if partition is None:
+        return _error_result(requested, error)
+    error = partition.epoch_error(requested.current_leader_epoch)
+    if error is not ErrorCode.NONE:
+        return _error_result(requested, error)
+    try:
+        found = _look_up(partition, requested.timestamp, _last_fetchable(partition, request))
+    except OSError as failure:
+        partition.disk_failed("fetching offset by timestamp for", failure)
+        return _error_result(requested, ErrorCode.KAFKA_STORAGE_ERROR)
+    except UNREADABLE as damage:
+        _log.error("Error while responding to offset request for %s: %s", partition.name, damage)
+        return _error_result(requested, ErrorCode.CORRUPT_MESSAGE)
+    if (requested.timestamp == LATEST or found.offset < 0) and _end_is_unknown(partition, request):
+        known = context.version >= _NOT_AVAILABLE_FROM
+        return _error_result(
+            requested, ErrorCode.OFFSET_NOT_AVAILABLE if known else ErrorCode.LEADER_NOT_AVAILABLE
+        )
+    return ListOffsetsPartitionResponse(
+        partition_index=requested.partition_index,
+        timestamp=found.timestamp,
+        offset=found.offset,
+        leader_epoch=found.leader_epoch if context.version >= _EPOCHS_FROM else -1,
+    )
+
+
+def _end_is_unknown(partition: Partition, request: ListOffsetsRequest) -> bool:
+    """Return whether a consumer may have got a higher end offset from the previous leader."""
+    leader = partition.leader
+    return request.replica_id == _CONSUMER and leader is not None and not leader.has_reached_epoch_start
+
+
+def _last_fetchable(partition: Partition, request: ListOffsetsRequest) -> Offset:
+    """Return the end of the partition for this reader. Replicas also read uncommitted records."""
+    if request.replica_id != _CONSUMER:
+        return partition.log.log_end_offset
+    read_committed = request.isolation_level == _READ_COMMITTED
+    return partition.last_stable_offset if read_committed else partition.high_watermark
+
+
+def _look_up(partition: Partition, timestamp: int, end: Offset) -> FoundOffset:
+    log = partition.log
+    match timestamp:
+        case -1:
+            return log.latest_offset()._replace(offset=end)
+        case -2 | -4:
+            return log.earliest_offset()
+        case -3:
+            found = log.offset_of_max_timestamp()
+        case -5 | -6:
+            return _NOT_FOUND  # there is no tiered storage
+        case _:
+            found = log.offset_for_timestamp(timestamp)
+    return found if found is not None and found.offset < end else _NOT_FOUND
+
+
+def _error_result(requested: ListOffsetsPartition, error: ErrorCode) -> ListOffsetsPartitionResponse:
+    return ListOffsetsPartitionResponse(
+        partition_index=requested.partition_index, error_code=error, timestamp=-1, offset=-1
+    )

@@ -1,0 +1,316 @@
+"""Produce (key 0): append one batch to each named partition.
+
+Versions: 3 is the first that carries batches of format 2; 8 adds errors per record (KIP-467); 9 is flexible;
+10 adds the current leader (KIP-951); from 12 on, the broker adds partitions to transactions (KIP-890); 13
+names topics by id (KIP-516).
+Errors, per partition: those of the log; INVALID_REQUIRED_ACKS, NOT_LEADER_OR_FOLLOWER,
+UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, NOT_ENOUGH_REPLICAS, REQUEST_TIMED_OUT, INVALID_TOPIC_EXCEPTION
+for internal topics, INVALID_RECORD for anything but one batch of format 2, UNSUPPORTED_COMPRESSION_TYPE for
+zstd before version 7; INVALID_TXN_STATE, TRANSACTION_ABORTABLE, INVALID_PRODUCER_EPOCH and
+INVALID_PRODUCER_ID_MAPPING for batches that are not part of a transaction. For the whole request:
+CORRUPT_MESSAGE for bytes that are not batches, TRANSACTIONAL_ID_AUTHORIZATION_FAILED for a transactional
+batch without an id. With acks=0 an error closes the connection.
+Permissions: WRITE on topics, and on the transactional id for transactional batches.
+"""
+
+from collections.abc import Mapping
+
+from ottla.protocol.authorization import Operation, Resource, ResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Offset, ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.records.batch import read_header
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.topics import is_internal
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from ottla.protocol.wire.messages.produce_response import (
+    BatchIndexAndErrorMessage,
+    PartitionProduceResponse,
+    ProduceResponse,
+    TopicProduceResponse,
+)
+from ottla.protocol.wire.primitives import ProtocolError
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.partition_log import Appended, Origin
+from ottla.server.core.state_machine.deferred import Deferred, all_of
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.current_leader import add_leaders
+from ottla.server.requests.data.produced_batch import BatchRefused, is_transactional, one_batch
+from ottla.server.requests.fast.repeated_produce import remember
+from ottla.server.requests.transactional_writes import when_verified
+from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition, wait_until_committed
+
+__all__ = ["produce", "remember"]
+
+_ADMIN_CLIENT = "__admin_client"
+_BEFORE_VALIDATION = frozenset(
+    {ErrorCode.CORRUPT_MESSAGE, ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE}
+)
+"""Responses with these errors do not contain the log start offset."""
+_VERIFICATION_RETRIABLE = frozenset(
+    {
+        ErrorCode.NETWORK_EXCEPTION,
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        ErrorCode.COORDINATOR_NOT_AVAILABLE,
+        ErrorCode.NOT_COORDINATOR,
+        ErrorCode.CONCURRENT_TRANSACTIONS,
+    }
+)
+_NEW_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
+_ABORTABLE_FROM = 11
+_ADDED_BY_BROKER_FROM = 12
+_Waiting = tuple[PartitionProduceResponse, Deferred[ErrorCode]]
+
+
+def produce(
+    request: ProduceRequest, context: RequestContext
+) -> ProduceResponse | Deferred[ProduceResponse | None] | None:
+    refusal = _validate(request, context)
+    if refusal is not None:
+        return _error_response(request, context, *refusal)
+    producer = _transactional_producer(request)
+    if producer is None:
+        return _append_all(request, context, {})
+    assert request.transactional_id is not None, "transactional batches without an id were refused"
+    partitions = _transactional_partitions(request, context)
+
+    def append(
+        refused: Mapping[TopicPartition, ErrorCode],
+    ) -> ProduceResponse | Deferred[ProduceResponse | None] | None:
+        # If this broker has become the leader of further partitions meanwhile, they were not verified.
+        new = {each.name for each in _transactional_partitions(request, context) if each not in partitions}
+        return _append_all(request, context, {**refused, **dict.fromkeys(new, _NEW_LEADER)})
+
+    return when_verified(
+        request.transactional_id,
+        producer,
+        partitions,
+        append,
+        lambda: _keep_records(request),
+        context,
+        add=context.version >= _ADDED_BY_BROKER_FROM,
+    )
+
+
+def _append_all(
+    request: ProduceRequest, context: RequestContext, unverified: Mapping[TopicPartition, ErrorCode]
+) -> ProduceResponse | Deferred[ProduceResponse | None] | None:
+    """Append all batches, except to `unverified` partitions, which are not part of the transaction."""
+    waiting: list[_Waiting] = []
+    response = ProduceResponse(
+        responses=[
+            _append_topic(request, topic, context, unverified, waiting) for topic in request.topic_data
+        ]
+    )
+    if request.acks == 0:
+        _close_on_error(response, context)
+        return None
+    if not waiting:
+        return _add_leaders(response, context)
+    return all_of([deferred for _, deferred in waiting]).then(
+        lambda errors: _add_leaders(_set_commit_errors(response, waiting, errors), context)
+    )
+
+
+def _append_topic(
+    request: ProduceRequest,
+    topic: TopicProduceData,
+    context: RequestContext,
+    unverified: Mapping[TopicPartition, ErrorCode],
+    waiting: list[_Waiting],
+) -> TopicProduceResponse:
+    references = len(topic.partition_data)
+    if context.authorize_topic(Operation.WRITE, topic.name, topic.topic_id, references=references):
+        responses = [
+            _append(request, topic, data, context, unverified, waiting) for data in topic.partition_data
+        ]
+    else:
+        error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        responses = [_error_result(data.index, error, None) for data in topic.partition_data]
+    return TopicProduceResponse(name=topic.name, topic_id=topic.topic_id, partition_responses=responses)
+
+
+def _append(
+    request: ProduceRequest,
+    topic: TopicProduceData,
+    data: PartitionProduceData,
+    context: RequestContext,
+    unverified: Mapping[TopicPartition, ErrorCode],
+    waiting: list[_Waiting],
+) -> PartitionProduceResponse:
+    partition, error = context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)
+    if partition is None:
+        return _error_result(data.index, error, None)
+    try:
+        records = one_batch(data.records, context.version)
+    except BatchRefused as refused:
+        return _error_result(data.index, refused.error, None)
+    if request.acks not in (-1, 0, 1):
+        return PartitionProduceResponse(
+            index=data.index,
+            error_code=ErrorCode.INVALID_REQUIRED_ACKS,
+            base_offset=-1,
+            log_append_time_ms=-1,
+        )
+    if partition.name in unverified:
+        return _error_result(data.index, *_unverified_error(unverified[partition.name], context.version))
+    if is_internal(partition.name.topic) and context.client_id != _ADMIN_CLIENT:
+        return _error_result(data.index, ErrorCode.INVALID_TOPIC_EXCEPTION, None)
+    try:
+        appended = partition.append(records, context.now, Origin.CLIENT, request.acks)
+    except AppendRefused as refused:
+        return _refused_by_log(data.index, partition, refused)
+    except OSError:
+        return _error_result(data.index, ErrorCode.KAFKA_STORAGE_ERROR, None)
+    response = _success_result(data.index, appended)
+    if request.acks == ALL_IN_SYNC or (request.acks == 1 and partition.log.must_flush):
+        deadline_ms = context.now.mono_ms + request.timeout_ms
+        deferred = wait_until_committed(partition, Offset(appended.last_offset + 1), deadline_ms, context.now)
+        if deferred is not None:
+            waiting.append((response, deferred))
+    return response
+
+
+def _add_leaders(response: ProduceResponse, context: RequestContext) -> ProduceResponse:
+    """Add the current leader to errors of partitions that this broker does not lead."""
+    has_failed = any(each.error_code for topic in response.responses for each in topic.partition_responses)
+    return add_leaders(response, context) if has_failed else response
+
+
+def _success_result(index: int, appended: Appended) -> PartitionProduceResponse:
+    return PartitionProduceResponse(
+        index=index,
+        base_offset=appended.first_offset,
+        log_append_time_ms=appended.log_append_time,
+        log_start_offset=appended.log_start_offset,
+    )
+
+
+def _error_result(index: int, error: ErrorCode, message: str | None) -> PartitionProduceResponse:
+    return PartitionProduceResponse(
+        index=index,
+        error_code=error,
+        base_offset=-1,
+        log_append_time_ms=-1,
+        log_start_offset=-1,
+        error_message=message,
+    )
+
+
+def _refused_by_log(index: int, partition: Partition, refused: AppendRefused) -> PartitionProduceResponse:
+    response = _error_result(index, refused.error, refused.client_message)
+    if refused.error not in _BEFORE_VALIDATION:
+        response.log_start_offset = partition.log.log_start_offset
+    response.record_errors = [
+        BatchIndexAndErrorMessage(batch_index=at, batch_index_error_message=message)
+        for at, message in refused.record_errors
+    ]
+    return response
+
+
+def _set_commit_errors(
+    response: ProduceResponse, waiting: list[_Waiting], errors: list[ErrorCode]
+) -> ProduceResponse:
+    for (result, _), error in zip(waiting, errors, strict=True):
+        if error is not ErrorCode.NONE:
+            result.error_code, result.base_offset = error, -1
+            result.log_append_time_ms = result.log_start_offset = -1
+    return response
+
+
+def _validate(request: ProduceRequest, context: RequestContext) -> tuple[ErrorCode, str | None] | None:
+    """Return why the whole request is refused."""
+    found = [data.records for topic in request.topic_data for data in topic.partition_data if data.records]
+    try:
+        transactional = any(is_transactional(records) for records in found)
+    except CorruptBatch as error:
+        return ErrorCode.CORRUPT_MESSAGE, str(error)
+    if transactional and not _may_write(request.transactional_id, context):
+        return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, None
+    return None
+
+
+def _transactional_producer(request: ProduceRequest) -> ProducerIdAndEpoch | None:
+    """Return the producer of the transactional batches, or None if there are none."""
+    for topic in request.topic_data:
+        for data in topic.partition_data:
+            if data.records and is_transactional(data.records):
+                header = read_header(data.records)
+                return ProducerIdAndEpoch(header.producer_id, header.producer_epoch)
+    return None
+
+
+def _transactional_partitions(request: ProduceRequest, context: RequestContext) -> list[Partition]:
+    """Return the partitions with transactional batches that this broker leads and the client may write to."""
+    found = [
+        context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)[0]
+        for topic in request.topic_data
+        if context.authorize_topic(Operation.WRITE, topic.name, topic.topic_id)
+        for data in topic.partition_data
+        if data.records and is_transactional(data.records)
+    ]
+    return [partition for partition in found if partition is not None]
+
+
+def _keep_records(request: ProduceRequest) -> None:
+    """Copy the batches out of the receive buffer, because they are appended later."""
+    for topic in request.topic_data:
+        for data in topic.partition_data:
+            data.records = None if data.records is None else bytearray(data.records)
+
+
+def _unverified_error(error: ErrorCode, version: int) -> tuple[ErrorCode, str | None]:
+    """Return an error that producers handle correctly, and its message."""
+    if error in _VERIFICATION_RETRIABLE:
+        # Of the retriable errors, this one causes no search for another leader.
+        return (
+            ErrorCode.NOT_ENOUGH_REPLICAS,
+            "Unable to verify the partition has been added to the transaction. "
+            f"Underlying error: {error.name}",
+        )
+    if error is ErrorCode.PRODUCER_FENCED:
+        return ErrorCode.INVALID_PRODUCER_EPOCH, None
+    if error is ErrorCode.TRANSACTION_ABORTABLE and version < _ABORTABLE_FROM:
+        return ErrorCode.INVALID_TXN_STATE, None
+    return error, None
+
+
+def _may_write(transactional_id: str | None, context: RequestContext) -> bool:
+    return transactional_id is not None and context.authorize(
+        Operation.WRITE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
+    )
+
+
+def _error_response(
+    request: ProduceRequest, context: RequestContext, error: ErrorCode, message: str | None
+) -> ProduceResponse:
+    response = ProduceResponse(
+        responses=[
+            TopicProduceResponse(
+                name=topic.name,
+                topic_id=topic.topic_id,
+                partition_responses=[
+                    _error_result(data.index, error, message) for data in topic.partition_data
+                ],
+            )
+            for topic in request.topic_data
+        ]
+    )
+    if request.acks == 0:
+        _close_on_error(response, context)
+    return response
+
+
+def _close_on_error(response: ProduceResponse, context: RequestContext) -> None:
+    """Close the connection if a partition failed, because requests with acks=0 have no response."""
+    for topic in response.responses:
+        for partition in topic.partition_responses:
+            if partition.error_code:
+                raise ProtocolError(
+                    f"Closing connection due to error during produce request with acks=0: topic "
+                    f"{topic.name or context.topic_name(topic.topic_id)}, "
+                    f"partition {partition.index}, {ErrorCode(partition.error_code).name}"
+                )

@@ -1,0 +1,50 @@
+"""LeaveGroup (key 13): leave a classic group, or remove members from it.
+
+Versions: 3 has many members, by id or by instance (KIP-345); 4 is flexible; 5 has reasons (KIP-800).
+Errors: INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR; per member
+UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+Permission: READ on the group.
+"""
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest
+from ottla.protocol.wire.messages.leave_group_response import LeaveGroupResponse, MemberResponse
+from ottla.server.core.groups.classic.leave import LeaveGroup, Leaving
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import check_group
+
+_MANY_FROM = 3
+
+
+def leave_group(
+    request: LeaveGroupRequest, context: RequestContext
+) -> LeaveGroupResponse | Deferred[LeaveGroupResponse]:
+    check_group(Operation.READ, request.group_id, context)
+    if not request.group_id:
+        return LeaveGroupResponse(error_code=ErrorCode.INVALID_GROUP_ID)
+    many = context.version >= _MANY_FROM
+    members = _members(request) if many else (Leaving(request.member_id, None),)
+    response = context.broker.groups.submit(request.group_id, LeaveGroup(request.group_id, members))
+    return response.then(lambda errors: _response(members, errors, many))
+
+
+def _members(request: LeaveGroupRequest) -> tuple[Leaving, ...]:
+    return tuple(Leaving(each.member_id, each.group_instance_id, each.reason) for each in request.members)
+
+
+def _response(
+    members: tuple[Leaving, ...], errors: tuple[ErrorCode, ...] | Refused, many: bool
+) -> LeaveGroupResponse:
+    if isinstance(errors, Refused):
+        return LeaveGroupResponse(error_code=errors.error)
+    if not many:
+        return LeaveGroupResponse(error_code=errors[0])
+    return LeaveGroupResponse(
+        members=[
+            MemberResponse(member_id=member.member_id, group_instance_id=member.instance_id, error_code=error)
+            for member, error in zip(members, errors, strict=True)
+        ]
+    )

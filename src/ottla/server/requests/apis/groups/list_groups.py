@@ -1,0 +1,59 @@
+"""ListGroups (key 16): list the groups that this broker coordinates.
+
+Versions: 3 is flexible; 4 returns states and filters by them (KIP-518); 5 returns types, too (KIP-848).
+Clients of Ottla can ask why each group last rebalanced, with a tagged field.
+Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
+Permission: DESCRIBE on the cluster or on the group. The list leaves out the other groups.
+"""
+
+from ottla.protocol.authorization import CLUSTER, Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
+from ottla.protocol.wire.messages.list_groups_response import ListedGroup, ListGroupsResponse
+from ottla.server.core.groups import list_groups as groups
+from ottla.server.core.groups.list_groups import ListGroups
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permission_log import TRACE
+
+
+def list_groups(request: ListGroupsRequest, context: RequestContext) -> Deferred[ListGroupsResponse]:
+    states, types = frozenset(request.states_filter), frozenset(request.types_filter)
+    responses = context.broker.groups.submit_all(ListGroups(states, types))
+    return responses.then(lambda of_shards: _remove_hidden_groups(_response(of_shards, request), context))
+
+
+def _remove_hidden_groups(response: ListGroupsResponse, context: RequestContext) -> ListGroupsResponse:
+    """Leave out the groups that the client may not describe."""
+    if not context.authorize(Operation.DESCRIBE, CLUSTER, if_denied=TRACE):
+        response.groups = [
+            group
+            for group in response.groups
+            if context.authorize_group(Operation.DESCRIBE, group.group_id, if_denied=TRACE)
+        ]
+    return response
+
+
+def _response(
+    of_shards: list[tuple[groups.ListedGroup, ...] | Refused], request: ListGroupsRequest
+) -> ListGroupsResponse:
+    response = ListGroupsResponse()
+    for listed in of_shards:
+        if not isinstance(listed, Refused):
+            response.groups += [_group(group, request) for group in listed]
+        elif listed.error is not ErrorCode.NOT_COORDINATOR:
+            return ListGroupsResponse(error_code=listed.error)
+    return response
+
+
+def _group(group: groups.ListedGroup, request: ListGroupsRequest) -> ListedGroup:
+    last = group.last_rebalance if request.include_last_rebalance else None
+    return ListedGroup(
+        group_id=group.id,
+        protocol_type=group.protocol_type,
+        group_state=group.state,
+        group_type=group.type,
+        last_rebalance_ms=-1 if last is None else last.since_ms,
+        last_rebalance_reason="" if last is None else last.reason,
+    )

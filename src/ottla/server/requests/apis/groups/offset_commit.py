@@ -1,0 +1,56 @@
+"""OffsetCommit (key 8): commit the offsets of a group.
+
+Versions: 2-4 have a retention time; 6 adds leader epochs; 7 instance ids (KIP-345); 8 is flexible; 9 has
+member epochs (KIP-848) and returns GROUP_ID_NOT_FOUND; 10 names topics by id.
+Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, OFFSET_METADATA_TOO_LARGE; and on every
+partition UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
+REBALANCE_IN_PROGRESS, GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION, COORDINATOR_LOAD_IN_PROGRESS,
+COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+Permissions: READ on the group and on the topic.
+"""
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.offset_commit_request import OffsetCommitRequest
+from ottla.protocol.wire.messages.offset_commit_response import (
+    OffsetCommitResponse,
+    OffsetCommitResponsePartition,
+    OffsetCommitResponseTopic,
+)
+from ottla.server.core.groups.offsets.commit import CommitOffsets
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, refused_topic
+
+_TOPIC_IDS_FROM = 10
+_RETENTION_UNTIL = 4
+_TYPES = ResponseTypes(OffsetCommitResponseTopic, OffsetCommitResponsePartition)
+
+
+def offset_commit(
+    request: OffsetCommitRequest, context: RequestContext
+) -> OffsetCommitResponse | Deferred[OffsetCommitResponse]:
+    if not context.authorize_group(Operation.READ, request.group_id):
+        error = ErrorCode.GROUP_AUTHORIZATION_FAILED
+        return OffsetCommitResponse(topics=[refused_topic(topic, _TYPES, error) for topic in request.topics])
+    version = context.version
+    commits = OffsetCommits(request.topics, _TYPES, context, by_id=version >= _TOPIC_IDS_FROM)
+    response = OffsetCommitResponse(topics=commits.topics)
+    if not commits.accepted:
+        return response
+    command = CommitOffsets(
+        request.group_id,
+        request.generation_id_or_member_epoch,
+        request.member_id,
+        request.group_instance_id,
+        request.retention_time_ms if version <= _RETENTION_UNTIL else -1,
+        commits.accepted,
+        version,
+    )
+
+    def respond(errors: tuple[ErrorCode, ...] | Refused) -> OffsetCommitResponse:
+        commits.fill(errors)
+        return response
+
+    return context.broker.groups.submit(request.group_id, command).then(respond)

@@ -1,0 +1,181 @@
+"""OffsetFetch (key 9): return the committed offsets of groups.
+
+Versions: 2 fetches all partitions with null and has a top-level error; 5 adds leader epochs; 6 is flexible; 7
+can require stable offsets (KIP-447); 8 has many groups (KIP-709); 9 has member epochs (KIP-848); 10 names
+topics by id.
+Errors, per group (per partition in version 1): UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
+COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR; per partition UNKNOWN_TOPIC_ID, UNSTABLE_OFFSET_COMMIT.
+Permissions: DESCRIBE on the group and on the topic. A list of all offsets leaves out the other topics.
+"""
+
+from collections.abc import Iterable
+from typing import Any
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.uuid import ZERO
+from ottla.protocol.wire.messages.offset_fetch_request import (
+    OffsetFetchRequest,
+    OffsetFetchRequestGroup,
+    OffsetFetchRequestTopics,
+)
+from ottla.protocol.wire.messages.offset_fetch_response import (
+    OffsetFetchResponse,
+    OffsetFetchResponseGroup,
+    OffsetFetchResponsePartition,
+    OffsetFetchResponsePartitions,
+    OffsetFetchResponseTopic,
+    OffsetFetchResponseTopics,
+)
+from ottla.server.core.groups.offsets.fetch import FetchedOffset, FetchOffsets, RequestedOffset
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.requests.context import RequestContext
+
+_GROUP_ERROR_FROM = 2
+_MANY_FROM = 8
+_TOPIC_IDS_FROM = 10
+
+
+def offset_fetch(request: OffsetFetchRequest, context: RequestContext) -> Deferred[OffsetFetchResponse]:
+    if context.version >= _MANY_FROM:
+        groups = [_fetch(group, request.require_stable, context) for group in request.groups]
+        return all_of(groups).then(lambda fetched: OffsetFetchResponse(groups=fetched))
+    response = _fetch(_as_group(request), request.require_stable, context)
+    return response.then(_as_single)
+
+
+def _fetch(
+    group: OffsetFetchRequestGroup, require_stable: bool, context: RequestContext
+) -> Deferred[OffsetFetchResponseGroup]:
+    if not context.authorize_group(Operation.DESCRIBE, group.group_id):
+        return settled(_error_group(group, ErrorCode.GROUP_AUTHORIZATION_FAILED, context.version))
+    refused: list[FetchedOffset] = []
+    requested = None if group.topics is None else tuple(_requested(group.topics, context, refused))
+    command = FetchOffsets(group.group_id, group.member_id, group.member_epoch, requested, require_stable)
+    return context.broker.groups.submit(group.group_id, command).then(
+        lambda fetched: _group(group, fetched, refused, context)
+    )
+
+
+def _requested(
+    topics: Iterable[OffsetFetchRequestTopics], context: RequestContext, refused: list[FetchedOffset]
+) -> Iterable[RequestedOffset]:
+    """Yield offsets that the coordinator must fetch. Append the others to `refused`."""
+    for topic in topics:
+        name = topic.name
+        if context.version >= _TOPIC_IDS_FROM:
+            known = context.image.topics.by_id(topic.topic_id)
+            if known is None:
+                refused += _error_results(topic, ErrorCode.UNKNOWN_TOPIC_ID)
+                continue
+            name = known.name
+        if not context.authorize_topic(Operation.DESCRIBE, name):
+            refused += _error_results(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+            continue
+        for index in topic.partition_indexes:
+            yield RequestedOffset(name, topic.topic_id, index)
+
+
+def _error_results(topic: OffsetFetchRequestTopics, error: ErrorCode) -> list[FetchedOffset]:
+    return [
+        FetchedOffset(topic.name, topic.topic_id, index, error=error) for index in topic.partition_indexes
+    ]
+
+
+def _group(
+    group: OffsetFetchRequestGroup,
+    fetched: tuple[FetchedOffset, ...] | Refused,
+    refused: list[FetchedOffset],
+    context: RequestContext,
+) -> OffsetFetchResponseGroup:
+    if isinstance(fetched, Refused):
+        return _error_group(group, _for_old_clients(fetched.error), context.version)
+    offsets: Iterable[FetchedOffset] = [*fetched, *refused]
+    if group.topics is None:
+        offsets = [each for each in fetched if context.authorize_topic(Operation.DESCRIBE, each.topic)]
+        if context.version >= _TOPIC_IDS_FROM:
+            offsets = _add_topic_ids(offsets, context)
+    topics: dict[tuple[str, bytes], OffsetFetchResponseTopics] = {}
+    for offset in offsets:
+        key = offset.topic, offset.topic_id
+        if key not in topics:
+            topics[key] = OffsetFetchResponseTopics(name=offset.topic, topic_id=offset.topic_id)
+        topics[key].partitions.append(
+            OffsetFetchResponsePartitions(
+                partition_index=offset.partition,
+                committed_offset=offset.offset,
+                committed_leader_epoch=offset.leader_epoch,
+                metadata=offset.metadata,
+                error_code=offset.error,
+            )
+        )
+    return OffsetFetchResponseGroup(group_id=group.group_id, topics=list(topics.values()))
+
+
+def _add_topic_ids(fetched: Iterable[FetchedOffset], context: RequestContext) -> Iterable[FetchedOffset]:
+    """Add topic ids to all offsets of a group. Leave out offsets of deleted topics, which have no id."""
+    for offset in fetched:
+        topic = context.image.topics.by_name(offset.topic)
+        if topic is not None and topic.id != ZERO:
+            yield offset._replace(topic_id=topic.id)
+
+
+def _error_group(group: OffsetFetchRequestGroup, error: ErrorCode, version: int) -> OffsetFetchResponseGroup:
+    if version >= _GROUP_ERROR_FROM:
+        return OffsetFetchResponseGroup(group_id=group.group_id, error_code=error)
+    return OffsetFetchResponseGroup(
+        group_id=group.group_id,
+        topics=[
+            OffsetFetchResponseTopics(
+                name=topic.name,
+                partitions=[
+                    OffsetFetchResponsePartitions(
+                        partition_index=index, committed_offset=-1, metadata="", error_code=error
+                    )
+                    for index in topic.partition_indexes
+                ],
+            )
+            for topic in group.topics or ()
+        ],
+    )
+
+
+def _for_old_clients(error: ErrorCode) -> ErrorCode:
+    """Replace COORDINATOR_NOT_AVAILABLE, which consumers before 3.9 don't retry."""
+    return ErrorCode.NOT_COORDINATOR if error is ErrorCode.COORDINATOR_NOT_AVAILABLE else error
+
+
+def _as_group(request: OffsetFetchRequest) -> OffsetFetchRequestGroup:
+    """Return the group of a request before version 8, which has only one."""
+    topics = request.topics
+    return OffsetFetchRequestGroup(
+        group_id=request.group_id,
+        topics=None if topics is None else [_as_named(topic) for topic in topics],
+    )
+
+
+def _as_named(topic: Any) -> OffsetFetchRequestTopics:
+    return OffsetFetchRequestTopics(name=topic.name, partition_indexes=topic.partition_indexes)
+
+
+def _as_single(group: OffsetFetchResponseGroup) -> OffsetFetchResponse:
+    return OffsetFetchResponse(
+        error_code=group.error_code,
+        topics=[
+            OffsetFetchResponseTopic(
+                name=topic.name,
+                partitions=[
+                    OffsetFetchResponsePartition(
+                        partition_index=each.partition_index,
+                        committed_offset=each.committed_offset,
+                        committed_leader_epoch=each.committed_leader_epoch,
+                        metadata=each.metadata,
+                        error_code=each.error_code,
+                    )
+                    for each in topic.partitions
+                ],
+            )
+            for topic in group.topics
+        ],
+    )

@@ -1,0 +1,172 @@
+"""StreamsGroupDescribe (key 89): describe streams groups, with their topology, members and tasks (KIP-1071).
+
+Versions: 1 returns the assignor, and the description of the topology if the request asks for it (KIP-1331).
+Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `streams.version` 1),
+COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+Permissions: DESCRIBE on the group and on all topics of the topology.
+"""
+
+from collections.abc import Iterable, Mapping
+
+from ottla.protocol.authorization import Operation, Resource, ResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topology_description import DescriptionStatus
+from ottla.protocol.wire.messages import streams_group_describe_response
+from ottla.protocol.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
+from ottla.protocol.wire.messages.streams_group_describe_response import (
+    Assignment,
+    DescribedGroup,
+    Endpoint,
+    KeyValue,
+    Member,
+    StreamsGroupDescribeResponse,
+    Subtopology,
+    TaskIds,
+    TaskOffset,
+    TopicInfo,
+    TopologyDescription,
+)
+from ottla.protocol.wire.primitives import Reader
+from ottla.server.core.groups.streams.describe import DescribedStreamsGroup, DescribeStreamsGroup
+from ottla.server.core.groups.tasks.progress import NO_REPORT
+from ottla.server.core.groups.tasks.task import TaskId, Tasks, by_subtopology
+from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.group_protocols import supports_streams_protocol
+from ottla.server.requests.permissions import authorized_operations, permitted_topics
+
+
+def streams_group_describe(
+    request: StreamsGroupDescribeRequest, context: RequestContext
+) -> Deferred[StreamsGroupDescribeResponse]:
+    described = [_describe(group_id, request, context) for group_id in request.group_ids]
+    return all_of(described).then(lambda groups: StreamsGroupDescribeResponse(groups=groups))
+
+
+def _describe(
+    group_id: str, request: StreamsGroupDescribeRequest, context: RequestContext
+) -> Deferred[DescribedGroup]:
+    def translate(response: DescribedStreamsGroup | Refused) -> DescribedGroup:
+        if isinstance(response, Refused):
+            return DescribedGroup(
+                group_id=group_id, error_code=response.error, error_message=response.message
+            )
+        topology = response.group.topology
+        names = set() if topology is None else topology.topics
+        if permitted_topics(Operation.DESCRIBE, names, context) != names:
+            return DescribedGroup(
+                group_id=group_id,
+                error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+                error_message=(
+                    "The described group uses topics that the client is not authorized to describe."
+                ),
+            )
+        group = _group(group_id, response, context)
+        if request.include_topology_description:
+            _add_description(group, response.progress.description)
+        if request.include_authorized_operations:
+            resource = Resource(ResourceType.GROUP, group_id)
+            group.authorized_operations = authorized_operations(resource, context)
+        return group
+
+    if not supports_streams_protocol(context):
+        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
+    if not context.authorize_group(Operation.DESCRIBE, group_id):
+        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
+    return context.broker.groups.submit(group_id, DescribeStreamsGroup(group_id)).then(translate)
+
+
+def _group(group_id: str, described: DescribedStreamsGroup, context: RequestContext) -> DescribedGroup:
+    group, counts = described.group, described.progress.plan.partition_counts
+    return DescribedGroup(
+        group_id=group_id,
+        group_state=group.state_name,
+        group_epoch=group.epoch,
+        assignment_epoch=group.target_epoch,
+        topology=None if group.topology is None else _topology(group.topology, counts),
+        members=[_member(described, member_id) for member_id, _ in group.members.sorted_items()],
+        assignor_name=context.broker.groups.config.group_streams.assignors[0],
+    )
+
+
+def _add_description(group: DescribedGroup, encoded: bytes | None) -> None:
+    if encoded is None:
+        group.topology_description_status = DescriptionStatus.NOT_STORED
+    else:
+        group.topology_description_status = DescriptionStatus.AVAILABLE
+        group.topology_description = TopologyDescription.read(
+            Reader(encoded), StreamsGroupDescribeResponse.VERSIONS[1]
+        )
+
+
+def _topology(topology: Topology, counts: Mapping[str, int]) -> streams_group_describe_response.Topology:
+    return streams_group_describe_response.Topology(
+        epoch=topology.epoch,
+        subtopologies=[
+            Subtopology(
+                subtopology_id=each.id,
+                source_topics=sorted(each.source_topics),
+                repartition_sink_topics=sorted(each.repartition_sink_topics),
+                state_changelog_topics=_topic_infos(each.state_changelog_topics, counts),
+                repartition_source_topics=_topic_infos(each.repartition_source_topics, counts),
+            )
+            for each in topology.subtopologies
+        ],
+    )
+
+
+def _topic_infos(topics: Iterable[InternalTopic], counts: Mapping[str, int]) -> list[TopicInfo]:
+    return [
+        TopicInfo(
+            name=topic.name,
+            partitions=counts.get(topic.name, topic.partitions),
+            replication_factor=topic.replication_factor,
+            topic_configs=_key_values(topic.configs),
+        )
+        for topic in sorted(topics)
+    ]
+
+
+def _member(described: DescribedStreamsGroup, member_id: str) -> Member:
+    group = described.group
+    member, assignment = group.members[member_id], group.assignment(member_id)
+    offsets = described.progress.offsets.get(member_id, NO_REPORT)
+    return Member(
+        member_id=member_id,
+        member_epoch=assignment.epoch,
+        instance_id=member.instance_id,
+        rack_id=member.rack_id,
+        client_id=member.client_id,
+        client_host=member.client_host,
+        topology_epoch=member.topology_epoch,
+        process_id=member.process_id,
+        user_endpoint=None
+        if member.endpoint is None
+        else Endpoint(host=member.endpoint[0], port=member.endpoint[1]),
+        client_tags=_key_values(member.client_tags),
+        task_offsets=_task_offsets(offsets.restored or {}),
+        task_end_offsets=_task_offsets(offsets.ends or {}),
+        assignment=_assignment(assignment.assigned),
+        target_assignment=_assignment(group.target(member_id)),
+    )
+
+
+def _key_values(pairs: Iterable[tuple[str, str]]) -> list[KeyValue]:
+    return [KeyValue(key=key, value=value) for key, value in pairs]
+
+
+def _task_offsets(offsets: Mapping[TaskId, int]) -> list[TaskOffset]:
+    return [
+        TaskOffset(subtopology_id=task.subtopology, partition=task.partition, offset=offset)
+        for task, offset in sorted(offsets.items())
+    ]
+
+
+def _assignment(tasks: Tasks) -> Assignment:
+    active, standby, warmup = [
+        [TaskIds(subtopology_id=each, partitions=partitions) for each, partitions in by_subtopology(of_role)]
+        for of_role in tasks
+    ]
+    return Assignment(active_tasks=active, standby_tasks=standby, warmup_tasks=warmup)

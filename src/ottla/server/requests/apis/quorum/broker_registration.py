@@ -1,0 +1,22 @@
+"""BrokerRegistration (key 62): register a broker with the cluster.
+
+Versions: 1 to 4; 2 adds log directories, 3 the previous broker epoch (KIP-966), 4 features whose lowest level
+is 0.
+Errors: DUPLICATE_BROKER_REGISTRATION, INCONSISTENT_CLUSTER_ID, INVALID_REGISTRATION, UNSUPPORTED_VERSION,
+NOT_CONTROLLER.
+Permission: CLUSTER_ACTION on the cluster.
+"""
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.wire.messages.broker_registration_request import BrokerRegistrationRequest
+from ottla.protocol.wire.messages.broker_registration_response import BrokerRegistrationResponse
+from ottla.server.core.controller.registration import RegisterBroker
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import submit
+
+
+def broker_registration(
+    request: BrokerRegistrationRequest, context: RequestContext
+) -> Deferred[BrokerRegistrationResponse]:
+    return submit(RegisterBroker(request, context.version), Operation.CLUSTER_ACTION, context)

@@ -1,0 +1,56 @@
+"""Envelope (key 58): forward a client's request from a broker to the active controller (KIP-590).
+
+Errors: INVALID_REQUEST for an API that brokers do not forward, UNSUPPORTED_VERSION for a request that can't
+be decoded, PRINCIPAL_DESERIALIZATION_FAILURE, NOT_CONTROLLER.
+Permission: CLUSTER_ACTION on the cluster. The embedded request needs the client's own permissions.
+"""
+
+from ipaddress import ip_address
+
+from ottla.protocol.authorization import Operation, Principal, Session
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ip_addresses import java_text
+from ottla.protocol.wire.messages.default_principal_data import DefaultPrincipalData
+from ottla.protocol.wire.messages.envelope_request import EnvelopeRequest
+from ottla.protocol.wire.messages.envelope_response import EnvelopeResponse
+from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion
+from ottla.server.core.security.authorizer import AclsNotLoaded
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.connection import ResponseFrame
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import check_cluster
+
+
+def envelope(
+    request: EnvelopeRequest, context: RequestContext
+) -> EnvelopeResponse | Deferred[EnvelopeResponse]:
+    check_cluster(Operation.CLUSTER_ACTION, context)
+    if not context.controller.active_controller.is_active:
+        raise ApiError(ErrorCode.NOT_CONTROLLER)
+    session = _session(request)
+    try:
+        response = context.handle_embedded(request.request_data, session)
+    except AclsNotLoaded as error:
+        raise ApiError(ErrorCode.NOT_CONTROLLER) from error  # the broker tries again
+    except (ProtocolError, UnsupportedVersion) as error:
+        raise ApiError(ErrorCode.UNSUPPORTED_VERSION) from error
+    return response.then(_wrap) if isinstance(response, Deferred) else _wrap(response)
+
+
+def _session(request: EnvelopeRequest) -> Session:
+    """Return the session of the client that sent the embedded request to a broker."""
+    if len(request.client_host_address) not in (4, 16):
+        raise ApiError(ErrorCode.INVALID_REQUEST, "Failed to parse client address")
+    try:
+        source = Reader(request.request_principal or b"")
+        principal = DefaultPrincipalData.read(source, source.int16())
+    except (ProtocolError, UnsupportedVersion) as error:
+        raise ApiError(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE) from error
+    client_host = java_text(str(ip_address(request.client_host_address)))
+    user = Principal(principal.type, principal.name)
+    return Session(user, client_host, principal.token_authenticated)
+
+
+def _wrap(response: ResponseFrame) -> EnvelopeResponse:
+    """Wrap a response frame, without its size."""
+    return EnvelopeResponse(response_data=bytes(response[4:]) if response is not None else None)

@@ -1,0 +1,34 @@
+"""SaslAuthenticate (key 36): pass a message to the mechanism of a login (KIP-152).
+
+Versions: 1 returns how long the session lasts (KIP-368).
+Errors: SASL_AUTHENTICATION_FAILED, after which the connection closes; ILLEGAL_SASL_STATE if the client is
+logged in, or if the listener has no logins.
+Permission: none.
+"""
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
+from ottla.protocol.wire.messages.sasl_authenticate_response import SaslAuthenticateResponse
+from ottla.server.core.security.sasl.mechanism import LoginFailed
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+
+
+def sasl_authenticate(
+    request: SaslAuthenticateRequest, context: RequestContext
+) -> SaslAuthenticateResponse | Deferred[SaslAuthenticateResponse]:
+    connection, logins = context.connection, context.pipeline.logins
+    if connection.login is None or not connection.login.is_started:
+        raise ApiError(
+            ErrorCode.ILLEGAL_SASL_STATE, "SaslAuthenticate request received after successful authentication"
+        )
+    try:
+        step = logins.respond(request.auth_bytes, connection)
+    except LoginFailed as failure:
+        response = SaslAuthenticateResponse(
+            error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message=str(failure)
+        )
+        return logins.refuse(failure, response, connection)
+    return SaslAuthenticateResponse(
+        error_message=None, auth_bytes=step.response, session_lifetime_ms=step.session_ms or 0
+    )

@@ -1,0 +1,30 @@
+"""SaslHandshake (key 17): choose the mechanism of a login (KIP-43, KIP-152).
+
+Versions: after 0 the client sends the messages of the mechanism as they are, after 1 in SaslAuthenticate.
+Errors: UNSUPPORTED_SASL_MECHANISM with the supported ones, after which the connection closes;
+ILLEGAL_SASL_STATE if the client is logged in and need not repeat it, or if the listener has no logins.
+Permission: none.
+"""
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
+from ottla.protocol.wire.messages.sasl_handshake_response import SaslHandshakeResponse
+from ottla.server.core.security.sasl.mechanism import LoginFailed
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+
+
+def sasl_handshake(
+    request: SaslHandshakeRequest, context: RequestContext
+) -> SaslHandshakeResponse | Deferred[SaslHandshakeResponse]:
+    connection, login = context.connection, context.connection.login
+    if login is None or not login.may_start(context.now.mono_ms):
+        return SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE)
+    response = SaslHandshakeResponse(mechanisms=list(login.mechanisms))
+    if request.mechanism not in login.mechanisms:
+        response.error_code = ErrorCode.UNSUPPORTED_SASL_MECHANISM
+        failure = LoginFailed(f"Unsupported SASL mechanism {request.mechanism}")
+        return context.pipeline.logins.refuse(failure, response, connection)
+    login.start(request.mechanism, context.now.mono_ms, has_headers=context.version >= 1)
+    connection.repeated = None
+    return response

@@ -1,0 +1,132 @@
+"""DescribeShareGroupOffsets (key 90): return the start offsets of share groups (KIP-932).
+
+Versions: 1 adds the lag (KIP-1226).
+Errors, per group: UNSUPPORTED_VERSION (without `share.version` 1), COORDINATOR_LOAD_IN_PROGRESS,
+COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. A partition without a state has the start offset -1.
+Permissions: DESCRIBE on the group and the topics.
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.describe_share_group_offsets_request import (
+    DescribeShareGroupOffsetsRequest,
+    DescribeShareGroupOffsetsRequestGroup,
+)
+from ottla.protocol.wire.messages.describe_share_group_offsets_response import (
+    DescribeShareGroupOffsetsResponse,
+    DescribeShareGroupOffsetsResponseGroup,
+    DescribeShareGroupOffsetsResponsePartition,
+    DescribeShareGroupOffsetsResponseTopic,
+)
+from ottla.protocol.wire.messages.read_share_group_state_summary_request import PartitionData
+from ottla.protocol.wire.messages.read_share_group_state_summary_response import PartitionResult
+from ottla.server.core.groups.share.describe import DescribeShareGroup
+from ottla.server.core.groups.types.share import ShareGroup
+from ottla.server.core.metadata.features import SHARE_VERSION
+from ottla.server.core.metadata.topics import Topic
+from ottla.server.core.shares.coordinator.summary import ReadSummary
+from ottla.server.core.shares.partition_key import SharePartitionKey
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import permitted_topics
+
+_UNKNOWN: Final = -1
+Described = DescribeShareGroupOffsetsResponseGroup
+
+
+def describe_share_group_offsets(
+    request: DescribeShareGroupOffsetsRequest, context: RequestContext
+) -> Deferred[DescribeShareGroupOffsetsResponse]:
+    described = all_of([_describe(group, context) for group in request.groups])
+    return described.then(lambda groups: DescribeShareGroupOffsetsResponse(groups=groups))
+
+
+def _describe(
+    requested: DescribeShareGroupOffsetsRequestGroup, context: RequestContext
+) -> Deferred[Described]:
+    group_id = requested.group_id
+    if not context.image.features.get(SHARE_VERSION):
+        return settled(Described(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
+    if not context.authorize_group(Operation.DESCRIBE, group_id):
+        return settled(Described(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
+
+    def describe_all(group: ShareGroup | Refused) -> Deferred[Described]:
+        if isinstance(group, ShareGroup):
+            topics = {name: partitions for _, (name, partitions) in group.initialized.sorted_items()}
+            visible = permitted_topics(Operation.DESCRIBE, topics, context)
+            return _topics(group_id, {name: topics[name] for name in topics if name in visible}, context)
+        error = group.error
+        if error is ErrorCode.GROUP_ID_NOT_FOUND:
+            return settled(Described(group_id=group_id))
+        return settled(Described(group_id=group_id, error_code=error, error_message=error.text))
+
+    if requested.topics is None:
+        return context.broker.groups.submit(group_id, DescribeShareGroup(group_id)).and_then(describe_all)
+    return _topics(group_id, {each.topic_name: each.partitions for each in requested.topics}, context)
+
+
+def _topics(
+    group_id: str, topics: Mapping[str, Iterable[int]], context: RequestContext
+) -> Deferred[Described]:
+    visible = permitted_topics(Operation.DESCRIBE, topics, context)
+    described = all_of(
+        [
+            _topic(group_id, name, sorted(indexes), context, is_visible=name in visible)
+            for name, indexes in topics.items()
+        ]
+    )
+    return described.then(lambda found: Described(group_id=group_id, topics=found))
+
+
+def _topic(
+    group_id: str, name: str, indexes: list[int], context: RequestContext, *, is_visible: bool
+) -> Deferred[DescribeShareGroupOffsetsResponseTopic]:
+    topic = context.image.topics.by_name(name)
+    if topic is None or not is_visible:
+        error = ErrorCode.NONE if is_visible else ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        partitions = [
+            DescribeShareGroupOffsetsResponsePartition(
+                partition_index=index,
+                start_offset=_UNKNOWN,
+                error_code=error,
+                error_message=error.text if error else None,
+            )
+            for index in indexes
+        ]
+        return settled(DescribeShareGroupOffsetsResponseTopic(topic_name=name, partitions=partitions))
+    found = all_of([_partition(group_id, topic, index, context) for index in indexes])
+    return found.then(
+        lambda partitions: DescribeShareGroupOffsetsResponseTopic(
+            topic_name=name, topic_id=topic.id, partitions=partitions
+        )
+    )
+
+
+def _partition(
+    group_id: str, topic: Topic, index: int, context: RequestContext
+) -> Deferred[DescribeShareGroupOffsetsResponsePartition]:
+    def add_lag(summary: PartitionResult) -> Deferred[DescribeShareGroupOffsetsResponsePartition]:
+        described = DescribeShareGroupOffsetsResponsePartition(
+            partition_index=index, start_offset=_UNKNOWN, lag=_UNKNOWN
+        )
+        if summary.error_code:
+            return settled(described)
+        described.start_offset, described.leader_epoch = summary.start_offset, summary.leader_epoch
+        if summary.start_offset < 0 or summary.delivery_complete_count < 0:
+            return settled(described)
+        processed = summary.start_offset + summary.delivery_complete_count
+
+        def set_lag(end: int | None) -> DescribeShareGroupOffsetsResponsePartition:
+            # A group can start after the end of the log.
+            described.lag = _UNKNOWN if end is None else max(end - processed, _UNKNOWN)
+            return described
+
+        return context.broker.latest_offsets.find(TopicPartition(topic.name, index)).then(set_lag)
+
+    command = ReadSummary(SharePartitionKey(group_id, topic.id, index), PartitionData(partition=index))
+    return context.broker.share_states.submit(command).and_then(add_lag)

@@ -1,0 +1,195 @@
+"""ShareFetch (key 78): get records of a share group, and acknowledge earlier ones (KIP-932).
+
+Versions: 2 can limit the number of records strictly (KIP-1206), and renew the time for processing (KIP-1222).
+Errors: INVALID_REQUEST, SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, SHARE_SESSION_LIMIT_REACHED,
+UNSUPPORTED_VERSION (without `share.version` 1). Per partition: NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_ID,
+UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_NOT_AVAILABLE if the state of the group can't be read; and the errors
+of ShareAcknowledge.
+Permissions: READ on the group and the topics.
+"""
+
+from functools import partial
+from typing import Final
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.share_fetch_request import ShareFetchRequest
+from ottla.protocol.wire.messages.share_fetch_response import (
+    AcquiredRecords,
+    NodeEndpoint,
+    PartitionData,
+    ShareFetchableTopicResponse,
+    ShareFetchResponse,
+)
+from ottla.server.core.shares.partition_key import SharePartitionKey
+from ottla.server.core.shares.sessions import FINAL_EPOCH, INITIAL_EPOCH, ShareSession
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.share_requests import (
+    Results,
+    acknowledge,
+    add_leaders,
+    check_member,
+    partition_error,
+)
+from ottla.server.runtime.shares.found_records import FoundRecords
+from ottla.server.runtime.shares.share_fetching import PendingShareFetch, ShareFetched, ShareFetchParams
+from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
+
+_STRICT_MODE: Final = 1
+"""`share.acquire.mode=record_limit`"""
+
+
+def share_fetch(request: ShareFetchRequest, context: RequestContext) -> Deferred[ShareFetchResponse]:
+    group_id, member_id = check_member(request, context)
+    if request.is_renew_ack:
+        _check_renewal(request)
+    try:
+        session = _session(request, group_id, member_id, context)
+    except ApiError as error:
+        if error.code is ErrorCode.SHARE_SESSION_LIMIT_REACHED:
+            return _refuse_later(request.max_wait_ms, error, context)
+        raise
+    epoch, partitions = request.share_session_epoch, context.broker.share_partitions
+    has_acknowledgements = _has_acknowledgements(request)
+    acknowledged = acknowledge(request, group_id, member_id, context) if has_acknowledgements else settled({})
+    is_reading = epoch != FINAL_EPOCH and not request.is_renew_ack
+    fetched = _fetch(request, member_id, session, context) if is_reading else settled([])
+
+    def respond(results: Results, found: list[ShareFetched]) -> ShareFetchResponse:
+        if epoch == FINAL_EPOCH:
+            partitions.leave(session)
+        response = _response(results, found, is_complete=epoch == INITIAL_EPOCH)
+        response.node_endpoints = add_leaders(response.responses, context, NodeEndpoint)
+        settings = partitions.settings(group_id).delivery
+        response.acquisition_lock_timeout_ms = settings.record_lock_duration_ms
+        response.throttle_time_ms = _throttle_ms(found, context)
+        return response
+
+    return acknowledged.and_then(lambda results: fetched.then(partial(respond, results)))
+
+
+def _check_renewal(request: ShareFetchRequest) -> None:
+    """A request that renews the time for processing must not ask for records."""
+    wrong = [
+        f"{name} must be set to 0, "
+        for name, value in (
+            ("maxBytes", request.max_bytes),
+            ("minBytes", request.min_bytes),
+            ("maxRecords", request.max_records),
+            ("maxWaitMs", request.max_wait_ms),
+        )
+        if value
+    ]
+    if wrong:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"{''.join(wrong)}if isRenewAck is true.")
+
+
+def _has_acknowledgements(request: ShareFetchRequest) -> bool:
+    return any(data.acknowledgement_batches for topic in request.topics for data in topic.partitions)
+
+
+def _session(
+    request: ShareFetchRequest, group_id: str, member_id: str, context: RequestContext
+) -> ShareSession:
+    """Return the session that the request opens or continues. Raises ApiError."""
+    partitions = context.broker.share_partitions
+    named = [
+        SharePartitionKey(group_id, topic.topic_id, data.partition_index)
+        for topic in request.topics
+        for data in topic.partitions
+    ]
+    if request.share_session_epoch == INITIAL_EPOCH:
+        if _has_acknowledgements(request):
+            raise ApiError(ErrorCode.INVALID_REQUEST)
+        session = partitions.sessions.open(group_id, member_id, named)
+        context.connection.on_disconnect(partial(partitions.leave, session))
+        return session
+    session = partitions.sessions.find(group_id, member_id, request.share_session_epoch)
+    if request.share_session_epoch != FINAL_EPOCH:
+        session.partitions.update(dict.fromkeys(named))
+        for topic in request.forgotten_topics_data:
+            for index in topic.partitions:
+                session.partitions.pop(SharePartitionKey(group_id, topic.topic_id, index), None)
+    return session
+
+
+def _refuse_later(delay_ms: int, error: ApiError, context: RequestContext) -> Deferred[ShareFetchResponse]:
+    """Refuse the request after its waiting time, because the client repeats it immediately."""
+    response: Deferred[ShareFetchResponse] = Deferred()
+    refusal = ShareFetchResponse(error_code=error.code, error_message=str(error))
+    context.on_close(context.deadlines.after(delay_ms, partial(response.settle, refusal)).cancel)
+    return response
+
+
+def _fetch(
+    request: ShareFetchRequest, member_id: str, session: ShareSession, context: RequestContext
+) -> Deferred[list[ShareFetched]]:
+    """Return the results of all partitions of the session, in another order for each request."""
+    keys = list(session.partitions)
+    start = request.share_session_epoch % len(keys) if keys else 0
+    leaders: list[SharePartitionLeader] = []
+    refused: list[ShareFetched] = []
+    for key in keys[start:] + keys[:start]:
+        found = partition_error(key, context) or context.broker.share_partitions.open(key)
+        if isinstance(found, SharePartitionLeader):
+            leaders.append(found)
+        else:
+            refused.append(ShareFetched(key, Failure(found)))
+    max_bytes, quotas = min(request.max_bytes, context.broker.settings.fetch_max_bytes), context.quotas
+    if quotas is not None:
+        max_bytes = min(max_bytes, context.throttling.fetch_bytes_max(quotas))
+    params = ShareFetchParams(
+        member_id=member_id,
+        max_wait_ms=0 if refused else request.max_wait_ms,
+        min_bytes=min(request.min_bytes, max_bytes),
+        max_bytes=max_bytes,
+        max_records=request.max_records,
+        batch_size=request.batch_size,
+        is_strict=request.share_acquire_mode == _STRICT_MODE,
+    )
+    pending = PendingShareFetch(leaders, params, context.deadlines)
+    context.on_close(pending.cancel)
+    return pending.begin(context.now.mono_ms).then(lambda fetched: refused + fetched)
+
+
+def _throttle_ms(fetched: list[ShareFetched], context: RequestContext) -> int:
+    """Count the records against the quota of the client. Return how long it must wait afterwards."""
+    quotas = context.quotas
+    if quotas is None:
+        return 0
+    size = sum(each.found.size for each in fetched if each.found is not None)
+    return context.throttling.charge_sent_records(quotas, size, context.clock.mono_ms())
+
+
+def _response(results: Results, fetched: list[ShareFetched], *, is_complete: bool) -> ShareFetchResponse:
+    """Return the response. Unless `is_complete`, it omits partitions without news."""
+    topics: dict[bytes, dict[int, PartitionData]] = {}
+    for key, failure, found in fetched:
+        if failure is not None or found is not None or is_complete:
+            topics.setdefault(key.topic_id, {})[key.partition] = _partition(key, failure, found)
+    for key, failure in results.items():
+        of_topic = topics.setdefault(key.topic_id, {})
+        data = of_topic.setdefault(key.partition, PartitionData(partition_index=key.partition, records=b""))
+        if failure is not None:
+            data.acknowledge_error_code, data.acknowledge_error_message = failure
+    return ShareFetchResponse(
+        responses=[
+            ShareFetchableTopicResponse(topic_id=topic_id, partitions=list(partitions.values()))
+            for topic_id, partitions in topics.items()
+        ]
+    )
+
+
+def _partition(key: SharePartitionKey, failure: Failure | None, found: FoundRecords | None) -> PartitionData:
+    data = PartitionData(partition_index=key.partition, records=b"")
+    if failure is not None:
+        data.error_code, data.error_message = failure
+    if found is not None:
+        data.records = found.data()
+        data.acquired_records = [
+            AcquiredRecords(
+                first_offset=each.first, last_offset=each.last, delivery_count=each.delivery_count
+            )
+            for each in found.acquired
+        ]
+    return data

@@ -1,0 +1,99 @@
+"""ShareGroupHeartbeat (key 76): join a share group, and get the partitions to read (KIP-932).
+
+Versions: 1.
+Errors: INVALID_REQUEST, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH,
+UNSUPPORTED_VERSION (without `share.version` 1); COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+NOT_COORDINATOR.
+Permissions: READ on the group, DESCRIBE on the topics.
+"""
+
+from functools import partial
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
+from ottla.protocol.wire.messages.share_group_heartbeat_response import (
+    Assignment,
+    ShareGroupHeartbeatResponse,
+    TopicPartitions,
+)
+from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, by_topic
+from ottla.server.core.groups.share.heartbeat import ShareHeartbeat, ShareHeartbeatResponse
+from ottla.server.core.groups.share.initialize import PartitionsInitialized
+from ottla.server.core.metadata.features import SHARE_VERSION
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.permissions import check_group, permitted_topics
+from ottla.server.requests.share_group_states import Errors, initialize_states
+
+Answer = ShareHeartbeatResponse | Refused
+
+
+def share_group_heartbeat(
+    request: ShareGroupHeartbeatRequest, context: RequestContext
+) -> Deferred[ShareGroupHeartbeatResponse]:
+    if not context.image.features.get(SHARE_VERSION):
+        raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
+    check_group(Operation.READ, request.group_id, context)
+    if not request.member_id or len(request.member_id) > 36:
+        raise ApiError(ErrorCode.INVALID_REQUEST, "Invalid member id in the request.")
+    topics = frozenset(request.subscribed_topic_names or ())
+    if topics and permitted_topics(Operation.DESCRIBE, topics, context) != topics:
+        raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    _check(request)
+    command = ShareHeartbeat(
+        group_id=request.group_id,
+        member_id=request.member_id,
+        member_epoch=request.member_epoch,
+        rack_id=request.rack_id,
+        topics=None if request.subscribed_topic_names is None else topics,
+        client_id=context.client_id or "",
+        client_host=f"/{context.client_host}",
+    )
+    answer = context.broker.groups.submit(request.group_id, command)
+    return answer.and_then(partial(_initialize, command, context)).then(_response)
+
+
+def _check(request: ShareGroupHeartbeatRequest) -> None:
+    texts = {"MemberId": request.member_id, "GroupId": request.group_id, "RackId": request.rack_id}
+    for name, text in texts.items():
+        if text is not None and not text.strip():
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{name} can't be empty.")
+    if request.member_epoch == JOINING and not request.subscribed_topic_names:
+        raise ApiError(ErrorCode.INVALID_REQUEST, "SubscribedTopicNames must be set in first request.")
+    if request.member_epoch < LEAVING:
+        raise ApiError(ErrorCode.INVALID_REQUEST, "MemberEpoch is invalid.")
+
+
+def _initialize(command: ShareHeartbeat, context: RequestContext, first: Answer) -> Deferred[Answer]:
+    """Initialize new partitions, and then repeat the heartbeat, so that the member gets them immediately."""
+    if isinstance(first, Refused) or not first.uninitialized:
+        return settled(first)
+    groups, group_id = context.broker.groups, command.group_id
+    again = command._replace(member_epoch=first.member_epoch)
+
+    def record(errors: Errors) -> Deferred[ErrorCode]:
+        initialized = frozenset([partition for partition, error in errors.items() if not error])
+        return groups.submit(group_id, PartitionsInitialized(group_id, initialized))
+
+    recorded = initialize_states(group_id, first.uninitialized, context).and_then(record)
+    return recorded.and_then(lambda error: groups.submit(group_id, again))
+
+
+def _response(answer: Answer) -> ShareGroupHeartbeatResponse:
+    if isinstance(answer, Refused):
+        return ShareGroupHeartbeatResponse(error_code=answer.error, error_message=answer.message)
+    return ShareGroupHeartbeatResponse(
+        member_id=answer.member_id,
+        member_epoch=answer.member_epoch,
+        heartbeat_interval_ms=answer.interval_ms,
+        assignment=None
+        if answer.assignment is None
+        else Assignment(
+            topic_partitions=[
+                TopicPartitions(topic_id=topic_id, partitions=indexes)
+                for topic_id, indexes in by_topic(answer.assignment)
+            ]
+        ),
+    )

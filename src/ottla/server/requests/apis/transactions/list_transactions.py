@@ -1,0 +1,72 @@
+"""ListTransactions (key 66): list the transactions that this broker coordinates (KIP-664).
+
+Versions: 1 filters by duration (KIP-994), 2 by a pattern for transactional ids (KIP-1152).
+Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_REGULAR_EXPRESSION.
+"""
+
+from collections.abc import Sequence
+
+from ottla.protocol.authorization import Operation, Resource, ResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.list_transactions_request import ListTransactionsRequest
+from ottla.protocol.wire.messages.list_transactions_response import ListTransactionsResponse, TransactionState
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.core.transactions.describe import ListTransactions, Pattern
+from ottla.server.core.transactions.transaction_metadata import BY_NAME, TransactionMetadata
+from ottla.server.requests.context import RequestContext
+
+
+def list_transactions(
+    request: ListTransactionsRequest, context: RequestContext
+) -> Deferred[ListTransactionsResponse]:
+    statuses = [BY_NAME[name] for name in request.state_filters if name in BY_NAME]
+    unknown = [name for name in request.state_filters if name not in BY_NAME]
+    command = ListTransactions(
+        frozenset(request.producer_id_filters),
+        None if not request.state_filters else frozenset(statuses),
+        request.duration_filter,
+        _pattern(request.transactional_id_pattern),
+    )
+    found = context.broker.transactions.submit_all(command)
+    return found.then(lambda found: _response(found, unknown, context))
+
+
+def _pattern(text: str | None) -> Pattern | None:
+    """Compile a pattern. Raises ApiError if it is invalid."""
+    if not text:
+        return None
+    import re2  # always takes linear time, unlike `re`
+
+    options = re2.Options()
+    options.log_errors = False  # clients must not be able to fill the log with invalid patterns
+    try:
+        pattern: Pattern = re2.compile(text, options)
+    except re2.error as error:
+        raise ApiError(
+            ErrorCode.INVALID_REGULAR_EXPRESSION,
+            f"Transaction ID pattern `{text}` is not a valid regular expression: {error}.",
+        ) from error
+    return pattern
+
+
+def _response(
+    found: Sequence[Sequence[tuple[str, TransactionMetadata]] | ErrorCode],
+    unknown: list[str],
+    context: RequestContext,
+) -> ListTransactionsResponse:
+    response = ListTransactionsResponse(unknown_state_filters=unknown)
+    for transactions in found:
+        if isinstance(transactions, ErrorCode):
+            return ListTransactionsResponse(error_code=transactions)
+        response.transaction_states += [
+            TransactionState(
+                transactional_id=transactional_id,
+                producer_id=transaction.producer.id,
+                transaction_state=transaction.status.kafka_name,
+            )
+            for transactional_id, transaction in transactions
+            if context.authorize(
+                Operation.DESCRIBE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
+            )
+        ]
+    return response

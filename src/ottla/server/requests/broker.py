@@ -1,0 +1,63 @@
+"""The parts of a broker that handlers use."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from ottla.protocol.authorization import Session
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.primitives import Bytes
+from ottla.server.core.groups.config import GroupsConfig
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.replication.fetch_sessions import FetchSessions
+from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.core.transactions.config import TransactionsConfig
+from ottla.server.requests.auto_creation import AutoCreation
+from ottla.server.requests.settings import BrokerSettings
+from ottla.server.runtime.coordinators.coordinators import Coordinators
+from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
+from ottla.server.runtime.partitions.directory_moves import DirectoryMoves
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.partitions import Partitions
+from ottla.server.runtime.peers.controller_channel import ControllerChannel
+from ottla.server.runtime.peers.latest_offsets import LatestOffsets
+from ottla.server.runtime.peers.producer_ids import ProducerIds
+from ottla.server.runtime.peers.share_states import ShareStates
+from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
+from ottla.server.runtime.quorum.node_metadata import NodeMetadata
+from ottla.server.runtime.shares.share_partitions import SharePartitions
+
+
+@dataclass(slots=True)
+class Broker:
+    """The parts of one broker."""
+
+    settings: BrokerSettings
+    metadata: NodeMetadata
+    partitions: Partitions
+    fetch_sessions: FetchSessions
+    forwarding: ControllerChannel
+    auto_creation: AutoCreation
+    producer_ids: ProducerIds
+    groups: Coordinators[GroupsConfig]
+    transactions: Coordinators[TransactionsConfig]
+    shares: Coordinators[ShareCoordinatorConfig]
+    """The share coordinators on this broker."""
+    share_states: ShareStates
+    """Reaches the share coordinators on all brokers."""
+    share_partitions: SharePartitions
+    latest_offsets: LatestOffsets
+    marker_writer: MarkerWriter
+    transaction_verifier: TransactionVerifier
+    directories: LogDirectories
+    lost_leaders: Callable[[], frozenset[int]]
+    """Returns brokers that have probably failed, although they are not fenced in the metadata yet."""
+    moves: DirectoryMoves
+
+    @property
+    def image(self) -> MetadataImage:
+        return self.metadata.image
+
+    def forward(self, frame: bytes, session: Session) -> Deferred[Bytes | ApiError]:
+        """Return the response frame of the active controller, or an error."""
+        return self.forwarding.forward(frame, session, self.settings.controller_socket_timeout_s)

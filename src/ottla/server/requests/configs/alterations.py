@@ -1,0 +1,156 @@
+"""Checks of AlterConfigs and IncrementalAlterConfigs before a broker forwards them (`ConfigAdminManager`)."""
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple, Protocol, TypeVar
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.config.broker_configs import usable
+from ottla.server.config.definitions import BROKER
+from ottla.server.core.metadata.configs import AlterConfigOp
+from ottla.server.requests.configs.node_id import check_node_id
+from ottla.server.requests.context import RequestContext
+
+_STORED = (
+    ConfigResourceType.TOPIC,
+    ConfigResourceType.BROKER,
+    ConfigResourceType.CLIENT_METRICS,
+    ConfigResourceType.GROUP,
+)
+
+
+class AlteredResource(Protocol):
+    """One resource in a request, with the changes to its configurations."""
+
+    resource_type: int
+    resource_name: str
+
+    @property
+    def configs(self) -> Sequence[Any]: ...
+
+
+class Result(NamedTuple):
+    """The result for one resource in a response."""
+
+    error_code: ErrorCode
+    error_message: str | None
+    resource_type: int
+    resource_name: str
+
+
+Results = Sequence[Result]
+Outcomes = Mapping[int, ApiError | None]
+"""Errors by position of the resource in the request, or None for success."""
+RequestedResource = TypeVar("RequestedResource", bound=AlteredResource)
+
+
+def handle_on_broker(
+    resources: Sequence[RequestedResource],
+    handle: Callable[[RequestedResource], bool],
+    deletes: Callable[[Any], bool] = lambda config: False,
+) -> Outcomes:
+    """Return the outcomes of the resources that must not be forwarded to the controller.
+
+    `handle` validates a resource and returns whether its changes are complete, so that it is not forwarded.
+    It raises ApiError to refuse the resource. `deletes` returns whether a change needs no value.
+    """
+    times = Counter((each.resource_type, each.resource_name) for each in resources)
+    outcomes: dict[int, ApiError | None] = {}
+    for position, resource in enumerate(resources):
+        try:
+            if times[resource.resource_type, resource.resource_name] > 1:
+                raise ApiError(ErrorCode.INVALID_REQUEST, "Each resource must appear at most once.")
+            _check_keys(resource, deletes)
+            if handle(resource):
+                outcomes[position] = None
+        except ApiError as refusal:
+            outcomes[position] = refusal
+    return outcomes
+
+
+def merge_results(
+    resources: Sequence[AlteredResource], outcomes: Outcomes, forwarded: Sequence[Any]
+) -> Results:
+    """Return a result for each resource, from the outcomes on the broker and the controller's results."""
+    responses = {(each.resource_type, each.resource_name): each for each in forwarded}
+    results = []
+    for position, resource in enumerate(resources):
+        named = (resource.resource_type, resource.resource_name)
+        if position in outcomes:
+            refusal = outcomes[position]
+            code, text = (ErrorCode.NONE, None) if refusal is None else (refusal.code, refusal.message)
+        elif named in responses:
+            code, text = ErrorCode(responses[named].error_code), responses[named].error_message
+        else:
+            code, text = ErrorCode.REQUEST_TIMED_OUT, None
+        results.append(Result(code, text, *named))
+    return results
+
+
+def check_resource_type(resource: AlteredResource) -> None:
+    """Raise ApiError unless the metadata has configurations of this type of resource."""
+    if resource.resource_type not in _STORED:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"Unknown resource type {resource.resource_type}")
+
+
+def check_broker_change(name: str, properties: Mapping[str, str], context: RequestContext) -> None:
+    """Raise ApiError unless `properties` are valid for this broker, or for all brokers if `name` is empty."""
+    try:
+        context.configs.check(properties, per_broker=bool(name))
+    except ConfigException as error:
+        raise ApiError(ErrorCode.INVALID_REQUEST, str(error)) from None
+
+
+def check_broker_name(name: str, context: RequestContext) -> None:
+    """Raise ApiError unless `name` is the id of this broker, or empty for all brokers."""
+    if name:
+        check_node_id(name, context.node_id, "Node id", "Unexpected broker id, expected {}, but received {}")
+
+
+def stored_configs(name: str, context: RequestContext) -> dict[str, str]:
+    """Return the stored configurations of one or all brokers, without those that are no longer valid."""
+    stored = context.image.configs.get(ConfigResource(ConfigResourceType.BROKER, name))
+    properties, _ = usable(dict(stored.sorted_items()), per_broker=bool(name))
+    return properties
+
+
+def apply_operation(properties: dict[str, str], name: str, operation: int, value: str | None) -> None:
+    """Apply one operation of IncrementalAlterConfigs to the configurations of a broker. Raises ApiError."""
+    if operation == AlterConfigOp.SET:
+        properties[name] = value or ""
+    elif operation == AlterConfigOp.DELETE:
+        properties.pop(name, None)
+    elif operation in (AlterConfigOp.APPEND, AlterConfigOp.SUBTRACT):
+        words = _words(properties, name, "append" if operation == AlterConfigOp.APPEND else "subtract")
+        changed = (value or "").split(",")
+        if operation == AlterConfigOp.APPEND:
+            words = [word for word in words if word] + [word for word in changed if word not in words]
+        else:
+            for word in changed:
+                if word in words:
+                    words.remove(word)
+        properties[name] = ",".join(words)
+    else:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"Unknown operations type {operation}")
+
+
+def _words(properties: Mapping[str, str], name: str, operation: str) -> list[str]:
+    key = BROKER.get(name)
+    if key is None:
+        raise ApiError(ErrorCode.INVALID_CONFIG, f"Unknown config name: {name}")
+    if key.type != "LIST":
+        raise ApiError(
+            ErrorCode.INVALID_CONFIG, f"Config value {operation} is not allowed for config key: {name}"
+        )
+    return properties.get(name, key.default or "").split(",")
+
+
+def _check_keys(resource: AlteredResource, deletes: Callable[[Any], bool]) -> None:
+    times = Counter(config.name for config in resource.configs)
+    if any(count > 1 for count in times.values()):
+        raise ApiError(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
+    nulls = [config.name for config in resource.configs if config.value is None and not deletes(config)]
+    if nulls:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"Null value not supported for : {', '.join(nulls)}")

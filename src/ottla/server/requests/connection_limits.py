@@ -1,0 +1,85 @@
+"""The maximum number of client connections, in all and from one address (Kafka's `ConnectionQuotas`)."""
+
+import logging
+from collections import Counter, deque
+from collections.abc import Mapping
+
+from ottla.server.requests.connection import Connection, PauseReason
+
+_log = logging.getLogger("kafka.network.ConnectionQuotas")
+
+
+class ConnectionLimits:
+    """Counts client connections. Those above the limit for all are paused until others close."""
+
+    def __init__(self) -> None:
+        self.all_max = self.per_address_max = 2**31 - 1
+        self.by_address_max: Mapping[str, int] = {}
+        self._served: set[Connection] = set()
+        self._paused: deque[Connection] = deque()
+        self._count_by_address: Counter[str] = Counter()
+        self._handshakes_by_address: Counter[str] = Counter()
+
+    def configure(self, all_max: int, per_address_max: int, by_address_max: Mapping[str, int]) -> None:
+        """Set `max.connections`, `max.connections.per.ip` and its overrides. Open connections stay open."""
+        self.all_max, self.per_address_max = all_max, per_address_max
+        self.by_address_max = by_address_max
+        self._resume_paused()
+
+    def add(self, connection: Connection) -> int | None:
+        """Count a new connection. If its address has reached its maximum, return that and count nothing."""
+        address = connection.client_host
+        address_max = self._max_of(address)
+        if self._count_by_address[address] >= address_max:
+            return address_max
+        self._count_by_address[address] += 1
+        if len(self._served) < self.all_max:
+            self._served.add(connection)
+        else:
+            connection.pause(PauseReason.CONNECTION_LIMIT)
+            self._paused.append(connection)
+        return None
+
+    def start_handshake(self, address: str) -> int | None:
+        """Count a TLS handshake, which precedes a connection. Returns the maximum if it is reached."""
+        address_max = self._max_of(address)
+        if self._count_by_address[address] + self._handshakes_by_address[address] >= address_max:
+            return address_max
+        self._handshakes_by_address[address] += 1
+        return None
+
+    def end_handshake(self, address: str) -> None:
+        self._handshakes_by_address[address] -= 1
+        if not self._handshakes_by_address[address]:
+            del self._handshakes_by_address[address]
+
+    def remove(self, connection: Connection) -> None:
+        """Forget a closed connection, unless it was not counted."""
+        if connection in self._served:
+            self._served.remove(connection)
+        elif connection in self._paused:
+            self._paused.remove(connection)
+        else:
+            return
+        address = connection.client_host
+        self._count_by_address[address] -= 1
+        if not self._count_by_address[address]:
+            del self._count_by_address[address]
+        self._resume_paused()
+
+    def _max_of(self, address: str) -> int:
+        return self.by_address_max.get(address, self.per_address_max)
+
+    def _resume_paused(self) -> None:
+        while self._paused and len(self._served) < self.all_max:
+            connection = self._paused.popleft()
+            self._served.add(connection)
+            connection.resume(PauseReason.CONNECTION_LIMIT)
+
+
+def log_refusal(address: str, address_max: int) -> None:
+    _log.info(
+        "Rejected connection from %s, address already has the configured maximum of %d connections.",
+        address,
+        address_max,
+    )

@@ -1,0 +1,55 @@
+"""How many connections clients may open per second, in all and from one address (KIP-612)."""
+
+from collections import OrderedDict
+from typing import Final, NamedTuple
+
+from ottla.server.core.metadata.client_quotas import ClientQuotasImage
+from ottla.server.core.metadata.image import EMPTY
+from ottla.server.core.quotas.quota import find_address_quota
+from ottla.server.core.quotas.rate import Rate, Windows
+
+_ADDRESSES_MAX: Final = 10_000
+"""Addresses whose rates are kept."""
+
+
+class Delay(NamedTuple):
+    """What happens to a new connection."""
+
+    ms: int
+    """How long it waits before its first request is handled."""
+    is_refused: bool
+    """Whether it is closed then, because its address opens too many."""
+
+
+class ConnectionRates:
+    """Counts new connections of clients (Kafka's `ConnectionQuotas`)."""
+
+    def __init__(self, windows: Windows) -> None:
+        self._windows, self._all = windows, Rate(windows)
+        self.max_per_second = 2**31 - 1
+        """`max.connection.creation.rate`"""
+        self.quotas: ClientQuotasImage = EMPTY.client_quotas
+        self._by_address: OrderedDict[str, Rate] = OrderedDict()
+
+    def add(self, address: str, now_ms: int) -> Delay:
+        """Count a new connection."""
+        limit = find_address_quota(self.quotas, address) if self.quotas else None
+        if limit is not None:
+            rate = self._rate(address)
+            rate.record(1, now_ms)
+            throttle_ms = self._bounded(rate.throttle_ms(limit, now_ms))
+            if throttle_ms:
+                rate.record(-1, now_ms)  # it will not be served
+                return Delay(throttle_ms, is_refused=True)
+        self._all.record(1, now_ms)
+        return Delay(self._bounded(self._all.throttle_ms(self.max_per_second, now_ms)), is_refused=False)
+
+    def _bounded(self, throttle_ms: int) -> int:
+        return min(throttle_ms, self._windows.size_ms)
+
+    def _rate(self, address: str) -> Rate:
+        rate = self._by_address.pop(address, None) or Rate(self._windows)
+        self._by_address[address] = rate
+        if len(self._by_address) > _ADDRESSES_MAX:
+            self._by_address.popitem(last=False)
+        return rate

@@ -1,0 +1,188 @@
+"""Encodes fetch responses, with records that are read from the log files directly into the frame.
+
+The generated message class would copy the records once more, which for 1 MiB is a third of the total cost.
+Therefore it encodes the response without records. For small responses the copy is cheaper.
+"""
+
+from collections.abc import Sequence
+from struct import Struct
+from typing import NamedTuple
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.frame_memory import FrameMemory
+from ottla.protocol.wire.headers import RequestHeader
+from ottla.protocol.wire.messages.fetch_response import (
+    AbortedTransaction,
+    EpochEndOffset,
+    FetchableTopicResponse,
+    FetchResponse,
+    NodeEndpoint,
+    PartitionData,
+)
+from ottla.protocol.wire.primitives import Bytes, put_unsigned_varint
+from ottla.server.core.log.partition_log import Slice
+from ottla.server.core.replication.fetch_sessions import FetchResult
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.current_leader import leader_endpoints, set_leaders
+
+_FLEXIBLE_FROM = 12
+_CORRELATION_AT = 4
+_HEAD = Struct(">ii")
+_INT32 = Struct(">i")
+COPIED_MAX = 16 * 1024
+"""Bytes of records up to which copying them is cheaper."""
+_LEADERS_FROM = 16
+_NOT_LEADER: frozenset[int] = frozenset({ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH})
+_UNFOUND = frozenset(
+    {
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode.UNKNOWN_TOPIC_ID,
+        ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+    }
+)
+"""Errors with an empty list of aborted transactions instead of null, as in Kafka."""
+
+
+class FileBackedResponse(NamedTuple):
+    """A fetch response without records, and the slice of the log to insert for each partition, in order."""
+
+    response: FetchResponse
+    slices: list[Slice | None]
+    memory: FrameMemory
+    errors: list[ErrorCode]
+    """The errors of partitions."""
+
+    def encode(self, header: RequestHeader) -> Bytes:
+        """Return the whole frame."""
+        if sum([found.length for found in self.slices if found is not None]) <= COPIED_MAX:
+            return self._encode_with_copy(header)
+        frame = join_frame(*self._pieces(header), self.memory)
+        _INT32.pack_into(frame, _CORRELATION_AT, header.correlation_id)
+        return frame
+
+    def _encode_with_copy(self, header: RequestHeader) -> bytearray:
+        slices = iter(self.slices)
+        for topic in self.response.responses:
+            for partition in topic.partitions:
+                found = next(slices)
+                if found is not None:
+                    partition.records = found.file.read(found.position, found.length)
+        out = bytearray(_HEAD.pack(0, header.correlation_id))
+        if header.version >= _FLEXIBLE_FROM:
+            out.append(0)
+        self.response.write(out, header.version)
+        _INT32.pack_into(out, 0, len(out) - 4)
+        return out
+
+    def _pieces(self, header: RequestHeader) -> tuple[list[tuple[bytearray, Slice]], bytearray]:
+        """Return the bytes before the records of each partition, and those after the last records."""
+        version = header.version
+        flexible = version >= _FLEXIBLE_FROM
+        pieces: list[tuple[bytearray, Slice]] = []
+        topics, self.response.responses = self.response.responses, []
+        out = bytearray(9 if flexible else 8)
+        self.response.write(out, version)
+        # Remove the empty list of topics. In flexible versions tags follow it.
+        end = out[-1:] if flexible else b""
+        del out[-(2 if flexible else 4) :]
+        _put_count(out, len(topics), flexible)
+        slices = iter(self.slices)
+        for topic in topics:
+            partitions, topic.partitions = topic.partitions, []
+            topic.write(out, version)
+            del out[-(2 if flexible else 4) :]
+            _put_count(out, len(partitions), flexible)
+            for partition in partitions:
+                partition.write(out, version)
+                found = next(slices)
+                if found is not None:
+                    # Remove the empty records, and write the length of the real ones.
+                    del out[-(2 if flexible else 4) :]
+                    _put_count(out, found.length, flexible)
+                    pieces.append((out, found))
+                    out = bytearray(b"\0" if flexible else b"")
+            if flexible:
+                out.append(0)
+        out += end
+        return pieces, out
+
+
+def _put_count(out: bytearray, count: int, flexible: bool) -> None:
+    if flexible:
+        put_unsigned_varint(out, count + 1)
+    else:
+        out += _INT32.pack(count)
+
+
+def join_frame(
+    pieces: Sequence[tuple[bytes | bytearray, Slice]], tail: bytes | bytearray, memory: FrameMemory
+) -> memoryview:
+    """Return the frame of `pieces`, each followed by its records, and `tail`. Sets the size of the frame."""
+    size = sum([len(head) + found.length for head, found in pieces]) + len(tail)
+    frame, at = memory.take(size), 0
+    for head, found in pieces:
+        frame[at : at + len(head)] = head
+        at += len(head)
+        got = found.file.read_into(found.position, frame[at : at + found.length])
+        assert got == found.length, "a planned slice is in its file"
+        at += found.length
+    frame[at:] = tail
+    _INT32.pack_into(frame, 0, size - 4)
+    return frame
+
+
+def build_fetch_response(
+    context: RequestContext, session_id: int, results: list[FetchResult]
+) -> FileBackedResponse:
+    """Return the response with all `results`. Results of one topic that follow each other are grouped."""
+    response = FetchResponse(session_id=session_id)
+    slices: list[Slice | None] = []
+    topic: FetchableTopicResponse | None = None
+    for result in results:
+        requested = result.requested
+        if topic is None or (topic.topic, topic.topic_id) != (requested.topic, requested.topic_id):
+            topic = FetchableTopicResponse(topic=requested.topic, topic_id=requested.topic_id)
+            response.responses.append(topic)
+        topic.partitions.append(_partition(result))
+        slices.append(result.slice)
+    errors = [result.error for result in results if result.error]
+    if errors and context.version >= _LEADERS_FROM:
+        _add_leaders(response, context)
+    return FileBackedResponse(response, slices, context.frame_memory, errors)
+
+
+def _add_leaders(response: FetchResponse, context: RequestContext) -> None:
+    """Add the current leader to errors of partitions that another broker leads (KIP-951)."""
+    leaders: set[int] = set()
+    for topic in response.responses:
+        failed = [(each.partition_index, each) for each in topic.partitions if each.error_code in _NOT_LEADER]
+        if failed:
+            leaders |= set_leaders(context.image.topics.by_id(topic.topic_id), failed, _NOT_LEADER)
+    if leaders:
+        response.node_endpoints = leader_endpoints(leaders, context, NodeEndpoint)
+
+
+def _aborted(result: FetchResult) -> list[AbortedTransaction] | None:
+    if result.aborted is None:
+        return None
+    return [
+        AbortedTransaction(producer_id=producer, first_offset=first) for producer, first in result.aborted
+    ]
+
+
+def _partition(result: FetchResult) -> PartitionData:
+    data = PartitionData(
+        partition_index=result.requested.partition,
+        error_code=result.error,
+        high_watermark=result.high_watermark,
+        last_stable_offset=result.last_stable_offset,
+        log_start_offset=result.log_start_offset,
+        records=b"",
+    )
+    if result.error not in _UNFOUND:
+        data.aborted_transactions = _aborted(result)
+    if result.preferred_replica is not None:
+        data.preferred_read_replica = result.preferred_replica
+    if result.diverging is not None:
+        data.diverging_epoch = EpochEndOffset(epoch=result.diverging[0], end_offset=result.diverging[1])
+    return data

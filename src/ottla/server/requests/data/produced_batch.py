@@ -1,0 +1,68 @@
+"""Checks that a produce request has one batch for each partition (`ProduceRequest.validateRecords`)."""
+
+from contextlib import suppress
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records.batch import MAGIC, MAGIC_AT, TRANSACTIONAL_FLAG, batch_size, check_magic
+from ottla.protocol.records.compression import Codec
+from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+
+Records = bytes | bytearray | memoryview
+_ATTRIBUTES_LOW_BYTE = 22
+_CODEC = 0x07
+_ZSTD_FROM = 7
+_SIZED = 12
+
+
+class BatchRefused(Exception):
+    """The records are not one valid batch."""
+
+    def __init__(self, error: ErrorCode) -> None:
+        super().__init__(error.name)
+        self.error = error
+
+
+def one_batch(records: Records | None, version: int) -> memoryview | bytearray:
+    """Return the batch in `records`. Ignores a second, incomplete batch. Raises BatchRefused."""
+    size = _size_unless_corrupt(records or b"")
+    if records is None or size is None or records[MAGIC_AT] != MAGIC:
+        raise BatchRefused(ErrorCode.INVALID_RECORD)
+    if version < _ZSTD_FROM and records[_ATTRIBUTES_LOW_BYTE] & _CODEC == Codec.ZSTD:
+        raise BatchRefused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
+    if size == len(records):
+        return records  # type: ignore[return-value]  # requests are read from writable memory
+    if _size_unless_corrupt(memoryview(records)[size:]) is not None:
+        raise BatchRefused(ErrorCode.INVALID_RECORD)
+    return memoryview(records)[:size]
+
+
+def _size_unless_corrupt(records: Records) -> int | None:
+    try:
+        return _whole_batch(records)
+    except CorruptBatch:
+        raise BatchRefused(ErrorCode.CORRUPT_MESSAGE) from None
+
+
+def is_transactional(records: Records) -> bool:
+    """Return whether the first batch is transactional. Raises CorruptBatch for bytes of no known format."""
+    size = _whole_batch(records)
+    return (
+        size is not None
+        and records[MAGIC_AT] == MAGIC
+        and bool(records[_ATTRIBUTES_LOW_BYTE] & TRANSACTIONAL_FLAG)
+    )
+
+
+def _whole_batch(records: Records) -> int | None:
+    """Return the size of the first batch in bytes, or None if it is incomplete. Raises CorruptBatch."""
+    if len(records) < _SIZED:
+        return None
+    size = batch_size(records)
+    if len(records) <= MAGIC_AT:
+        return None
+    if records[MAGIC_AT] != MAGIC:
+        with suppress(UnsupportedBatchFormat):  # the caller refuses older formats
+            check_magic(records[MAGIC_AT])
+    if size <= _ATTRIBUTES_LOW_BYTE:
+        raise CorruptBatch(f"Record size {size} is smaller than a batch's header")
+    return size if size <= len(records) else None

@@ -1,0 +1,55 @@
+"""Appends produce requests of several connections with one write, if they arrive in one event-loop iteration.
+
+Each is a repeat of the previous request on its connection (`repeated_produce.py`). With eight producers of
+one partition this saves a fifth of the cost.
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
+
+from ottla.protocol.now import Now
+from ottla.protocol.records.batch import NO_TIMESTAMP
+from ottla.server.requests.connection import Connection
+from ottla.server.requests.fast.repeated_produce import RUN_MAX, Repeat, RepeatedProduce, append_run
+from ottla.server.requests.receive_buffers import SIZE_BYTES
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.partition import Partition
+
+_Gathered = tuple[Connection, RepeatedProduce, Repeat]
+
+
+def start_together(clock: Clock, connections: Sequence[Connection]) -> None:
+    """Append the gathered requests that can take the fast path. Leave the others to their connections."""
+    by_partition: dict[Partition, list[_Gathered]] = defaultdict(list)
+    for connection in connections:
+        repeated, data = connection.repeated, connection.gathered
+        if not isinstance(repeated, RepeatedProduce) or data is None:
+            continue  # meanwhile the session has ended, or the client has got a quota
+        repeat = repeated.repeat(data, 0)
+        if repeat is not None and repeat[2] == len(data):
+            by_partition[repeated.partition].append((connection, repeated, repeat))
+    started_s = clock.mono_s()
+    now = clock.now_at(started_s)
+    for partition, gathered in by_partition.items():
+        for start in range(0, len(gathered), RUN_MAX):
+            some = gathered[start : start + RUN_MAX]
+            try:
+                _append(partition, some, now, started_s)
+            except Exception as fault:  # noqa: BLE001  a bug costs some connections, not the node
+                for connection, _, _ in some:
+                    if connection.gathered is not None:  # None if it has its response
+                        connection.fail(fault)
+
+
+def _append(partition: Partition, gathered: list[_Gathered], now: Now, started_s: float) -> None:
+    if len(gathered) == 1:
+        ((connection, repeated, repeat),) = gathered
+        end, response = repeated.append(0, repeat, now, started_s)
+        if end:
+            connection.respond_to_gathered(response)
+        return
+    required_acks = min(repeated.acks for _, repeated, _ in gathered)  # the strictest
+    offsets = append_run(partition, [repeat for _, _, repeat in gathered], now, required_acks)
+    for (connection, repeated, (correlation, _, end)), first in zip(gathered, offsets, strict=False):
+        response = repeated.response(correlation, first, NO_TIMESTAMP, now, end - SIZE_BYTES, started_s)
+        connection.respond_to_gathered(response)

@@ -1,0 +1,95 @@
+"""Fast path for heartbeats that are equal to the previous one on their connection.
+
+Most heartbeats of a group member report nothing new, so they are the same bytes, except for the correlation
+id. The connection keeps these bytes and the last response. If the next request is equal, it is not decoded:
+the coordinator only processes the heartbeat again. If its answer is equal too, no response is encoded.
+"""
+
+from collections.abc import Callable
+from functools import partial
+from struct import Struct
+from typing import Any, Final, Generic, TypeVar
+
+from ottla.protocol.wire.primitives import Bytes
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.connection import ResponseFrame
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_AT
+from ottla.server.requests.receive_buffers import SIZE_BYTES
+from ottla.server.requests.request_metrics import REQUESTS_PER_TIMING
+
+REPEATED_BYTES_MAX: Final = 1024
+"""Longer heartbeats report something new, and would hold memory until the next one."""
+Answer = TypeVar("Answer")
+
+
+class RepeatedHeartbeat(Generic[Answer]):
+    """The last heartbeat of one connection. Valid until permissions or the features of the cluster change."""
+
+    __slots__ = (
+        "_after",
+        "_answer",
+        "_before",
+        "_context",
+        "_counts",
+        "_encoded",
+        "_parts",
+        "_respond",
+        "_submit",
+        "_versions",
+    )
+    gathers = False
+
+    def __init__(
+        self,
+        frame: memoryview,
+        context: RequestContext,
+        submit: Callable[[], Deferred[Answer]],
+        respond: Callable[[Answer], Any],
+    ) -> None:
+        """`submit` returns the answer of the coordinator, from which `respond` creates the response."""
+        self._context, self._submit, self._respond = context, submit, respond
+        self._counts = context.request_metrics[context.title, context.version]
+        self._versions = self._current_versions()
+        self._before = len(frame).to_bytes(SIZE_BYTES, "big") + bytes(frame[:CORRELATION_AT])
+        """The request before the correlation id, including its size."""
+        self._after = bytes(frame[AFTER_CORRELATION:])
+        self._parts = Struct(f"{len(self._before)}s4s{len(self._after)}s")
+        self._answer: Answer | None = None
+        """The last answer without an error."""
+        self._encoded = b"", b""
+        """The response frame for it, before and after the correlation id."""
+
+    def handle(self, data: memoryview, start: int) -> tuple[int, ResponseFrame | Deferred[ResponseFrame]]:
+        """Handle the request at `start` if it is equal. See `Repeated.handle`."""
+        end = start + self._parts.size
+        if end > len(data):
+            return start, None
+        before, correlation, after = self._parts.unpack_from(data, start)
+        if after != self._after or before != self._before or self._current_versions() != self._versions:
+            return start, None
+        counts, clock = self._counts, self._context.clock
+        started_s = 0.0 if counts.requests % REQUESTS_PER_TIMING else clock.mono_s()
+        answer = self._submit()
+        if answer.available is None:
+            frame: Deferred[ResponseFrame] = answer.then(partial(self._encode, correlation))
+            return end, counts.record_pending(frame, end - start - SIZE_BYTES, clock.mono_s())
+        response = self._encode(correlation, answer.available)
+        counts.record_repeat(response, end - start - SIZE_BYTES, started_s)
+        return end, response
+
+    def _current_versions(self) -> tuple[object, ...]:
+        """Return the versions of the permissions and of the features, on which the response depends."""
+        authorizer = self._context.authorizer
+        return None if authorizer is None else authorizer.version, self._context.image.features
+
+    def _encode(self, correlation: bytes, answer: Answer) -> Bytes:
+        if answer == self._answer:
+            before, after = self._encoded
+            return before + correlation + after
+        response = self._respond(answer)
+        frame = self._context.for_repeat(int.from_bytes(correlation, "big", signed=True)).encode(response)
+        if not response.error_code:
+            self._answer = answer
+            self._encoded = bytes(frame[:CORRELATION_AT]), bytes(frame[AFTER_CORRELATION:])
+        return frame

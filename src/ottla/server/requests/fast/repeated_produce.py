@@ -1,0 +1,297 @@
+"""Fast path for produce requests that differ from the previous one on their connection only in the batch.
+
+A producer of one partition sends the same bytes before each batch: version, client id, acks, topic and
+partition. The connection keeps these bytes with the partition and a template of the response. A repeat then
+costs one comparison, without decoding and encoding. Repeats that arrive together are appended with one write.
+
+All other requests take the general path in `apis/data/produce.py`: those before version 7 (without zstd),
+with several partitions or acks=0, the first of a transaction, and those that the partition refuses.
+"""
+
+from collections.abc import Sequence
+from struct import Struct
+
+from ottla.protocol.authorization import Operation, Resource, ResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import ProducerIdAndEpoch
+from ottla.protocol.now import Now
+from ottla.protocol.records.batch import (
+    HEADER_SIZE,
+    NO_TIMESTAMP,
+    TRANSACTIONAL_FLAG,
+    read_header,
+    set_base_offset,
+)
+from ottla.protocol.topics import is_internal
+from ottla.protocol.wire.messages.produce_request import ProduceRequest
+from ottla.protocol.wire.messages.produce_response import (
+    PartitionProduceResponse,
+    ProduceResponse,
+    TopicProduceResponse,
+)
+from ottla.protocol.wire.primitives import put_unsigned_varint
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.config import FOREVER
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.connection import ResponseFrame
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.current_leader import add_leaders
+from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_AT, MARKED, ResponseTemplate
+from ottla.server.requests.receive_buffers import SIZE_BYTES
+from ottla.server.requests.transactional_writes import is_in_transaction
+from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
+
+_CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
+_FLEXIBLE_FROM, _ZSTD_FROM = 9, 7
+_ATTRIBUTES_LOW_BYTE = 22
+_INT32 = Struct(">i").unpack_from
+_TAGS = b"\0\0\0"
+"""The last bytes of a flexible request: no tags for the partition, the topic and the request."""
+
+RUN_MAX = 64
+"""Maximum number of repeats in one write. If one is refused, those after it are parsed a second time."""
+
+Repeat = tuple[bytes, memoryview, int]
+"""The correlation id, the batch, and the position after the frame."""
+
+
+class RepeatedProduce:
+    """The last simple produce request of one connection. Valid while this broker leads the partition."""
+
+    __slots__ = (
+        "_acl_version",
+        "_api",
+        "_authorizer",
+        "_clock",
+        "_context",
+        "_counts",
+        "_flexible",
+        "_frame_bytes_max",
+        "_named",
+        "_parts",
+        "_prefix",
+        "_records_at",
+        "_template",
+        "_timeout_ms",
+        "_transactional_id",
+        "acks",
+        "partition",
+    )
+    gathers = True
+
+    def __init__(
+        self,
+        frame: memoryview,
+        prefix_end: int,
+        request: ProduceRequest,
+        context: RequestContext,
+        partition: Partition,
+    ) -> None:
+        self._parts = Struct(f">i4s4s{prefix_end - AFTER_CORRELATION}s").unpack_from
+        self._api = bytes(frame[:CORRELATION_AT])
+        self._prefix = bytes(frame[AFTER_CORRELATION:prefix_end])
+        self._records_at = SIZE_BYTES + prefix_end
+        self.acks, self._timeout_ms = request.acks, request.timeout_ms
+        self._transactional_id = request.transactional_id
+        self._flexible, self.partition, self._context = context.version >= _FLEXIBLE_FROM, partition, context
+        self._clock, self._frame_bytes_max = context.clock, context.connection.frame_bytes_max
+        self._counts = context.request_metrics["Produce", context.version]
+        self._authorizer = context.authorizer
+        self._acl_version = 0 if self._authorizer is None else self._authorizer.version
+        topic = request.topic_data[0]
+        self._named = topic.name, topic.topic_id, topic.partition_data[0].index
+        self._template: ResponseTemplate | None = None
+        """The template of the response, or None until the first repeat, because many requests have none."""
+
+    def handle(self, data: memoryview, start: int) -> tuple[int, ResponseFrame | Deferred[ResponseFrame]]:
+        """Append all repeats from `start` on with one write.
+
+        Return the position of the next request, and the response.
+        """
+        first = self.repeat(data, start)
+        if first is None:
+            return start, None
+        started_s = self._clock.mono_s()
+        now = self._clock.now_at(started_s)
+        if first[2] == len(data):
+            return self.append(start, first, now, started_s)
+        return self._append_run(start, self._run(data, first), now, started_s)
+
+    def response(
+        self, correlation: bytes, first: int, append_time: int, now: Now, request_bytes: int, started_s: float
+    ) -> ResponseFrame | Deferred[ResponseFrame]:
+        """Count a request whose batch was appended at the offset `first`, and return the response."""
+        template = self._template or self._create_template()
+        response = template.filled(correlation, first, append_time, self.partition.log.log_start_offset)
+        if self.acks == ALL_IN_SYNC and not self.partition.is_committed:
+            committed = self._wait_for_commit(response, [correlation], now)
+            return self._counts.record_pending(committed, request_bytes, started_s)
+        self._counts.record_repeat(response, request_bytes, started_s)
+        return response
+
+    def _wait_for_commit(
+        self, response: bytes, correlations: list[bytes], now: Now
+    ) -> Deferred[ResponseFrame]:
+        deadline_ms = now.mono_ms + self._timeout_ms
+        deferred = self.partition.wait_committed(self.partition.log.log_end_offset, deadline_ms, now)
+        return deferred.then(lambda error: self._check_commit(response, correlations, error))
+
+    def _check_commit(self, response: bytes, correlations: list[bytes], error: ErrorCode) -> bytes:
+        """Return `response`, or other responses if the records were not committed in time."""
+        if not error.value:
+            return response
+        self._counts.errors[error] += len(correlations)
+        return self._error_frames(correlations, error)
+
+    def append(
+        self, start: int, repeat: Repeat, now: Now, started_s: float
+    ) -> tuple[int, ResponseFrame | Deferred[ResponseFrame]]:
+        """Append a single repeat, which costs a third less than a run of one."""
+        correlation, batch, end = repeat
+        try:
+            first, _, _, append_time, _, _ = self.partition.append(batch, now, _CLIENT, self.acks)
+        except (AppendRefused, OSError):
+            set_base_offset(batch, 0)  # the log may have set the offset before it refused the batch
+            return start, None
+        return end, self.response(correlation, first, append_time, now, end - start - SIZE_BYTES, started_s)
+
+    def _append_run(
+        self, start: int, repeats: list[Repeat], now: Now, started_s: float
+    ) -> tuple[int, ResponseFrame | Deferred[ResponseFrame]]:
+        offsets = append_run(self.partition, repeats, now, self.acks)
+        if not offsets:
+            return start, None
+        log_start = self.partition.log.log_start_offset
+        filled = (self._template or self._create_template()).filled
+        correlations = [correlation for correlation, _, _ in repeats[: len(offsets)]]
+        responses = b"".join(
+            [
+                filled(correlation, first, NO_TIMESTAMP, log_start)
+                for correlation, first in zip(correlations, offsets, strict=True)
+            ]
+        )
+        end = repeats[len(offsets) - 1][2]
+        request_bytes = end - start - len(offsets) * SIZE_BYTES
+        if self.acks == ALL_IN_SYNC and not self.partition.is_committed:
+            committed = self._wait_for_commit(responses, correlations, now)
+            return end, self._counts.record_pending(committed, request_bytes, started_s, len(offsets))
+        self._counts.record(responses, request_bytes, started_s, len(offsets))
+        return end, responses
+
+    def _run(self, data: memoryview, first: Repeat) -> list[Repeat]:
+        """Return `first` and the repeats after it, at most `RUN_MAX`."""
+        repeats, repeat = [first], self.repeat(data, first[2])
+        while repeat is not None and len(repeats) < RUN_MAX:
+            repeats.append(repeat)
+            repeat = self.repeat(data, repeat[2])
+        return repeats
+
+    def repeat(self, data: memoryview, start: int) -> Repeat | None:
+        """Return the repeat at `start`. None if it is incomplete or must take the general path."""
+        if self.partition.leader is None or self.partition.log.config.flush_messages != FOREVER:
+            return None
+        if self._authorizer is not None and self._authorizer.version != self._acl_version:
+            return None
+        at = start + self._records_at
+        if at >= len(data):
+            return None
+        size, api, correlation, prefix = self._parts(data, start)
+        end = after = start + SIZE_BYTES + size
+        if prefix != self._prefix or api != self._api or end > len(data) or size > self._frame_bytes_max:
+            return None
+        if self._flexible:
+            end -= len(_TAGS)
+            begin = at + ((end - at).bit_length() + 6) // 7
+        else:
+            begin = at + 4
+        if end - begin < HEADER_SIZE or not self._is_well_formed(data, at, begin, end):
+            return None
+        batch = data[begin:end]
+        if data[begin + _ATTRIBUTES_LOW_BYTE] & TRANSACTIONAL_FLAG and not self._is_in_transaction(batch):
+            return None
+        return correlation, batch, after
+
+    def _is_in_transaction(self, batch: memoryview) -> bool:
+        """Return whether the partition already has records of the same transaction."""
+        header = read_header(batch)
+        producer = ProducerIdAndEpoch(header.producer_id, header.producer_epoch)
+        return is_in_transaction(self._transactional_id, producer, self.partition, self._context)
+
+    def _is_well_formed(self, data: memoryview, at: int, begin: int, end: int) -> bool:
+        """Return whether the length at `at` is that of the records, and no tags follow them."""
+        if not self._flexible:
+            return bool(_INT32(data, at)[0] == end - begin)
+        length = bytearray()
+        put_unsigned_varint(length, end - begin + 1)
+        return data[at:begin] == length and not data[end] | data[end + 1] | data[end + 2]
+
+    def _error_frames(self, correlations: list[bytes], error: ErrorCode) -> bytes:
+        """Return a response with `error` for each request."""
+        refused = self._encode(error, -1, -1, -1)
+        responses = bytearray()
+        for correlation in correlations:
+            refused[CORRELATION_AT:AFTER_CORRELATION] = correlation
+            responses += refused
+        return bytes(responses)
+
+    def _create_template(self) -> ResponseTemplate:
+        self._template = ResponseTemplate(self._encode(ErrorCode.NONE, *MARKED))
+        return self._template
+
+    def _encode(self, error: ErrorCode, offset: int, append_time: int, log_start: int) -> bytearray:
+        name, topic_id, index = self._named
+        result = PartitionProduceResponse(
+            index=index,
+            error_code=error,
+            base_offset=offset,
+            log_append_time_ms=append_time,
+            log_start_offset=log_start,
+        )
+        topic = TopicProduceResponse(name=name, topic_id=topic_id, partition_responses=[result])
+        response = ProduceResponse(responses=[topic])
+        if error is not ErrorCode.NONE:
+            add_leaders(response, self._context)
+        frame = bytearray(9 if self._flexible else 8)
+        response.write(frame, self._context.version)
+        frame[:CORRELATION_AT] = (len(frame) - 4).to_bytes(4, "big")
+        return frame
+
+
+def append_run(partition: Partition, repeats: Sequence[Repeat], now: Now, required_acks: int) -> list[int]:
+    """Append batches up to the first that must take the general path. Return their first offsets."""
+    batches = [batch for _, batch, _ in repeats]
+    try:
+        return partition.append_run(batches, now, required_acks)
+    except (AppendRefused, OSError):
+        for batch in batches:
+            set_base_offset(batch, 0)
+        return []
+
+
+def remember(frame: memoryview, request: ProduceRequest, context: RequestContext) -> RepeatedProduce | None:
+    """Return the handled request if its repeats can take the fast path, else None."""
+    if context.version < _ZSTD_FROM:
+        return None
+    if request.acks == 0 or len(request.topic_data) != 1 or len(request.topic_data[0].partition_data) != 1:
+        return None
+    topic = request.topic_data[0]
+    records = topic.partition_data[0].records
+    partition, _ = context.broker.partitions.find_leader(
+        topic.name, topic.topic_id, topic.partition_data[0].index
+    )
+    if not records or partition is None or is_internal(partition.name.topic):
+        return None
+    transactional_id = request.transactional_id
+    if transactional_id is not None and not context.authorize(
+        Operation.WRITE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
+    ):
+        return None
+    if not context.authorize_topic(Operation.WRITE, partition.name.topic):
+        return None
+    flexible = context.version >= _FLEXIBLE_FROM
+    if flexible and frame[-3:] != _TAGS:
+        return None
+    length_bytes = max(1, ((len(records) + 1).bit_length() + 6) // 7) if flexible else 4
+    prefix_end = len(frame) - (3 if flexible else 0) - len(records) - length_bytes
+    return RepeatedProduce(frame, prefix_end, request, context, partition)

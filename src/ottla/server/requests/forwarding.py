@@ -1,0 +1,94 @@
+"""Requests that a broker forwards to the active controller, in an Envelope (KIP-590).
+
+An API file declares this with the constant FORWARDED_BY. The `pipeline` forwards requests as they are; a
+`handler` checks them first and forwards what remains.
+"""
+
+from copy import copy
+from dataclasses import replace
+from typing import Any, Final, NoReturn
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.catalogue import response_class
+from ottla.protocol.wire.headers import put_request_header, read_response_header, response_header_version
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import Bytes, ProtocolError, Reader, UnsupportedVersion
+from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.security.authorizer import StandardAuthorizer
+from ottla.server.core.state_machine.decision import Command
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.requests.connection import ResponseFrame
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.controller import Controller
+from ottla.server.requests.request_metrics import RequestMetrics
+
+_SIZE_BYTES = 4
+_ALLOWING: Final = StandardAuthorizer([], allows_without_acls=True)
+"""Replaces the authorizer, because only the active controller can decide on permissions."""
+
+
+class _RefusingController(Controller):
+    """Replaces an active controller that did not respond. Refuses every request."""
+
+    def __init__(self, error: ApiError) -> None:
+        self._error = error
+
+    def submit(self, command: Command[ControllerContext, Any]) -> Deferred[Any]:
+        return settled(command.refused(self._error))
+
+    def handle_request(self, request: Message, version: int, listener: str) -> NoReturn:
+        raise ApiError(self._error.code, self._error.code.text)
+
+
+def forward(frame: bytes, context: RequestContext) -> Deferred[Any]:
+    """Return the active controller's response to a request frame.
+
+    If there is none within `controller.socket.timeout.ms`, return a response with REQUEST_TIMED_OUT. Return
+    None if the client was disconnected.
+    """
+    return context.broker.forward(frame, context.session).then(lambda found: _response(found, frame, context))
+
+
+def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
+    """Forward `request` in place of the one that the client sent, under the client's header."""
+    header, frame = context.header, bytearray()
+    put_request_header(frame, header.key, header.version, header.correlation_id, header.client_id)
+    request.write(frame, header.version)
+    return forward(bytes(frame), context)
+
+
+def _response(found: Bytes | ApiError, frame: bytes, context: RequestContext) -> Message | None:
+    if not isinstance(found, ApiError):
+        try:
+            return _read_response(found, context)
+        except (ProtocolError, UnsupportedVersion):
+            found = ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
+    if found.code is ErrorCode.UNSUPPORTED_VERSION:
+        # The client reconnects and requests the supported versions again, because the controller has changed.
+        context.connection.close_for("the active controller does not support this version of the request")
+        return None
+    is_timeout = found.code is ErrorCode.REQUEST_TIMED_OUT
+    error = found if is_timeout else ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
+    return _read_response(_refuse(frame, context, error), context)
+
+
+def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Bytes:
+    """Return the response frame of a controller that refuses the request with `error`."""
+    pipeline, frames = context.pipeline, list[ResponseFrame]()
+    services = copy(pipeline.services)
+    services.authorizer, services.audit_log = _ALLOWING, None
+    services.controller, services.request_metrics = _RefusingController(error), RequestMetrics(services.clock)
+    controller = type(pipeline)(pipeline.apis, replace(pipeline.listener, kind="controller"), services)
+    response = controller.handle_embedded(frame, context.session, context.connection)
+    if isinstance(response, Deferred):
+        response.read(frames.append)
+    else:
+        frames.append(response)
+    assert frames[0] is not None, "forwarded requests have responses"
+    return frames[0]
+
+
+def _read_response(frame: Bytes, context: RequestContext) -> Message:
+    body, key, version = memoryview(frame)[_SIZE_BYTES:], context.header.key, context.version
+    _, body_at = read_response_header(body, response_header_version(key, version))
+    return response_class(key).read(Reader(body, body_at), version)

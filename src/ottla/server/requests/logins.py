@@ -1,0 +1,158 @@
+"""Logins of clients by SASL. Before its login, a client may send no other requests."""
+
+import logging
+from collections.abc import Callable
+from functools import partial
+from typing import Final, TypeVar
+
+from ottla.protocol.authorization import ANONYMOUS, Principal, Session
+from ottla.protocol.wire.index import BY_KEY
+from ottla.protocol.wire.primitives import ProtocolError
+from ottla.server.core.security.sasl.login import LoginStep, SaslLogin
+from ottla.server.core.security.sasl.mechanism import Identity, LoginFailed
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.connection import Connection, ResponseFrame
+from ottla.server.requests.context import Services
+from ottla.server.requests.limited_log import LimitedLog
+from ottla.server.requests.listener_security import ListenerSecurity
+
+_log = logging.getLogger("org.apache.kafka.common.network.Selector")
+_HANDSHAKE, _API_VERSIONS, _AUTHENTICATE = 17, 18, 36
+_LOGIN_MS_MAX: Final = 30_000
+"""Clients wait no longer for a response by default (`request.timeout.ms`)."""
+_TEXT_CHARACTERS_MAX: Final = 500
+"""Longer names and reasons are cut, because clients can invent them."""
+Response = TypeVar("Response")
+
+
+class Logins:
+    """The logins on one listener."""
+
+    def __init__(self, listener: str, security: ListenerSecurity, services: Services) -> None:
+        self._listener, self._security, self._services = listener, security, services
+        self._failures = LimitedLog(_log, "%s more clients could not log in")
+
+    def open_session(self, connection: Connection) -> None:
+        """Give a new connection its session, or require a login."""
+        connection.session = Session(ANONYMOUS, connection.client_host)
+        if self._security.mechanisms is not None:
+            connection.login = SaslLogin(self._security.mechanisms)
+            connection.frame_bytes_max = min(self._security.login_bytes_max, self._security.frame_bytes_max)
+            end = partial(self._give_up, connection)
+            connection.limit_session(self._services.deadlines.after(_LOGIN_MS_MAX, end))
+        elif self._security.user_of_certificate is not None:
+            self._log_in_with_certificate(connection, self._security.user_of_certificate)
+
+    def _give_up(self, connection: Connection) -> None:
+        """Disconnect a client that has not logged in, so that it can't hold a connection forever."""
+        self.log_failure(connection.client_host, "SASL", f"no login within {_LOGIN_MS_MAX} ms")
+        connection.transport.abort()
+
+    def _log_in_with_certificate(
+        self, connection: Connection, user_of_certificate: Callable[[bytes], str]
+    ) -> None:
+        certificate = connection.transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
+        if certificate is None:
+            return
+        try:
+            self._start_session(connection, Identity(user_of_certificate(certificate)), "certificate")
+        except LoginFailed as error:
+            self.log_failure(connection.client_host, "certificate", str(error))
+            connection.transport.abort()
+
+    def _start_session(self, connection: Connection, identity: Identity, mechanism: str) -> None:
+        principal = Principal("User", identity.user)
+        connection.session = Session(principal, connection.client_host, identity.is_by_token)
+        if self._services.audit_log is not None:
+            self._services.audit_log.login(connection.session, self._listener, mechanism)
+
+    def log_failure(
+        self,
+        client_host: str,
+        mechanism: str,
+        reason: str,
+        *,
+        user: str | None = None,
+        is_repeated: bool = False,
+    ) -> None:
+        """Log that a client could not log in. `user` is the name that it has sent."""
+        repeat = "re-" if is_repeated else ""
+        reason, user = reason[:_TEXT_CHARACTERS_MAX], None if user is None else user[:_TEXT_CHARACTERS_MAX]
+        self._failures.info(
+            self._services.clock.now(), "Failed %sauthentication with /%s (%s)", repeat, client_host, reason
+        )
+        if self._services.audit_log is not None:
+            self._services.audit_log.failed_login(client_host, self._listener, mechanism, reason, user)
+
+    def check_request(self, key: int, login: SaslLogin) -> None:
+        """Raise ProtocolError if a client that is not logged in may not send this request."""
+        allowed = (_AUTHENTICATE,) if login.is_started else (_HANDSHAKE, _API_VERSIONS)
+        if key in allowed:
+            return
+        if login.identity is not None and not login.is_started:
+            raise ProtocolError("authentication session expiration")
+        name = BY_KEY[key].request[1].removesuffix("Request") if key in BY_KEY else f"key {key}"
+        state = "authentication" if login.is_started else "handshake"
+        raise ProtocolError(f"Unexpected Kafka request of type {name} during SASL {state}.")
+
+    def respond(self, message: bytes, connection: Connection) -> LoginStep:
+        """Return the response to a message of the client's mechanism. Raises LoginFailed with a text.
+
+        After the last message the client may send any request.
+        """
+        login = connection.login
+        assert login is not None, "this listener has logins"
+        repeat = "" if login.identity is None else "re-"
+        try:
+            step = login.respond(message, self._services.clock.now().wall_ms)
+        except LoginFailed as failure:
+            reason = str(failure) or (
+                f"Authentication failed during {repeat}authentication due to invalid credentials with SASL "
+                f"mechanism {login.mechanism}"
+            )
+            raise LoginFailed(reason, failure.detail) from None
+        if login.is_open:
+            assert login.identity is not None, "a login is open for someone"
+            self._start_session(connection, login.identity, login.mechanism)
+            connection.frame_bytes_max = self._security.frame_bytes_max
+            end = None
+            if step.session_ms is not None:
+                end = self._services.deadlines.after(step.session_ms, partial(_expire, login, connection))
+            connection.limit_session(end)
+        return step
+
+    def respond_without_header(
+        self, message: bytes, connection: Connection
+    ) -> ResponseFrame | Deferred[ResponseFrame]:
+        """Return the response frame for clients that send the messages of the mechanism as they are."""
+        try:
+            response = self.respond(message, connection).response
+        except LoginFailed as failure:
+            return self.refuse(failure, None, connection)
+        return len(response).to_bytes(4, "big") + response
+
+    def refuse(self, failure: LoginFailed, response: Response, connection: Connection) -> Deferred[Response]:
+        """Return the response to a failed login after a pause, and then close the connection."""
+        login = connection.login
+        assert login is not None, "this listener has logins"
+        self.log_failure(
+            connection.client_host,
+            login.mechanism,
+            f"{failure}: {failure.detail}" if failure.detail else str(failure),
+            user=login.claimed_user,
+            is_repeated=login.identity is not None,
+        )
+        deferred: Deferred[Response] = Deferred()
+
+        def respond() -> None:
+            connection.close_after_responses()
+            deferred.settle(response)
+
+        self._services.deadlines.after(self._security.failed_login_delay_ms, respond)
+        return deferred
+
+
+def _expire(login: SaslLogin, connection: Connection) -> None:
+    """End a session. The client is disconnected if it sends a request without logging in again (KIP-368)."""
+    login.expire()
+    connection.repeated = None

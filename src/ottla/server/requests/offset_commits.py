@@ -1,0 +1,82 @@
+"""Validates the offsets of OffsetCommit and TxnOffsetCommit requests and builds the response."""
+
+from typing import Any, NamedTuple
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.server.core.groups.offsets.commit import OffsetToCommit
+from ottla.server.core.metadata.topics import Topic
+from ottla.server.core.state_machine.decision import Refused
+from ottla.server.requests.context import RequestContext
+
+
+class ResponseTypes(NamedTuple):
+    """The message classes of one API, whose fields are the same for both."""
+
+    topic: Any
+    partition: Any
+
+
+class OffsetCommits:
+    """The offsets of a request, and the response that is being filled."""
+
+    def __init__(
+        self, topics: list[Any], types: ResponseTypes, context: RequestContext, *, by_id: bool
+    ) -> None:
+        """`by_id`: whether the request names topics by id."""
+        self._types, self._context, self._by_id = types, context, by_id
+        self._accepted: list[tuple[OffsetToCommit, Any]] = []
+        self.topics = [self._topic(topic) for topic in topics]
+        """The topics of the response."""
+
+    @property
+    def accepted(self) -> tuple[OffsetToCommit, ...]:
+        """The offsets that the group's coordinator must decide on."""
+        return tuple([offset for offset, _ in self._accepted])
+
+    def fill(self, errors: tuple[ErrorCode, ...] | Refused) -> None:
+        """Write the coordinator's decision into the response."""
+        if isinstance(errors, Refused):
+            errors = (errors.error,) * len(self._accepted)
+        for (_, result), error in zip(self._accepted, errors, strict=True):
+            result.error_code = error
+
+    def _topic(self, topic: Any) -> Any:
+        if not self._context.authorize_topic(Operation.READ, topic.name, topic.topic_id):
+            return refused_topic(topic, self._types, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        topics = self._context.image.topics
+        known = topics.by_id(topic.topic_id) if self._by_id else topics.by_name(topic.name)
+        response = self._types.topic(name=topic.name, topic_id=topic.topic_id)
+        for partition in topic.partitions:
+            result = self._types.partition(partition_index=partition.partition_index)
+            response.partitions.append(result)
+            if known is None or partition.partition_index not in known.partitions:
+                result.error_code = self._unknown(known)
+                continue
+            offset = OffsetToCommit(
+                known.name,
+                known.id,
+                partition.partition_index,
+                partition.committed_offset,
+                partition.committed_leader_epoch,
+                partition.committed_metadata,
+            )
+            self._accepted.append((offset, result))
+        return response
+
+    def _unknown(self, known: Topic | None) -> ErrorCode:
+        if known is None and self._by_id:
+            return ErrorCode.UNKNOWN_TOPIC_ID
+        return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+
+
+def refused_topic(topic: Any, types: ResponseTypes, error: ErrorCode) -> Any:
+    """Return the part of the response for a topic whose partitions all have the same error."""
+    return types.topic(
+        name=topic.name,
+        topic_id=topic.topic_id,
+        partitions=[
+            types.partition(partition_index=partition.partition_index, error_code=error)
+            for partition in topic.partitions
+        ],
+    )

@@ -1,0 +1,58 @@
+"""Kafka's log of permission checks, `kafka.authorizer.logger`."""
+
+import logging
+from typing import TYPE_CHECKING, Final
+
+from ottla.protocol.acls import (
+    OPERATION_NAMES,
+    PATTERN_TYPE_NAMES,
+    PERMISSION_TYPE_NAMES,
+    RESOURCE_TYPE_NAMES,
+    Acl,
+)
+from ottla.protocol.authorization import Operation, Resource, Session
+
+if TYPE_CHECKING:
+    from ottla.server.core.security.authorizer import Decision
+
+LOG: Final = logging.getLogger("kafka.authorizer.logger")
+TRACE: Final = 5
+"""The level of denied checks that are followed by others, so that the request may still succeed."""
+
+
+def log_decision(
+    level: int,
+    decision: "Decision",
+    session: Session,
+    operation: Operation,
+    resource: Resource,
+    request: str,
+    references: int,
+) -> None:
+    """Log a decision. `references` says how often the request names the resource."""
+    LOG.log(
+        level,
+        "Principal = %s is %s operation = %s from host = %s on resource = %s for request = %s with "
+        "resourceRefCount = %d based on rule %s",
+        session.principal,
+        "Allowed" if decision.is_allowed else "Denied",
+        operation.name,
+        session.client_host,
+        f"{resource.type.title}:LITERAL:{resource.name}",
+        request,
+        references,
+        rule_text(decision),
+    )
+
+
+def rule_text(decision: "Decision") -> str:
+    """Return Kafka's text for the rule behind a decision."""
+    rule = decision.rule
+    if not isinstance(rule, Acl):
+        return rule
+    return (
+        f"MatchingAcl(acl=StandardAcl[resourceType={RESOURCE_TYPE_NAMES[rule.resource_type]}, "
+        f"resourceName={rule.resource_name}, patternType={PATTERN_TYPE_NAMES[rule.pattern_type]}, "
+        f"principal={rule.principal}, host={rule.host}, operation={OPERATION_NAMES[rule.operation]}, "
+        f"permissionType={PERMISSION_TYPE_NAMES[rule.permission_type]}])"
+    )

@@ -1,0 +1,175 @@
+"""The stages that every request passes: header, session, handler, response, accounting.
+
+    frame -> header -> session -> handler (authorizes) or forwarding -> response -> metrics
+
+Repeated produce, fetch and heartbeat requests skip the stages in between (`fast/`). The same metrics count
+them.
+"""
+
+import logging
+from collections.abc import Mapping
+from functools import partial
+from struct import Struct
+
+from ottla.protocol.authorization import Session
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.headers import RequestHeader, read_header
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.api import Api
+from ottla.server.requests.connection import Connection, ResponseFrame
+from ottla.server.requests.context import RequestContext, Services
+from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
+from ottla.server.requests.limited_log import LimitedLog
+from ottla.server.requests.listener import Listener
+from ottla.server.requests.listener_security import OPEN, ListenerSecurity
+from ottla.server.requests.logins import Logins
+from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
+from ottla.server.requests.throttling import Used
+
+_log = logging.getLogger("ottla.server")
+_PRODUCE, _FETCH, _API_VERSIONS, _ENVELOPE = 0, 1, 18, 58
+_WITHOUT_QUOTA = frozenset({"FetchFollower", "WriteTxnMarkers", "Envelope"})
+"""Requests of brokers, which are never throttled."""
+_HEAD = Struct(">ii")
+_SIZE = Struct(">i")
+Response = Message | FileBackedResponse | None
+
+
+class RequestPipeline:
+    """Handles the requests of one listener."""
+
+    def __init__(
+        self,
+        apis: Mapping[int, Api],
+        listener: Listener,
+        services: Services,
+        security: ListenerSecurity = OPEN,
+    ) -> None:
+        self.apis = apis
+        self.listener = listener
+        self.services = services
+        self.logins = Logins(listener.name, security, services)
+        self._clock = services.clock
+        self._errors = LimitedLog(_log, "Closed %s more connections that broke the protocol")
+
+    def open_session(self, connection: Connection) -> None:
+        self.logins.open_session(connection)
+
+    def log_failed_handshake(self, client_host: str, reason: str) -> None:
+        self.logins.log_failure(client_host, "TLS", f"SSL handshake failed: {reason}")
+
+    def accept(self, frame: memoryview, connection: Connection) -> ResponseFrame | Deferred[ResponseFrame]:
+        started_s, login = self._clock.mono_s(), connection.login
+        if login is not None and login.takes_raw_tokens:
+            return self.logins.respond_without_header(bytes(frame), connection)
+        header = read_header(frame)
+        if login is not None and not login.is_open:
+            self.logins.check_request(header.key, login)
+        api = self.apis.get(header.key)
+        if api is None:
+            raise ProtocolError(f"Received request api key {header.key} which is not enabled")
+        lowest, highest = api.entry.versions
+        if lowest <= header.version <= highest:
+            context = RequestContext(self, connection, header, connection.session, started_s)
+            return self._handle(api, frame, context)
+        if header.key != _API_VERSIONS:
+            raise ProtocolError(
+                f"Received request for api with key {header.key} and unsupported version {header.version}"
+            )
+        # A newer client gets the supported versions in a response of version 0, and sends the request again.
+        counts = self.services.request_metrics[api.title, 0]
+        response = self.encode(api, header._replace(version=0), _unsupported_version(api), counts)
+        counts.record(response, len(frame), started_s)
+        return response
+
+    def handle_embedded(
+        self, frame: bytes, session: Session, connection: Connection
+    ) -> ResponseFrame | Deferred[ResponseFrame]:
+        """Handle the request in an Envelope. Raises ProtocolError, UnsupportedVersion and ApiError."""
+        started_s = self._clock.mono_s()
+        header = read_header(frame)
+        api = self.apis.get(header.key)
+        if api is None or api.forwarded_by is None:
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"API {header.key} is not forwarded")
+        lowest, highest = api.entry.versions
+        if not lowest <= header.version <= highest:
+            raise UnsupportedVersion(f"{api.name} has no version {header.version}")
+        context = RequestContext(self, connection, header, session, started_s, is_forwarded=True)
+        return self._handle(api, memoryview(frame), context)
+
+    def log_protocol_error(self, connection: Connection, reason: str) -> None:
+        self._errors.info(self._clock.now(), "Closing connection from %s: %s", connection.client_host, reason)
+
+    def log_fault(self, connection: Connection, fault: Exception) -> None:
+        _log.error("Unexpected error handling a request of %s", connection.client_host, exc_info=fault)
+
+    def _handle(
+        self, api: Api, frame: memoryview, context: RequestContext
+    ) -> ResponseFrame | Deferred[ResponseFrame]:
+        header, size, metrics = context.header, len(frame), self.services.request_metrics
+        remember = api.remember
+        try:
+            request = api.request.read(Reader(frame, header.body_at), header.version)
+            if api.forwarded_by == "pipeline" and self.listener.kind == "broker":
+                from ottla.server.requests.forwarding import forward  # imports modules of the controller
+
+                response = forward(bytes(frame), context)
+            else:
+                response = api.handle(request, context)
+        except ApiError as error:
+            response, remember = api.error_response(error), None
+        except Exception as error:
+            is_invalid = isinstance(error, ProtocolError | UnsupportedVersion)
+            counts = metrics[api.title, header.version]
+            counts.errors[ErrorCode.INVALID_REQUEST if is_invalid else ErrorCode.UNKNOWN_SERVER_ERROR] += 1
+            counts.record(None, size, context.started_s)
+            raise
+        name = fetch_name(request) if header.key == _FETCH else api.title
+        counts = metrics[name, header.version]
+        if header.key == _ENVELOPE and not getattr(response, "error_code", ErrorCode.NONE):
+            counts = RequestCounts(self._clock)  # Like Apache Kafka, count only the request in the Envelope.
+        quotas = context.quotas if name not in _WITHOUT_QUOTA else None
+        if quotas is not None:
+            used = Used(size if header.key == _PRODUCE else 0, self._clock.mono_s() - context.started_s)
+            connection = None if context.is_forwarded else context.connection
+            charge = partial(self.services.throttling.charge, quotas, used, connection)
+            response = response.then(charge) if isinstance(response, Deferred) else charge(response)
+        if remember is not None and (quotas is None or not quotas.measures_requests):
+            context.connection.repeated = remember(frame, request, context)
+        if isinstance(response, Deferred):
+            frames = response.then(lambda response: self.encode(api, header, response, counts))
+            return counts.record_pending(frames, size, context.started_s)
+        encoded = self.encode(api, header, response, counts)
+        counts.record(encoded, size, context.started_s)
+        return encoded
+
+    def encode(
+        self, api: Api, header: RequestHeader, response: Response, counts: RequestCounts
+    ) -> ResponseFrame:
+        """Return the response frame, or None if the request has no response (produce with acks=0)."""
+        if response is None:
+            return None
+        if isinstance(response, FileBackedResponse):
+            for error in response.errors:
+                counts.errors[error] += 1
+            return response.encode(header)
+        count_errors(response, counts.errors)
+        out = bytearray(_HEAD.pack(0, header.correlation_id))
+        if header.version >= api.entry.flexible_from and header.key != _API_VERSIONS:
+            out.append(0)
+        response.write(out, header.version)
+        _SIZE.pack_into(out, 0, len(out) - 4)
+        return out
+
+
+def _unsupported_version(api: Api) -> Message:
+    """Return the supported versions for an ApiVersions request of an unsupported version."""
+    from ottla.protocol.wire.messages.api_versions_response import ApiVersion, ApiVersionsResponse
+
+    lowest, highest = api.entry.versions
+    return ApiVersionsResponse(
+        error_code=ErrorCode.UNSUPPORTED_VERSION,
+        api_keys=[ApiVersion(api_key=_API_VERSIONS, min_version=lowest, max_version=highest)],
+    )

@@ -1,0 +1,139 @@
+"""Counters and times of requests, which Kafka publishes as `kafka.network:type=RequestMetrics`."""
+
+import sys
+from collections import defaultdict
+from functools import cache
+from re import findall
+from typing import Any, NamedTuple
+
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import Bytes
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.connection import ResponseFrame
+from ottla.server.runtime.loop.clock import Clock
+
+REQUESTS_PER_TIMING = 16
+"""On the fast path, one in this many requests is timed: reading the clock costs more than counting."""
+
+
+class RequestCounts:
+    """All requests of one API in one version since the node started."""
+
+    __slots__ = (
+        "_mono_s",
+        "errors",
+        "local_time_s",
+        "remote_time_s",
+        "request_bytes",
+        "requests",
+        "response_bytes",
+        "total_times",
+    )
+
+    def __init__(self, clock: Clock) -> None:
+        self._mono_s = clock.mono_s
+        self.requests = 0
+        self.request_bytes = self.response_bytes = 0
+        self.errors: defaultdict[int, int] = defaultdict(int)
+        """Number of errors by code. A response may have one for each partition, topic or group."""
+        self.local_time_s = 0.0
+        """Time in this node's own code until the response, or the wait for it, begins."""
+        self.remote_time_s = 0.0
+        """Time in which responses waited for other brokers, the controller, new records or commits."""
+        self.total_times = [0] * 48
+        """Number of requests by total time: the n-th took less than 2**n µs, and at least half of that."""
+
+    def record(
+        self, response: ResponseFrame, request_bytes: int, started_s: float, requests: int = 1
+    ) -> None:
+        """Count and time requests whose responses are sent together, after their handler."""
+        self._record_time(self._mono_s() - started_s, 0.0, requests)
+        self.requests += requests
+        self.request_bytes += request_bytes
+        if response is not None:
+            self.response_bytes += len(response)
+
+    def record_repeat(self, response: Bytes, request_bytes: int, started_s: float) -> None:
+        """Count a request on a fast path. `started_s` is only used if this request is timed."""
+        if not self.requests % REQUESTS_PER_TIMING:
+            self._record_time(self._mono_s() - started_s, 0.0, REQUESTS_PER_TIMING)
+        self.requests += 1
+        self.request_bytes += request_bytes
+        self.response_bytes += len(response)
+
+    def record_pending(
+        self, response: Deferred[ResponseFrame], request_bytes: int, started_s: float, requests: int = 1
+    ) -> Deferred[ResponseFrame]:
+        """Count requests whose response is not ready, and time them until it is. Return the response."""
+        now_s = self._mono_s()
+        self.requests += requests
+        self.request_bytes += request_bytes
+
+        def record_response(frame: ResponseFrame) -> ResponseFrame:
+            self._record_time(now_s - started_s, self._mono_s() - now_s, requests)
+            if frame is not None:
+                self.response_bytes += len(frame)
+            return frame
+
+        return response.then(record_response)
+
+    def _record_time(self, local_time_s: float, remote_time_s: float, requests: int) -> None:
+        self.local_time_s += local_time_s * requests
+        self.remote_time_s += remote_time_s * requests
+        self.total_times[int((local_time_s + remote_time_s) * 1e6).bit_length()] += requests
+
+
+class RequestMetrics(dict[tuple[str, int], RequestCounts]):
+    """The counts of one node, by Kafka's name of the request, such as JoinGroup, and version."""
+
+    def __init__(self, clock: Clock) -> None:
+        super().__init__()
+        self._clock = clock
+
+    def __missing__(self, request: tuple[str, int]) -> RequestCounts:
+        counts = self[request] = RequestCounts(self._clock)
+        return counts
+
+
+def fetch_name(request: Any) -> str:
+    """Return Kafka's name for a fetch request in metrics, which differs between followers and consumers."""
+    is_from_follower = request.replica_id >= 0 or request.replica_state.replica_id >= 0
+    return "FetchFollower" if is_from_follower else "FetchConsumer"
+
+
+def count_errors(response: Message, errors: defaultdict[int, int]) -> None:
+    """Add the error codes of a response and of everything in it to `errors`."""
+    _count(response, _error_fields(type(response)), errors)  # type: ignore[arg-type]  # classes have a hash
+
+
+def _count(message: Any, fields: "_ErrorFields", errors: defaultdict[int, int]) -> None:
+    has_error_code, lists = fields
+    if has_error_code and message.error_code:
+        errors[message.error_code] += 1
+    for name, item_fields in lists:
+        items = getattr(message, name) or ()
+        if item_fields.lists:
+            for item in items:
+                _count(item, item_fields, errors)
+        else:
+            for item in items:  # without a call for each, because there may be thousands
+                if item.error_code:
+                    errors[item.error_code] += 1
+
+
+class _ErrorFields(NamedTuple):
+    """Where messages of one class have error codes."""
+
+    has_error_code: bool
+    lists: "tuple[tuple[str, _ErrorFields], ...]"
+
+
+@cache
+def _error_fields(message: type[Message]) -> _ErrorFields:
+    scope = vars(sys.modules[message.__module__])
+    lists = [
+        (name, _error_fields(scope[item]))
+        for name, annotation in message.__annotations__.items()
+        for item in findall(r"^list\[([A-Z]\w+)\]", annotation)
+    ]
+    return _ErrorFields("error_code" in message.__slots__, tuple(each for each in lists if any(each[1])))

@@ -1,0 +1,135 @@
+"""Applies the quotas of clients: measures requests, and makes clients wait that use more (KIP-13, KIP-219).
+
+A response says how long its client is throttled. During this time the connection starts no new requests.
+"""
+
+from functools import partial
+from typing import Final, NamedTuple
+
+from ottla.protocol.authorization import Session
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.message import Message
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.quotas.quota import FETCHED_BYTES, PRODUCED_BYTES, REQUEST_TIME
+from ottla.server.core.quotas.quota_manager import UNLIMITED, ClientQuotas, MutationQuota, QuotaManager
+from ottla.server.requests.connection import Connection, PauseReason
+from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+
+_REQUEST_THROTTLE_MAX_MS: Final = 1_000
+Response = Message | FileBackedResponse | None
+
+
+class Used(NamedTuple):
+    """What one request has used."""
+
+    produced_bytes: int
+    seconds: float
+    """Time of this node's processor."""
+
+
+class Throttling:
+    """The quotas of the clients of one node."""
+
+    def __init__(self, manager: QuotaManager, clock: Clock, deadlines: Deadlines) -> None:
+        self._manager, self._clock, self._deadlines = manager, clock, deadlines
+        self.is_used = False
+        """Whether any client has a quota."""
+        self._throttled_until_ms: dict[Connection, int] = {}
+
+    def use_image(self, image: MetadataImage) -> bool:
+        """Apply changed quotas. Return whether any has changed."""
+        has_changed = self._manager.use_image(image.client_quotas)
+        self.is_used = self._manager.is_used
+        return has_changed
+
+    def quotas_of(self, session: Session, client_id: str | None) -> ClientQuotas | None:
+        """Return the quotas of a client, or None if it has none."""
+        quotas = self._manager.quotas_of(session.principal.name, client_id or "")
+        return None if quotas is UNLIMITED or quotas == UNLIMITED else quotas
+
+    def throttle_fetch(self, quotas: ClientQuotas, record_bytes: int, now_ms: int) -> int:
+        """Count records for a consumer. Return how long it must wait for them, because of its quota."""
+        if quotas.fetched_bytes is None:
+            return 0
+        throttle_ms = self._manager.use(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
+        if throttle_ms:
+            self._manager.take_back(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
+        return throttle_ms
+
+    def charge_sent_records(self, quotas: ClientQuotas, record_bytes: int, now_ms: int) -> int:
+        """Count records that the client gets in any case. Return how long it must wait afterwards."""
+        if quotas.fetched_bytes is None:
+            return 0
+        return self._manager.use(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
+
+    def fetch_bytes_max(self, quotas: ClientQuotas) -> int:
+        """Return the maximum size of a response that a consumer can ever get."""
+        quota = quotas.fetched_bytes
+        return 2**31 - 1 if quota is None else self._manager.burst_max(quota)
+
+    def mutations(self, session: Session, client_id: str | None, *, is_strict: bool) -> "Mutations":
+        """Return what counts the partitions that a request creates or deletes (KIP-599).
+
+        `is_strict`: refuse changes above the quota. Older clients only wait afterwards.
+        """
+        quota = self._manager.mutations(session.principal.name, client_id or "") if self.is_used else None
+        return Mutations(quota, self._clock, is_strict=is_strict)
+
+    def charge(
+        self, quotas: ClientQuotas, used: Used, connection: Connection | None, response: Response
+    ) -> Response:
+        """Count a request whose response is ready. Return the response with the time to wait.
+
+        `connection` pauses for this time. It is None for a forwarded request, which comes from a broker.
+        """
+        now_ms = self._clock.mono_ms()
+        message = response.response if isinstance(response, FileBackedResponse) else response
+        throttles_ms = [getattr(message, "throttle_time_ms", 0)]  # of a fetch, or from the controller
+        if used.produced_bytes and quotas.produced_bytes is not None:
+            throttles_ms.append(
+                self._manager.use(PRODUCED_BYTES, quotas.produced_bytes, used.produced_bytes, now_ms)
+            )
+        if quotas.request_time is not None:
+            waits_ms = self._manager.use(REQUEST_TIME, quotas.request_time, 100 * used.seconds, now_ms)
+            throttles_ms.append(min(waits_ms, _REQUEST_THROTTLE_MAX_MS))
+        throttle_ms = max(throttles_ms)
+        if throttle_ms:
+            if message is not None and hasattr(message, "throttle_time_ms"):
+                message.throttle_time_ms = throttle_ms
+            if connection is not None:
+                self._pause(connection, now_ms + throttle_ms)
+        return response
+
+    def _pause(self, connection: Connection, until_ms: int) -> None:
+        if until_ms > self._throttled_until_ms.get(connection, 0):
+            self._throttled_until_ms[connection] = until_ms
+            connection.pause(PauseReason.QUOTA)
+            self._deadlines.at(until_ms, partial(self._resume, connection, until_ms))
+
+    def _resume(self, connection: Connection, until_ms: int) -> None:
+        if self._throttled_until_ms.get(connection) == until_ms:
+            del self._throttled_until_ms[connection]
+            connection.resume(PauseReason.QUOTA)
+
+
+class Mutations:
+    """Counts the partitions that one request creates or deletes."""
+
+    def __init__(self, quota: MutationQuota | None, clock: Clock, *, is_strict: bool) -> None:
+        self._quota, self._clock, self._is_strict = quota, clock, is_strict
+        self.throttle_ms = 0
+        """How long the client must wait."""
+
+    def charge(self, partitions: int) -> None:
+        """Count a change. Raises ApiError if the client has used up its quota."""
+        if self._quota is None:
+            return
+        now_ms = self._clock.mono_ms()
+        self.throttle_ms = self._quota.throttle_ms(now_ms)
+        if self.throttle_ms and self._is_strict:
+            raise ApiError(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
+        self._quota.take(partitions, now_ms)
+        if not self._is_strict:
+            self.throttle_ms = self._quota.throttle_ms(now_ms)

@@ -1,0 +1,97 @@
+"""Accepts connections with TLS. A client reaches its `Connection` after the handshake only."""
+
+import asyncio
+import logging
+import socket
+import ssl
+from collections.abc import Callable
+
+from ottla.protocol.ip_addresses import java_text
+from ottla.server.requests.admission import Admission
+from ottla.server.requests.listener import bind_hosts
+from ottla.server.runtime.loop.tasks import Tasks
+
+_log = logging.getLogger("kafka.network.Acceptor")
+_HANDSHAKE_S = 10.0
+_PAUSE_S = 0.1
+"""Pause after a failed accept, mostly because the process has too many open files."""
+
+
+class TlsListener:
+    """The sockets of one listener. Each connection gets the certificates that are valid when it opens."""
+
+    def __init__(
+        self,
+        create_connection: Callable[[], asyncio.BaseProtocol],
+        context: Callable[[], ssl.SSLContext],
+        log_failure: Callable[[str, str], None],
+        tasks: Tasks,
+        admission: Admission | None = None,
+    ) -> None:
+        """`log_failure` gets the address of a client, and why its handshake failed.
+
+        `admission` is None if the number of connections is not limited, as for controllers.
+        """
+        self._create_connection, self._context, self._tasks = create_connection, context, tasks
+        self._log_failure, self._admission = log_failure, admission
+        self._sockets: list[socket.socket] = []
+        self._accepting: list[asyncio.Task[None]] = []
+
+    def listen(self, host: str, port: int, backlog: int) -> int:
+        """Bind the sockets and return their port. Raises OSError."""
+        for address, family in _addresses(host):
+            bound = socket.create_server((address, port), family=family, backlog=backlog)
+            bound.setblocking(False)
+            port = bound.getsockname()[1]
+            self._sockets.append(bound)
+            self._accepting.append(self._tasks.start(self._accept(bound)))
+        return port
+
+    def close(self) -> None:
+        """Accept no more connections. Open ones stay open."""
+        for task in self._accepting:
+            task.cancel()
+        for bound in self._sockets:
+            bound.close()
+
+    async def _accept(self, bound: socket.socket) -> None:
+        """Accept one connection at a time, so that many handshakes do not delay the requests of others."""
+        loop = asyncio.get_running_loop()
+        while True:
+            try:
+                accepted, address = await loop.sock_accept(bound)
+            except OSError as error:
+                _log.warning("Failed to accept a connection: %s", error)
+                await asyncio.sleep(_PAUSE_S)
+            else:
+                self._tasks.start(self._open(accepted, java_text(address[0])))
+
+    async def _open(self, accepted: socket.socket, client_host: str) -> None:
+        if self._admission is None:
+            await self._shake_hands(accepted, client_host)
+            return
+        async with self._admission.handshake(client_host) as is_admitted:
+            if is_admitted:
+                await self._shake_hands(accepted, client_host)
+            else:
+                accepted.close()
+
+    async def _shake_hands(self, accepted: socket.socket, client_host: str) -> None:
+        try:
+            await asyncio.get_running_loop().connect_accepted_socket(
+                self._create_connection, accepted, ssl=self._context(), ssl_handshake_timeout=_HANDSHAKE_S
+            )
+        except ConnectionResetError:
+            return  # the client has disconnected, like the health checks of load balancers
+        except OSError as error:  # also ssl.SSLError and a timeout
+            reason = getattr(error, "reason", None) or str(error) or "the client disconnected"
+            self._log_failure(client_host, reason)
+
+
+def _addresses(host: str) -> list[tuple[str, socket.AddressFamily]]:
+    hosts = bind_hosts(host)
+    if hosts is None:
+        families = [socket.AF_INET, *([socket.AF_INET6] if socket.has_dualstack_ipv6() else [])]
+        return [("", family) for family in families]
+    names = [hosts] if isinstance(hosts, str) else hosts
+    return [(name, socket.AF_INET6 if ":" in name else socket.AF_INET) for name in names]

@@ -1,0 +1,91 @@
+"""Verifies that a partition is part of a transaction before records are appended (KIP-890).
+
+Otherwise a delayed request could start a transaction that never ends.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import TypeVar
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.wire.primitives import ProtocolError
+from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.context import RequestContext
+from ottla.server.runtime.partitions.partition import Partition
+
+Response = TypeVar("Response")
+Refused = Mapping[TopicPartition, ErrorCode]
+
+
+def when_verified(
+    transactional_id: str,
+    producer: ProducerIdAndEpoch,
+    partitions: Sequence[Partition],
+    write: Callable[[Refused], Response | Deferred[Response]],
+    keep_request: Callable[[], None],
+    context: RequestContext,
+    *,
+    add: bool,
+) -> Response | Deferred[Response]:
+    """Call `write` when the transaction of `producer` is known to include `partitions`.
+
+    `write` gets the partitions that it must refuse, with their errors. If it is called later,
+    `keep_request` is called first, because the receive buffer is used again. With `add`, the coordinator
+    adds the partitions to the transaction. Only the check itself depends on
+    `transaction.partition.verification.enable`. Partitions that already have records of the transaction need
+    no check, but their batches must not overtake earlier ones that still wait for theirs.
+    """
+    verifier = context.broker.transaction_verifier
+    unverified = {
+        partition.name: (partition, entry)
+        for partition in partitions
+        if not _is_open(entry := partition.log.producer(producer.id), producer)
+    }
+    if not add and not context.broker.settings.transaction_partition_verification_enable:
+        return write({})
+    if not unverified and not verifier.is_verifying(producer):
+        return write({})
+    verified = verifier.verify(transactional_id, producer, unverified, add=add)
+    if verified.available is not None:  # the usual case if this broker is the coordinator
+        return write(verified.available)
+    keep_request()
+    deferred: Deferred[Response] = Deferred()
+
+    def on_verified(errors: Refused) -> None:
+        refused = dict(errors)
+        if not add:
+            # The transaction may have ended meanwhile. The log does not notice, because older clients use one
+            # epoch for all their transactions.
+            for name, (partition, before) in unverified.items():
+                after = partition.log.producer(producer.id)
+                if after != before and not _is_open(after, producer):
+                    refused[name] = ErrorCode.INVALID_TXN_STATE
+        try:
+            response = write(refused)
+        except ProtocolError as error:
+            context.connection.close_for(str(error))  # a refused request with acks=0
+            return
+        if isinstance(response, Deferred):
+            response.read(deferred.settle)
+        else:
+            deferred.settle(response)
+
+    verified.read(on_verified)
+    return deferred
+
+
+def is_in_transaction(
+    transactional_id: str | None, producer: ProducerIdAndEpoch, partition: Partition, context: RequestContext
+) -> bool:
+    """Return whether a batch of `producer` can be appended immediately, without a check."""
+    return (
+        transactional_id is not None
+        and _is_open(partition.log.producer(producer.id), producer)
+        and not context.broker.transaction_verifier.is_verifying(producer)
+    )
+
+
+def _is_open(entry: ProducerEntry | None, producer: ProducerIdAndEpoch) -> bool:
+    """Return whether the log has records of the producer's current transaction."""
+    return entry is not None and entry.transaction_start != NO_OFFSET and entry.epoch == producer.epoch

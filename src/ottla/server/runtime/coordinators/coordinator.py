@@ -1,0 +1,169 @@
+"""The coordinator on one partition of an internal topic, from election to resignation."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterator
+from typing import Any, Generic, TypeVar
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import LeaderEpoch
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.server.core.state_machine.decision import Event
+from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
+from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine, CoordinatorType
+from ottla.server.runtime.coordinators.loading import BAD_LOG, Loading
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.machine_runner import MachineRunner
+from ottla.server.runtime.partitions.partition import Partition
+
+State = TypeVar("State")
+Soft = TypeVar("Soft")
+Record = TypeVar("Record")
+_log = logging.getLogger("ottla.coordinators")
+
+
+class _Leadership:
+    """The time between loading and unloading of the partition.
+
+    After each loading, the effects of all open decisions are carried out again.
+    """
+
+    def __init__(
+        self, partition: Partition, leader_epoch: LeaderEpoch, runner: MachineRunner[Any, Any, Any]
+    ) -> None:
+        self.partition, self.leader_epoch, self._runner = partition, leader_epoch, runner
+
+    @property
+    def is_over(self) -> bool:
+        return self._runner.is_closed
+
+    def post(self, event: Event[Any]) -> None:
+        self._runner.post(event)
+
+
+class Coordinator(Generic[State, Soft, Record]):
+    """Loads the partition, then has a runner that decides on commands."""
+
+    def __init__(
+        self,
+        type_: CoordinatorType[Any, State, Soft, Record],
+        machine: CoordinatorMachine[State, Soft, Record],
+        partition: Partition,
+        leader_epoch: LeaderEpoch,
+        clock: Clock,
+        deadlines: Deadlines,
+        halt: Callable[[str], None],
+    ) -> None:
+        self._type, self._machine = type_, machine
+        self.partition, self.leader_epoch = partition, leader_epoch
+        self._clock, self._deadlines, self._halt = clock, deadlines, halt
+        self.runner: MachineRunner[State, Soft, Record] | None = None
+        """Decides on commands. None until the partition is loaded."""
+        self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+        """The error for requests while there is no runner."""
+        self._loading: Loading[State] | None = None
+        self._is_closed = False
+        self._load()
+
+    def post(self, event: Event[Any]) -> None:
+        """Process an event. Does nothing while the partition is not loaded."""
+        if self.runner is not None:
+            self.runner.post(event)
+
+    def use(self, machine: CoordinatorMachine[State, Soft, Record]) -> None:
+        """Use another machine, because the cluster metadata has changed."""
+        self._machine = machine
+        if self.runner is not None:
+            self.runner.machine = machine
+
+    def close(self) -> None:
+        """Unload the partition, and refuse all commands without a response."""
+        self._is_closed = True
+        self._unload()
+
+    # --- loading --------------------------------------------------------------------------------
+
+    def _load(self) -> None:
+        """Start to replay the partition in the next event-loop iteration."""
+        _log.info("Loading of metadata from %s with epoch %d.", self.partition.name, self.leader_epoch)
+        self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+        self._loading = Loading(self._machine, self.partition, self._type.load_buffer_size)
+        asyncio.get_running_loop().call_soon(self._load_step, self._loading, self._loading.steps())
+
+    def _load_step(self, loading: Loading[State], steps: Iterator[None]) -> None:
+        if loading is not self._loading:
+            return  # the partition was unloaded meanwhile
+        try:
+            next(steps)
+        except StopIteration:
+            # A new leader may have uncommitted records, which clients must not see.
+            self.partition.watch(self, self._on_commit)
+            self._on_commit()
+        except BAD_LOG as error:
+            self._loading, self.error = None, ErrorCode.NOT_COORDINATOR
+            _log.exception("Failed to load metadata from %s", self.partition.name)
+            if isinstance(error, UnsupportedVersion):
+                # A node that continued would write over records that it does not understand.
+                self._halt(f"{self.partition.name} holds records that this version does not know. {error}")
+        else:
+            asyncio.get_running_loop().call_soon(self._load_step, loading, steps)
+
+    def _on_commit(self) -> None:
+        if self.runner is not None:
+            self.runner.committed(self.partition.high_watermark)
+        elif self._loading is not None and self.partition.high_watermark >= self._loading.end_offset:
+            loaded, self._loading = self._loading, None
+            self._start(loaded)
+
+    def _start(self, loaded: Loading[State]) -> None:
+        started = self._machine.start(loaded.state, self._clock.now())
+        runner = self.runner = MachineRunner(
+            self._machine,
+            CoordinatorLog(
+                self._machine, self.partition, self._type.compression, self._clock, self._reload_soon
+            ),
+            state=loaded.state,
+            soft=started.soft,
+            timers=started.timers,
+            clock=self._clock,
+            deadlines=self._deadlines,
+            commit_timeout_ms=self._type.commit_timeout_ms,
+            log_line=logging.getLogger(self._type.logger).info,
+            on_fault=self._on_fault,
+            carry_out=lambda effect: self._carry_out(effect, runner),
+        )
+        for effect in started.effects:
+            self._carry_out(effect, runner)
+        _log.info(
+            "Finished loading of metadata from %s with epoch %d: %d records.",
+            self.partition.name,
+            self.leader_epoch,
+            loaded.record_count,
+        )
+
+    def _carry_out(self, effect: Any, runner: MachineRunner[State, Soft, Record]) -> None:
+        assert self._type.carry_out is not None, "a machine with effects has a way to carry them out"
+        self._type.carry_out(effect, _Leadership(self.partition, self.leader_epoch, runner))
+
+    def _unload(self) -> None:
+        self._loading = None
+        self.partition.unwatch(self)
+        runner, self.runner = self.runner, None
+        if runner is not None:
+            runner.close(ErrorCode.NOT_COORDINATOR)
+
+    def _reload_soon(self) -> None:
+        """Load the partition again in the next event-loop iteration, after current decisions are appended."""
+        loop = asyncio.get_running_loop()
+        loop.call_soon(loop.call_soon, self._reload)
+
+    def _reload(self) -> None:
+        if not self._is_closed:
+            self._unload()
+            self._load()
+
+    def _on_fault(self, command: object) -> None:
+        """Load the partition again after a bug, because its state may be wrong."""
+        _log.exception("A rule of the coordinator was broken by %r", command)
+        self._reload_soon()

@@ -1,0 +1,139 @@
+"""A partition of an internal topic as the log of one coordinator."""
+
+import logging
+from collections.abc import Callable, Iterator, Sequence
+from itertools import groupby
+from typing import Any, Generic, TypeVar
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch
+from ottla.protocol.now import Now
+from ottla.protocol.records.batch import HEADER_SIZE
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.compression import Codec
+from ottla.protocol.records.control import build_end_transaction
+from ottla.protocol.records.records import Record as LogRecord
+from ottla.protocol.transaction_version import TV_0
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.partition_log import Origin
+from ottla.server.core.state_machine.transaction_marker import TransactionMarker
+from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
+
+Record = TypeVar("Record")
+_log = logging.getLogger("ottla.coordinators")
+_RECORD_OVERHEAD_MAX = 32
+"""Largest size of a record without its key and value: seven numbers of variable length."""
+
+
+class CoordinatorLog(Generic[Record]):
+    """Appends the records of one event-loop iteration in as few batches as their size allows."""
+
+    def __init__(
+        self,
+        machine: CoordinatorMachine[Any, Any, Record],
+        partition: Partition,
+        compression: int,
+        clock: Clock,
+        on_partial_append: Callable[[], None],
+    ) -> None:
+        """`on_partial_append` must load the log again. It is called if only some records were appended."""
+        self._machine, self._partition, self._clock = machine, partition, clock
+        self._codec, self._on_partial_append = Codec(compression), on_partial_append
+
+    @property
+    def committed_end(self) -> int:
+        return self._partition.high_watermark
+
+    def fits(self, records: Sequence[Record]) -> bool:
+        size_max = self._partition.log.config.max_message_bytes
+        return not any(self._machine.is_larger(record, size_max) for record in records)
+
+    def append(self, records: Sequence[Record]) -> int:
+        if self._partition.leader is None:
+            raise ApiError(ErrorCode.NOT_COORDINATOR)
+        first, now = self._partition.log.log_end_offset, self._clock.now()
+        try:
+            for batch, transaction_version in self._batches(records, now.wall_ms):
+                self._append(batch, transaction_version, now)
+        except ApiError:
+            if self._partition.log.log_end_offset > first:
+                self._on_partial_append()
+            raise
+        return self._partition.log.log_end_offset
+
+    def _append(self, batch: bytearray, transaction_version: int, now: Now) -> None:
+        try:
+            self._partition.append(
+                batch, now, Origin.COORDINATOR, ALL_IN_SYNC, transaction_version=transaction_version
+            )
+        except AppendRefused as refused:
+            _log.warning("Could not append to %s: %s", self._partition.name, refused.message)
+            raise ApiError(_to_coordinator_error(refused.error)) from refused
+        except OSError as failure:
+            _log.exception("Could not append to %s", self._partition.name)
+            raise ApiError(ErrorCode.NOT_COORDINATOR) from failure
+
+    def _batches(self, records: Sequence[Record], wall_ms: int) -> Iterator[tuple[bytearray, int]]:
+        """Return batches, with the `transaction.version` for those that are markers.
+
+        The records that are written for a producer have batches of their own.
+        """
+        for producer, of_producer in groupby(records, self._machine.producer_of):
+            content: list[LogRecord] = []
+            for record in of_producer:
+                if isinstance(record, TransactionMarker):
+                    yield _marker_batch(record, wall_ms), record.transaction_version
+                else:
+                    content.append(LogRecord(0, wall_ms, *self._machine.encode(record)))
+            for batch in _split(content, self._partition.log.config.max_message_bytes):
+                yield self._build(batch, producer), TV_0
+
+    def _build(self, content: Sequence[LogRecord], producer: ProducerIdAndEpoch) -> bytearray:
+        return build_batch(
+            [record._replace(offset=offset) for offset, record in enumerate(content)],
+            compression=self._codec,
+            producer_id=producer.id,
+            producer_epoch=producer.epoch,
+            base_sequence=0,
+            transactional=producer != NO_PRODUCER,
+        )
+
+
+def _marker_batch(marker: TransactionMarker, wall_ms: int) -> bytearray:
+    return build_end_transaction(
+        marker.is_commit,
+        producer_id=marker.producer.id,
+        producer_epoch=marker.producer.epoch,
+        coordinator_epoch=marker.coordinator_epoch,
+        timestamp=wall_ms,
+    )
+
+
+def _split(content: Sequence[LogRecord], size_max: int) -> Iterator[Sequence[LogRecord]]:
+    """Divide records into as few batches as their size allows."""
+    start, size = 0, HEADER_SIZE
+    for at, record in enumerate(content):
+        record_size = len(record.key or b"") + len(record.value or b"") + _RECORD_OVERHEAD_MAX
+        if at > start and size + record_size > size_max:
+            yield content[start:at]
+            start, size = at, HEADER_SIZE
+        size += record_size
+    if content:
+        yield content[start:]
+
+
+def _to_coordinator_error(error: ErrorCode) -> ErrorCode:
+    """Return the error for clients of the coordinator after a failed append."""
+    match error:
+        case (
+            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION | ErrorCode.NOT_ENOUGH_REPLICAS | ErrorCode.REQUEST_TIMED_OUT
+        ):
+            return ErrorCode.COORDINATOR_NOT_AVAILABLE
+        case ErrorCode.NOT_LEADER_OR_FOLLOWER | ErrorCode.KAFKA_STORAGE_ERROR:
+            return ErrorCode.NOT_COORDINATOR
+        case ErrorCode.MESSAGE_TOO_LARGE | ErrorCode.RECORD_LIST_TOO_LARGE | ErrorCode.INVALID_FETCH_SIZE:
+            return ErrorCode.UNKNOWN_SERVER_ERROR
+        case _:
+            return error

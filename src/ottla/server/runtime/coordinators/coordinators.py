@@ -1,0 +1,141 @@
+"""All coordinators of one type on this broker: one for each partition of the internal topic that it leads."""
+
+from collections.abc import Callable, Iterator
+from functools import lru_cache
+from typing import Any, Generic, TypeVar
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import LeaderEpoch
+from ottla.protocol.java_order import string_hash
+from ottla.server.core.metadata.delta import MetadataDelta
+from ottla.server.core.metadata.image import EMPTY, MetadataImage
+from ottla.server.core.state_machine.decision import Command
+from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.runtime.coordinators.coordinator import Coordinator
+from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.machine_runner import MachineRunner
+from ottla.server.runtime.partitions.partition import Partition
+
+Config = TypeVar("Config")
+Response = TypeVar("Response")
+
+
+class Coordinators(Generic[Config]):
+    """Passes commands to the coordinator that is responsible for their key, such as a group id."""
+
+    def __init__(
+        self,
+        type_: CoordinatorType[Config, Any, Any, Any],
+        clock: Clock,
+        deadlines: Deadlines,
+        halt: Callable[[str], None] = lambda reason: None,
+    ) -> None:
+        """`halt` ends the node with a reason. It is called if a partition has records of unknown types."""
+        self.topic, self.config, self._type = type_.topic, type_.config, type_
+        self._clock, self._deadlines, self._halt = clock, deadlines, halt
+        self._image, self._partition_count = EMPTY, 0
+        self._coordinators: dict[int, Coordinator[Any, Any, Any]] = {}
+        self._is_closed = False
+
+    def use_image(self, image: MetadataImage) -> None:
+        """Use new cluster metadata for all further decisions."""
+        topic = image.topics.by_name(self.topic)
+        self._image, self._partition_count = image, 0 if topic is None else len(topic.partitions)
+        if self._coordinators:
+            machine = self._type.create_machine(image)
+            for coordinator in self._coordinators.values():
+                coordinator.use(machine)
+
+    def elect(self, partition: Partition, leader_epoch: LeaderEpoch) -> None:
+        """Load `partition` after this broker has become its leader. Does nothing if it was leader before."""
+        index = partition.name.partition
+        present = self._coordinators.get(index)
+        if self._is_closed or (present is not None and present.partition is partition):
+            return
+        self.resign(index)
+        self._coordinators[index] = Coordinator(
+            self._type,
+            self._type.create_machine(self._image),
+            partition,
+            leader_epoch,
+            self._clock,
+            self._deadlines,
+            self._halt,
+        )
+
+    def resign(self, partition_index: int) -> None:
+        """Unload the partition: another broker leads it, or it is deleted."""
+        coordinator = self._coordinators.pop(partition_index, None)
+        if coordinator is not None:
+            coordinator.close()
+
+    def partition_for(self, key: str) -> int | None:
+        """Return the partition that is responsible for `key`, or None if the topic does not exist yet."""
+        return partition_for_key(key, self._partition_count) if self._partition_count else None
+
+    def submit(self, key: str, command: Command[Any, Response]) -> Deferred[Response]:
+        """Run `command` on the responsible coordinator. Refuse it if that is another broker."""
+        return self._submit(self.partition_for(key), command)
+
+    def submit_alone(self, partition: int, command: Command[Any, Response]) -> Deferred[Response]:
+        """Like `submit`, for a partition. If the log refuses the records, no other command is affected.
+
+        Records of transactional producers need this, because the log checks their epochs.
+        """
+        runner = self._find(partition)
+        return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit_alone(command)
+
+    def submit_all(self, command: Command[Any, Response]) -> Deferred[list[Response]]:
+        """Run `command` on all coordinators of this broker. Responses are ordered by partition."""
+        if self._is_closed:
+            return all_of([_refused(command, ErrorCode.COORDINATOR_NOT_AVAILABLE)])
+        return all_of([self._submit(partition, command) for partition in sorted(self._coordinators)])
+
+    def metadata_changed(self, delta: MetadataDelta) -> None:
+        """Notify all coordinators of new cluster metadata."""
+        if self._coordinators:
+            event = self._type.on_metadata_change(delta)
+            if event is not None:
+                for runner in self.runners():
+                    runner.post(event)
+
+    def runners(self) -> Iterator[MachineRunner[Any, Any, Any]]:
+        """Return the runners of all loaded partitions."""
+        for _, coordinator in sorted(self._coordinators.items()):
+            if coordinator.runner is not None:
+                yield coordinator.runner
+
+    def close(self) -> None:
+        """Unload all partitions, because the broker stops."""
+        self._is_closed = True
+        for index in list(self._coordinators):
+            self.resign(index)
+
+    def _submit(self, partition: int | None, command: Command[Any, Response]) -> Deferred[Response]:
+        runner = self._find(partition)
+        return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit(command)
+
+    def _find(self, partition: int | None) -> MachineRunner[Any, Any, Any] | ErrorCode:
+        """Return the runner of the partition, or the error if this broker has none."""
+        if self._is_closed:
+            return ErrorCode.COORDINATOR_NOT_AVAILABLE
+        coordinator = None if partition is None else self._coordinators.get(partition)
+        if coordinator is None:
+            return ErrorCode.NOT_COORDINATOR
+        return coordinator.error if coordinator.runner is None else coordinator.runner
+
+
+@lru_cache(maxsize=512)
+def partition_for_key(key: str, partitions: int) -> int:
+    """Return the partition for `key`, as Kafka computes it (`Utils.abs(key.hashCode)`).
+
+    Cached, because the members of a group send many requests, and the hash takes microseconds.
+    """
+    hash_ = string_hash(key)
+    return 0 if hash_ == -(2**31) else abs(hash_) % partitions
+
+
+def _refused(command: Command[Any, Response], error: ErrorCode) -> Deferred[Response]:
+    return settled(command.refused(ApiError(error)))

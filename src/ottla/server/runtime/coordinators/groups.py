@@ -1,0 +1,40 @@
+"""Describes the group coordinator to the coordinator runtime."""
+
+from typing import TYPE_CHECKING
+
+from ottla.protocol.topics import GROUP_METADATA_TOPIC
+from ottla.server.core.groups.config import GroupsConfig
+from ottla.server.core.metadata.delta import MetadataDelta
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType
+
+if TYPE_CHECKING:
+    from ottla.server.core.groups.machine import GroupMachine
+    from ottla.server.core.groups.offsets.delete_of_topics import DeleteOffsetsOfTopics
+    from ottla.server.core.groups.records import LogEntry
+    from ottla.server.core.groups.state import GroupsState, Soft
+
+
+def group_coordinator(
+    config: GroupsConfig,
+) -> "CoordinatorType[GroupsConfig, GroupsState, Soft, LogEntry]":
+    def create_machine(image: MetadataImage) -> "GroupMachine":
+        from ottla.server.core.groups.machine import GroupMachine
+
+        return GroupMachine(config, image)
+
+    def on_metadata_change(delta: MetadataDelta) -> "DeleteOffsetsOfTopics | None":
+        from ottla.server.core.groups.offsets.delete_of_topics import DeleteOffsetsOfTopics
+
+        return DeleteOffsetsOfTopics.after(delta)
+
+    return CoordinatorType(
+        topic=GROUP_METADATA_TOPIC,
+        config=config,
+        create_machine=create_machine,
+        logger="kafka.coordinator.group.GroupMetadataManager",
+        compression=config.offsets_topic_compression_codec,
+        load_buffer_size=config.offsets_load_buffer_size,
+        commit_timeout_ms=config.offsets_commit_timeout_ms,
+        on_metadata_change=on_metadata_change,
+    )

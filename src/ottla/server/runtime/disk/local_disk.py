@@ -1,0 +1,208 @@
+"""The `Disk` port on a POSIX file system."""
+
+import asyncio
+import os
+import shutil
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
+
+from ottla.protocol.ports import Buffer
+from ottla.protocol.ports import File as FilePort
+from ottla.server.runtime.disk.descriptors import Descriptors
+from ottla.server.runtime.disk.replacements import Replacement, Replacements, replace_all, sync_dir
+
+
+class LocalFile:
+    """One file. Each operation gets the descriptor from the cache, which may have closed it."""
+
+    __slots__ = ("_descriptors", "path")
+
+    def __init__(self, path: str, descriptors: Descriptors) -> None:
+        self.path = path
+        self._descriptors = descriptors
+
+    def size(self) -> int:
+        return os.fstat(self._descriptors.get(self.path)).st_size
+
+    def write(self, position: int, data: Buffer) -> None:
+        written = os.pwrite(self._descriptors.get(self.path), data, position)
+        if written < len(data):
+            self.write(position + written, memoryview(data)[written:])
+
+    def writev(self, position: int, parts: Sequence[Buffer]) -> None:
+        written = os.pwritev(self._descriptors.get(self.path), parts, position)
+        if written < sum(map(len, parts)):
+            self.write(position + written, memoryview(b"".join(parts))[written:])
+
+    def read(self, position: int, size: int) -> bytes:
+        return os.pread(self._descriptors.get(self.path), size, position)
+
+    def read_into(self, position: int, target: memoryview) -> int:
+        return os.preadv(self._descriptors.get(self.path), [target], position)
+
+    def truncate(self, size: int) -> None:
+        os.ftruncate(self._descriptors.get(self.path), size)
+
+    def set_modified(self, ms: int) -> None:
+        os.utime(self._descriptors.get(self.path), (ms / 1000, ms / 1000))
+
+    def sync(self) -> None:
+        os.fsync(self._descriptors.get(self.path))
+
+    def close(self) -> None:
+        self._descriptors.close(self.path)
+
+
+class LocalDisk:
+    """The disk of this machine. Threads sync and remove files, and call back on the event loop."""
+
+    def __init__(self, on_failed_removal: Callable[[str, OSError], None]) -> None:
+        self._descriptors = Descriptors()
+        self._on_failed_removal = on_failed_removal
+        # Separate threads, so that the quorum never waits for a sync behind a long removal.
+        self._syncing = ThreadPoolExecutor(2, thread_name_prefix="sync")
+        self._removing = ThreadPoolExecutor(1, thread_name_prefix="remove")
+        self._replacements = Replacements()
+        self._replaced: dict[str, object] = {}
+        """The last replacement in progress, by path. The value only identifies it."""
+
+    def open(self, path: str) -> LocalFile:
+        self._descriptors.get(path)
+        return LocalFile(path, self._descriptors)
+
+    def exists(self, path: str) -> bool:
+        return os.path.exists(path)
+
+    def is_dir(self, path: str) -> bool:
+        return os.path.isdir(path)
+
+    def list(self, path: str) -> list[str]:
+        return sorted(os.listdir(path))
+
+    def make_dir(self, path: str) -> None:
+        try:
+            os.mkdir(path)
+        except OSError:
+            os.makedirs(path, exist_ok=True)
+
+    def read_all(self, path: str) -> bytes:
+        fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
+        try:
+            size = os.fstat(fd).st_size
+            return b"".join(iter(partial(os.read, fd, size), b""))
+        finally:
+            os.close(fd)
+
+    def replace(self, path: str, data: bytes) -> None:
+        if path in self._replaced:
+            self._replacements.finish()
+        self._descriptors.close(path)
+        failure = replace_all({path: data}).get(path)
+        if failure is not None:
+            raise failure
+
+    def rename(self, old: str, new: str, *, durable: bool = True) -> None:
+        self._forget(old)
+        self._forget(new)
+        os.replace(old, new)
+        if durable:
+            sync_dir(os.path.dirname(new))
+
+    def remove(self, path: str) -> None:
+        self._descriptors.close(path)
+        if os.path.lexists(path):
+            os.unlink(path)
+
+    def remove_tree(self, path: str) -> None:
+        self._forget(path)
+        if os.path.lexists(path):
+            shutil.rmtree(path)
+
+    def sync_dir(self, path: str) -> None:
+        sync_dir(path)
+
+    def usage(self, path: str) -> tuple[int, int]:
+        volume = os.statvfs(path)
+        return volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize
+
+    def sync_later(
+        self,
+        files: Sequence[FilePort],
+        done: Callable[[OSError | None], None],
+        directories: Sequence[str] = (),
+    ) -> None:
+        loop = asyncio.get_running_loop()
+        # Duplicate the descriptors, because the cache may close its own before the thread uses them.
+        descriptors = [os.dup(self._descriptors.get(file.path)) for file in files]
+        future = self._syncing.submit(_sync_all, descriptors, directories)
+        future.add_done_callback(lambda ended: _call_on_loop(loop, done, _error_of(ended)))
+
+    def replace_later(self, path: str, data: bytes, done: Callable[[OSError | None], None]) -> None:
+        loop = asyncio.get_running_loop()
+        self._descriptors.close(path)
+        mark = self._replaced[path] = object()
+
+        def on_replaced(error: OSError | None) -> None:
+            if self._replaced.get(path) is mark:
+                del self._replaced[path]
+            done(error)
+
+        self._replacements.add(Replacement(path, data, partial(_call_on_loop, loop, on_replaced)))
+
+    def remove_later(self, paths: Sequence[str]) -> None:
+        for path in paths:
+            self._forget(path)
+        self._removing.submit(self._remove_all, list(paths))
+
+    def close(self) -> None:
+        """Wait for the threads, then close all files."""
+        self._syncing.shutdown()
+        self._removing.shutdown()
+        self._replacements.close()
+        self._descriptors.close_all()
+
+    def _forget(self, path: str) -> None:
+        self._descriptors.close(path)
+        self._descriptors.close_below(path)
+
+    def _remove_all(self, paths: Sequence[str]) -> None:
+        synced: set[str] = set()
+        for path in paths:
+            parent = os.path.dirname(path)
+            try:
+                if not os.path.lexists(path):
+                    continue
+                if parent not in synced:
+                    sync_dir(parent)
+                    synced.add(parent)
+                if os.path.isdir(path):
+                    shutil.rmtree(path)
+                else:
+                    os.unlink(path)
+            except OSError as error:
+                self._on_failed_removal(path, error)
+
+
+def _sync_all(descriptors: Sequence[int], directories: Sequence[str]) -> None:
+    try:
+        for fd in descriptors:
+            os.fsync(fd)
+        for directory in directories:
+            sync_dir(directory)
+    finally:
+        for fd in descriptors:
+            os.close(fd)
+
+
+def _error_of(ended: "Future[None]") -> OSError | None:
+    error = ended.exception()
+    assert error is None or isinstance(error, OSError), f"a sync raised an unexpected error: {error!r}"
+    return error
+
+
+def _call_on_loop(
+    loop: asyncio.AbstractEventLoop, done: Callable[[OSError | None], None], error: OSError | None
+) -> None:
+    if not loop.is_closed():
+        loop.call_soon_threadsafe(done, error)

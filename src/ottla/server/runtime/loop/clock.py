@@ -1,0 +1,31 @@
+"""Reads the wall clock and the monotonic clock. No other code does."""
+
+import time
+from collections.abc import Callable
+
+from ottla.protocol.now import Now
+
+_new = tuple.__new__  # half the time of `Now(…)`, which every request reads
+
+
+class Clock:
+    """Reads both clocks. A simulation passes its own functions."""
+
+    __slots__ = ("_wall_s", "mono_s")
+
+    def __init__(
+        self, mono_s: Callable[[], float] = time.monotonic, wall_s: Callable[[], float] = time.time
+    ) -> None:
+        self.mono_s = mono_s
+        """Returns the monotonic time. An attribute instead of a method, because each request calls it."""
+        self._wall_s = wall_s
+
+    def now(self) -> Now:
+        return _new(Now, (int(self.mono_s() * 1000), int(self._wall_s() * 1000)))
+
+    def now_at(self, mono_s: float) -> Now:
+        """Return the current time, of which the monotonic part was just read."""
+        return _new(Now, (int(mono_s * 1000), int(self._wall_s() * 1000)))
+
+    def mono_ms(self) -> int:
+        return int(self.mono_s() * 1000)

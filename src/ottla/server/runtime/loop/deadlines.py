@@ -1,0 +1,133 @@
+"""The timers of a node: one heap of deadlines with one timer of the event loop.
+
+Most deadlines are timeouts that are cancelled. Cancelling therefore only marks the entry, which is removed
+later. One `call_later` for each deadline would cost more than a small produce request.
+
+If the event loop was blocked, requests and responses that arrived meanwhile still wait in the sockets.
+Deadlines are then postponed, so that these are read before anything times out.
+"""
+
+import asyncio
+from collections.abc import Callable
+from heapq import heapify, heappop, heappush
+
+from ottla.server.runtime.loop.clock import Clock
+
+_LATE_MS = 200
+"""If the timer fires later than this, the event loop was blocked. Deadlines are postponed by this time."""
+_POSTPONEMENTS_MAX = 5
+"""How often deadlines are postponed in a row, because the event loop may be overloaded permanently."""
+
+
+class Deadline:
+    """An action that runs at a time, unless it is cancelled."""
+
+    __slots__ = ("_heap", "action", "at_ms")
+
+    def __init__(self, heap: "Deadlines", at_ms: int, action: Callable[[], None]) -> None:
+        self._heap = heap
+        self.at_ms = at_ms
+        self.action: Callable[[], None] | None = action
+
+    def postpone(self, at_ms: int) -> None:
+        """Run the action at a later time. The entry stays in the heap and moves at its original time."""
+        assert at_ms >= self.at_ms, "a deadline can only be postponed"
+        self.at_ms = at_ms
+
+    def cancel(self) -> None:
+        if self.action is not None:
+            self.action = None
+            self._heap.on_cancelled()
+
+    def __lt__(self, other: "Deadline") -> bool:
+        return self.at_ms < other.at_ms
+
+
+class Deadlines:
+    """Runs actions on the event loop in order of their times."""
+
+    _PRUNE_ABOVE = 1_024
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._heap: list[tuple[int, int, Deadline]] = []
+        self._last_number = 0
+        self._cancelled = 0
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_ms = 0
+        self._timer_fires_ms = 0
+        self._postponements = 0
+        self._closed = False
+
+    def __len__(self) -> int:
+        return len(self._heap)
+
+    def at(self, at_ms: int, action: Callable[[], None]) -> Deadline:
+        """Run `action` at the monotonic time `at_ms`."""
+        deadline = Deadline(self, at_ms, action)
+        self._push(deadline)
+        if self._timer is None or at_ms < self._timer_ms:
+            self._reset_timer()
+        return deadline
+
+    def after(self, delay_ms: int, action: Callable[[], None]) -> Deadline:
+        return self.at(self._clock.mono_ms() + delay_ms, action)
+
+    def close(self) -> None:
+        """Cancel all deadlines."""
+        self._closed = True
+        self._heap.clear()
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def on_cancelled(self) -> None:
+        """Count a cancelled deadline. Remove all cancelled entries when they are most of the heap."""
+        self._cancelled += 1
+        if self._cancelled > self._PRUNE_ABOVE and self._cancelled * 2 > len(self._heap):
+            self._heap = [entry for entry in self._heap if entry[2].action is not None]
+            heapify(self._heap)
+            self._cancelled = 0
+
+    def _reset_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+        if not self._heap or self._closed:
+            return
+        self._timer_ms = self._heap[0][0]
+        self._start_timer(max(0, self._timer_ms - self._clock.mono_ms()))
+
+    def _start_timer(self, delay_ms: int) -> None:
+        self._timer_fires_ms = self._clock.mono_ms() + delay_ms
+        # Add a millisecond, because times are rounded down and the timer must not fire too early.
+        delay_s = (delay_ms + 1) / 1000 if delay_ms else 0
+        self._timer = asyncio.get_running_loop().call_later(delay_s, self._run)
+
+    def _run(self) -> None:
+        now_ms = self._clock.mono_ms()
+        if now_ms - self._timer_fires_ms > _LATE_MS and self._postponements < _POSTPONEMENTS_MAX:
+            self._postponements += 1
+            self._start_timer(_LATE_MS)
+            return
+        self._timer, self._postponements = None, 0
+        try:
+            self._run_due(now_ms)
+        finally:  # if an action raises, the other deadlines stay valid
+            if self._timer is None:
+                self._reset_timer()
+
+    def _run_due(self, now_ms: int) -> None:
+        while self._heap and self._heap[0][0] <= now_ms:
+            scheduled_ms, _, deadline = heappop(self._heap)
+            if deadline.action is not None and deadline.at_ms > scheduled_ms:
+                self._push(deadline)
+                continue
+            action, deadline.action = deadline.action, None
+            if action is None:
+                self._cancelled = max(0, self._cancelled - 1)
+            else:
+                action()
+
+    def _push(self, deadline: Deadline) -> None:
+        self._last_number += 1
+        heappush(self._heap, (deadline.at_ms, self._last_number, deadline))

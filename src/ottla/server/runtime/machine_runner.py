@@ -1,0 +1,337 @@
+"""Runs a replicated state machine: a coordinator, or the controller.
+
+The runner appends the records of decisions, and sends the responses when the records are committed.
+
+Decisions of one event-loop iteration are appended together. The state changes immediately, so that the next
+command sees it. If the append fails, the previous state is restored and all these commands are refused. A
+decision without records, such as for most heartbeats, is complete immediately, unless an earlier one waits to
+be appended.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import partial
+from typing import Any, Generic, Protocol, TypeVar
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import Ticket
+from ottla.protocol.now import Now
+from ottla.server.core.state_machine.decision import NO_TICKET, Command, Context, Event, Timer
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+
+State = TypeVar("State")
+Soft = TypeVar("Soft")
+Record = TypeVar("Record")
+Written = TypeVar("Written", contravariant=True)
+Response = TypeVar("Response")
+
+
+class Machine(Protocol[State, Soft, Record]):
+    """The pure core of a coordinator or the controller."""
+
+    def decide(
+        self, state: State, soft: Soft, command: Any, ticket: Ticket, now: Now
+    ) -> Context[Record, Soft]:
+        """Run `command`, and return the context with its results."""
+
+    def apply_all(self, state: State, records: Sequence[Record]) -> State:
+        """Apply new records, which follow the last one."""
+
+    def forget(self, soft: Soft, tickets: frozenset[Ticket]) -> Soft:
+        """Return `soft` without these commands, which were refused."""
+
+
+_RETRY_MS = 500
+"""Delay before an event is processed again if its records could not be appended."""
+
+
+class MachineLog(Protocol[Written]):
+    """The log of a machine."""
+
+    def fits(self, records: Sequence[Written]) -> bool:
+        """Return whether each record is small enough for a batch."""
+
+    def append(self, records: Sequence[Written]) -> int:
+        """Append all records or none, and return the offset after the last one.
+
+        Raises ApiError with the error for clients.
+        """
+
+    @property
+    def committed_end(self) -> int:
+        """Every record below this offset is committed."""
+
+
+class MachineRunner(Generic[State, Soft, Record]):
+    """Runs one machine on one log, from loading to unloading."""
+
+    def __init__(
+        self,
+        machine: Machine[State, Soft, Record],
+        log: MachineLog[Record],
+        *,
+        state: State,
+        soft: Soft,
+        timers: Mapping[Hashable, Timer | None],
+        clock: Clock,
+        deadlines: Deadlines,
+        commit_timeout_ms: int | None = None,
+        log_line: Callable[[str], None] = lambda line: None,
+        on_fault: Callable[[Any], None] | None = None,
+        carry_out: Callable[[Any], None] = lambda effect: None,
+    ) -> None:
+        """Commands are refused if their records are not committed within `commit_timeout_ms`.
+
+        `log_line` writes a line to the node's log. `on_fault` is called in the handler of an AssertionError
+        with the command that caused it, which is refused. Without it the error is raised. `carry_out` sends
+        an effect to other nodes.
+        """
+        self.machine = machine
+        """May be replaced by one with other settings."""
+        self._log, self._log_line, self._on_fault, self._carry_out = log, log_line, on_fault, carry_out
+        self._commit_timeout_ms = commit_timeout_ms
+        self.state, self.soft = state, soft
+        self._clock, self._deadlines = clock, deadlines
+        self._timers: dict[Hashable, tuple[Timer, Deadline]] = {}
+        self._last_ticket = 0
+        self._pending: dict[Ticket, _Request] = {}
+        self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any], Deadline | None]] = deque()
+        """The offset that must be committed, the responses and effects to send then, and their timeout."""
+        self._batch: _Batch[State, Soft, Record] | None = None
+        self._end = self._committed_end = log.committed_end
+        self._closed = False
+        self._set_timers(timers)
+
+    @property
+    def is_closed(self) -> bool:
+        return self._closed
+
+    def submit_alone(self, command: Command[Any, Response]) -> Deferred[Response]:
+        """Like `submit`, with an append of its own. If the log refuses it, no other command is affected."""
+        self._append()
+        deferred = self.submit(command)
+        self._append()
+        return deferred
+
+    def submit(self, command: Command[Any, Response]) -> Deferred[Response]:
+        """Run `command`. The response is available when all records up to its own are committed."""
+        assert not self._closed, "an unloaded runner takes no commands"
+        self._last_ticket += 1
+        ticket = Ticket(self._last_ticket)
+        deferred: Deferred[Response] = Deferred()
+        self._pending[ticket] = (deferred, command)
+        batch = self._decide(command, ticket)
+        if batch is not None:
+            batch.tickets.append(ticket)
+        return deferred
+
+    def post(self, event: Event[Any]) -> None:
+        """Process `event`, and retry later if the append fails. Does nothing if the runner is closed."""
+        if self._closed:
+            return
+        batch = self._decide(event, NO_TICKET)
+        if batch is not None:
+            batch.events[object()] = event
+
+    def committed(self, end: int) -> None:
+        """Send the responses and effects that waited until records below `end` are committed."""
+        self._committed_end = max(self._committed_end, end)
+        while self._uncommitted and self._uncommitted[0][0] <= end:
+            _, responses, effects, timeout = self._uncommitted.popleft()
+            if timeout is not None:
+                timeout.cancel()
+            self._send(_pop_all(responses), effects)
+
+    def close(self, error: ErrorCode) -> None:
+        """Unload, and refuse all commands without a response."""
+        self._closed = True
+        for _, deadline in self._timers.values():
+            deadline.cancel()
+        self._timers.clear()
+        open_requests = [
+            request for _, responses, _, _ in self._uncommitted for request, _ in _pop_all(responses)
+        ]
+        if self._batch is not None:
+            open_requests += [request for request, _ in self._batch.responses]
+            self._batch = None
+        self._uncommitted.clear()
+        pending, self._pending = self._pending, {}
+        _refuse([*open_requests, *pending.values()], ApiError(error))
+
+    # --- deciding and appending -----------------------------------------------------------------
+
+    def _decide(
+        self, command: Command[Any, Any] | Event[Any], ticket: Ticket
+    ) -> "_Batch[State, Soft, Record] | None":
+        """Return the batch that the decision belongs to, or None if it is complete without one."""
+        try:
+            decision = self.machine.decide(self.state, self.soft, command, ticket, self._clock.now())
+        except AssertionError:
+            if self._on_fault is None:
+                raise
+            self._on_fault(command)
+            return self._discard({ticket})
+        if decision.records and not self._log.fits(decision.records):
+            return self._discard({ticket, *(response.ticket for response in decision.responses)})
+        responses = [(self._pending.pop(ticket), response) for ticket, response in decision.responses]
+        if self._batch is None and not decision.records:
+            self.soft = decision.soft
+            self._write_lines(decision.log_lines)
+            self._complete(self._end, responses, decision.effects, decision.timers)
+            return None
+        batch = self._batch or self._start_batch()
+        self.state = self.machine.apply_all(self.state, decision.records)
+        self.soft = decision.soft
+        batch.records += decision.records
+        batch.tickets += [ticket for ticket, _ in decision.responses]
+        batch.responses += responses
+        batch.effects += decision.effects
+        batch.log_lines += decision.log_lines
+        batch.timers.update(decision.timers)
+        return batch
+
+    def _discard(self, tickets: set[Ticket]) -> "_Batch[State, Soft, Record] | None":
+        """Refuse the commands of a decision that can't take effect."""
+        self.soft = self.machine.forget(self.soft, frozenset(tickets))
+        if self._batch is not None:
+            self._batch.tickets += tickets  # the state before the batch may have them, too
+        requests = [self._pending.pop(ticket) for ticket in sorted(tickets) if ticket in self._pending]
+        _refuse(requests, ApiError(ErrorCode.UNKNOWN_SERVER_ERROR))
+        return self._batch
+
+    def _start_batch(self) -> "_Batch[State, Soft, Record]":
+        """Remember the current state, to restore it if the append fails."""
+        self._batch = _Batch(self.state, self.soft)
+        asyncio.get_running_loop().call_soon(self._append)
+        return self._batch
+
+    def _append(self) -> None:
+        batch, self._batch = self._batch, None
+        if batch is None:
+            return
+        try:
+            end = self._log.append(batch.records)
+        except ApiError as error:
+            self._roll_back(batch, error)
+            return
+        except Exception:
+            # This is a bug. Restore the state and refuse the commands before the error is reported.
+            self._roll_back(batch, ApiError(ErrorCode.UNKNOWN_SERVER_ERROR))
+            raise
+        self._write_lines(batch.log_lines)
+        self._complete(end, batch.responses, batch.effects, batch.timers)
+
+    def _write_lines(self, lines: Sequence[str]) -> None:
+        for line in lines:
+            self._log_line(line)
+
+    def _complete(
+        self,
+        end: int,
+        responses: "list[_Response]",
+        effects: Sequence[Any],
+        timers: Mapping[Hashable, Timer | None],
+    ) -> None:
+        """Set the timers, and send responses and effects when all records below `end` are committed."""
+        self._end = end
+        self._set_timers(timers)
+        if end > self._committed_end:
+            self.committed(self._log.committed_end)
+        if end <= self._committed_end:
+            self._send(responses, effects)
+        elif responses or effects:
+            timeout = None
+            if responses and self._commit_timeout_ms is not None:
+                timeout = self._deadlines.after(self._commit_timeout_ms, partial(self._time_out, responses))
+            self._uncommitted.append((end, responses, effects, timeout))
+
+    def _send(self, responses: "Sequence[_Response]", effects: Sequence[Any]) -> None:
+        for (deferred, _), response in responses:
+            deferred.settle(response)
+        for effect in effects:
+            self._carry_out(effect)
+
+    def _time_out(self, responses: "list[_Response]") -> None:
+        """Refuse commands whose records are not committed in time. They may still be committed later."""
+        late = [request for request, _ in _pop_all(responses)]
+        _refuse(late, ApiError(ErrorCode.COORDINATOR_NOT_AVAILABLE))
+
+    def _roll_back(self, batch: "_Batch[State, Soft, Record]", error: ApiError) -> None:
+        self.state = batch.state_before
+        self.soft = self.machine.forget(batch.soft_before, frozenset(batch.tickets))
+        retry_ms = self._clock.mono_ms() + _RETRY_MS
+        self._set_timers({key: Timer(retry_ms, event) for key, event in batch.events.items()})
+        waiting = [self._pending.pop(ticket) for ticket in batch.tickets if ticket in self._pending]
+        _refuse([*(request for request, _ in batch.responses), *waiting], error)
+
+    # --- timers ---------------------------------------------------------------------------------
+
+    def _set_timers(self, timers: Mapping[Hashable, Timer | None]) -> None:
+        for key, timer in timers.items():
+            _, deadline = self._timers.pop(key, (None, None))
+            if deadline is not None and timer is not None and deadline.at_ms <= timer.deadline_ms:
+                deadline.postpone(timer.deadline_ms)  # the usual case: a heartbeat extends a session
+            elif deadline is not None:
+                deadline.cancel()
+                deadline = None
+            if timer is not None:
+                deadline = deadline or self._deadlines.at(timer.deadline_ms, partial(self._fire, key))
+                self._timers[key] = (timer, deadline)
+
+    def _fire(self, key: Hashable) -> None:
+        timer, _ = self._timers.pop(key)
+        if self._closed:
+            return
+        # A timer does not fire if a decision that waits to be appended has just reset or cancelled it.
+        batch = self._batch
+        if batch is None or key not in batch.timers:
+            batch = self._decide(timer.event, NO_TICKET)
+        if batch is not None:
+            batch.events[key] = timer.event
+
+
+_Request = tuple[Deferred[Any], Command[Any, Any]]
+_Response = tuple[_Request, Any]
+"""A request and its response."""
+
+
+def _refuse(requests: Sequence[_Request], error: ApiError) -> None:
+    for deferred, command in requests:
+        deferred.settle(command.refused(error))
+
+
+def _pop_all(responses: list[_Response]) -> list[_Response]:
+    """Empty the list and return its content, so that each response is sent once."""
+    popped = responses[:]
+    responses.clear()
+    return popped
+
+
+class _Batch(Generic[State, Soft, Record]):
+    """Decisions of one event-loop iteration that are not appended yet."""
+
+    __slots__ = (
+        "effects",
+        "events",
+        "log_lines",
+        "records",
+        "responses",
+        "soft_before",
+        "state_before",
+        "tickets",
+        "timers",
+    )
+
+    def __init__(self, state: State, soft: Soft) -> None:
+        self.state_before, self.soft_before = state, soft
+        self.events: dict[Hashable, Any] = {}
+        """Events of this iteration by the key of their timer, or by a new key if they had none."""
+        self.records: list[Record] = []
+        self.tickets: list[Ticket] = []
+        self.responses: list[_Response] = []
+        self.effects: list[Any] = []
+        self.log_lines: list[str] = []
+        self.timers: dict[Hashable, Timer | None] = {}

@@ -1,0 +1,117 @@
+"""The log cleaner of a broker: compacts the log with the largest share of dirty records (`LogCleaner`)."""
+
+import asyncio
+import logging
+from collections.abc import Iterator, Sequence
+
+from ottla.protocol.ports import Disk, File
+from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest
+from ottla.server.core.log.cleaner import Cleaned, CleaningAborted, clean
+from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.partitions import Partitions
+
+_log = logging.getLogger("kafka.log.LogCleaner")
+_SLICE_MS = 10
+
+
+class Cleaner:
+    """Cleans one log at a time, in short steps that do not block the event loop."""
+
+    def __init__(
+        self,
+        partitions: Partitions,
+        directories: LogDirectories,
+        disk: Disk,
+        clock: Clock,
+        *,
+        backoff_ms: int,
+        buffer_bytes: int,
+    ) -> None:
+        self._partitions, self._directories, self._disk, self._clock = partitions, directories, disk, clock
+        self.backoff_ms, self.buffer_bytes = backoff_ms, buffer_bytes
+        self._given_up: set[str] = set()
+
+    async def run(self) -> None:
+        """Clean while a log needs it, then wait `log.cleaner.backoff.ms`."""
+        while True:
+            found = filthiest(self._candidates())
+            if found is None or not await self._clean(found):
+                await asyncio.sleep(self.backoff_ms / 1000)
+
+    def _candidates(self) -> Iterator[Cleanable]:
+        now = self._clock.now()
+        for partition in self._partitions:
+            log = partition.log
+            if partition.is_offline or log.directory in self._given_up:
+                continue
+            if log.config.compacts and len(log.segments) > 1:
+                checkpoint = self._directories.cleaned_offset(partition.name)
+                # Records that are not on disk must not replace others: a power cut could remove both.
+                durable = min(partition.high_watermark, log.recovery_point)
+                yield cleanable(log, checkpoint, durable, now)
+
+    async def _clean(self, found: Cleanable) -> bool:
+        """Clean one log. Return whether it succeeded."""
+        log = found.log
+        try:
+            # Compaction leaves gaps. After a crash, a follower would mistake a gap above the checkpointed
+            # recovery point for lost records, and truncate its log there.
+            self._directories.checkpoint_recovery_point(log.partition)
+            cleaned = await self._drive(found)
+        except CleaningAborted:
+            return False
+        except OSError as error:
+            log.fail(error)
+            return False
+        except UNREADABLE as error:
+            _log.warning(
+                "Unexpected exception while cleaning %s: %s. Marking its partition as uncleanable",
+                log.partition,
+                error,
+            )
+            self._given_up.add(log.directory)
+            return False
+        self._directories.set_cleaned_offset(log.partition, cleaned.end_offset)
+        _log.info(
+            "Log cleaner cleaned log %s (dirty section = [%d, %d]): %d bytes became %d, %d records %d",
+            log.partition,
+            cleaned.start_offset,
+            cleaned.end_offset,
+            cleaned.bytes_read,
+            cleaned.bytes_written,
+            cleaned.records_read,
+            cleaned.records_written,
+        )
+        return True
+
+    async def _drive(self, found: Cleanable) -> Cleaned:
+        steps = clean(found, OffsetMap(self.buffer_bytes), self._clock.now())
+        began_ms = self._clock.mono_ms()
+        while True:
+            try:
+                files = next(steps)
+            except StopIteration as done:
+                result: Cleaned = done.value
+                return result
+            if files is not None:
+                await self._synced(files)
+            elif self._clock.mono_ms() - began_ms >= _SLICE_MS:
+                await asyncio.sleep(0)
+                began_ms = self._clock.mono_ms()
+
+    async def _synced(self, files: Sequence[File]) -> None:
+        done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+
+        def on_synced(error: OSError | None) -> None:
+            if done.cancelled():
+                return
+            if error is None:
+                done.set_result(None)
+            else:
+                done.set_exception(error)
+
+        self._disk.sync_later(files, on_synced)
+        await done

@@ -1,0 +1,81 @@
+"""Applies the effects of a follower to its log."""
+
+import logging
+from collections.abc import Iterable
+
+from ottla.protocol.ids import LeaderEpoch, Offset
+from ottla.protocol.now import Now
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.assigned_offsets import OffsetsOutOfOrder, UnexpectedOffset
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.replication.follower import (
+    AdvanceLogStart,
+    Append,
+    AppendFailed,
+    Effect,
+    FollowerReplica,
+    Locate,
+    Records,
+    TruncateFullyAndStartAt,
+    TruncateTo,
+)
+from ottla.server.runtime.partitions.partition import Partition
+
+_log = logging.getLogger("kafka.server.ReplicaFetcherThread")
+_UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
+
+
+def carry_out(
+    partition: Partition, replica: FollowerReplica, effects: Iterable[Effect], now: Now
+) -> Locate | None:
+    """Apply `effects` up to the first that needs a request to the leader, and return that one."""
+    before = partition.high_watermark
+    try:
+        for effect in effects:
+            if isinstance(effect, Locate):
+                return effect
+            _change(partition, replica, effect, now)
+    except _UNSOUND as error:
+        _log.error("Found invalid messages during fetch for partition %s: %s", partition.name, error)
+        replica.step(AppendFailed(), now)
+    except OSError as error:
+        partition.disk_failed("appending records to", error)
+    if partition.high_watermark != before:
+        partition.wake()
+    return None
+
+
+def _change(partition: Partition, replica: FollowerReplica, effect: Effect, now: Now) -> None:
+    log = partition.log
+    match effect:
+        case Append(records):
+            append_copied(log, records, replica.epoch, now)
+        case TruncateTo(offset):
+            if offset < log.log_end_offset:
+                _log.info("Truncating partition %s to local offset %d", partition.name, offset)
+            partition.truncate_to(offset, now)
+        case TruncateFullyAndStartAt(offset):
+            _log.warning(
+                "Reset fetch offset for partition %s from %d to current leader's start offset %d",
+                partition.name,
+                log.log_end_offset,
+                offset,
+            )
+            log.truncate_fully_and_start_at(offset, now)
+        case AdvanceLogStart(offset):
+            log.advance_log_start(min(offset, partition.high_watermark))
+        case _:
+            raise AssertionError(effect)
+
+
+def append_copied(log: PartitionLog, records: Records, epoch: LeaderEpoch, now: Now) -> None:
+    """Append batches from another replica. Raises the errors in `_UNSOUND`."""
+    try:
+        log.append_as_follower(records, epoch, now)
+    except UnexpectedOffset as unexpected:
+        # An empty log may start inside a batch. Then it starts with the whole batch.
+        if log.log_end_offset != log.log_start_offset or unexpected.last_offset < log.log_end_offset:
+            raise
+        log.truncate_fully_and_start_at(Offset(unexpected.first_offset), now)
+        log.append_as_follower(records, epoch, now)

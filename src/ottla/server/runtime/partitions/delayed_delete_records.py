@@ -1,0 +1,57 @@
+"""Waits until all live replicas have deleted records.
+
+Without the wait, the records could come back with the next leader.
+"""
+
+from typing import NamedTuple
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Offset
+from ottla.server.core.replication.leader import LeaderReplica
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.partitions.partition import Partition
+
+UNKNOWN = -1
+
+
+class Deleted(NamedTuple):
+    """The result of a deletion. No live replica has records before `low_watermark`."""
+
+    low_watermark: int
+    error: ErrorCode = ErrorCode.NONE
+
+
+class DelayedDeleteRecords:
+    """Deletes the records of one partition before the committed `offset`, and waits for the followers."""
+
+    def __init__(self, partition: Partition, offset: Offset, deadline_ms: int, deadlines: Deadlines) -> None:
+        self.done: Deferred[Deleted] = Deferred()
+        self._partition, self._offset = partition, offset
+        partition.advance_log_start(offset)
+        self._deadline = deadlines.at(deadline_ms, self._time_out)
+        partition.watch(self, self._check)
+        self._check()
+
+    def _check(self) -> None:
+        leader = self._partition.leader
+        if leader is None:
+            self._settle(Deleted(UNKNOWN, ErrorCode.NOT_LEADER_OR_FOLLOWER))
+        elif (low_watermark := self._low_watermark(leader)) >= self._offset:
+            self._settle(Deleted(low_watermark))
+
+    def _time_out(self) -> None:
+        """Check for the last time, because a replica may have been fenced, which causes no notification."""
+        leader = self._partition.leader
+        assert leader is not None, "a deletion ends when the leader resigns"
+        low_watermark = self._low_watermark(leader)
+        is_done = low_watermark >= self._offset
+        self._settle(Deleted(low_watermark, ErrorCode.NONE if is_done else ErrorCode.REQUEST_TIMED_OUT))
+
+    def _low_watermark(self, leader: LeaderReplica) -> int:
+        return leader.low_watermark(self._partition.log.log_start_offset)
+
+    def _settle(self, deleted: Deleted) -> None:
+        self._deadline.cancel()
+        self._partition.unwatch(self)
+        self.done.settle(deleted)

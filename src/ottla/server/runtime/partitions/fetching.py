@@ -1,0 +1,243 @@
+"""Serves fetch requests as `replication/fetch_plan.py` decides, and waits until there are enough bytes.
+
+A read only finds the slices of segment files. Their bytes are read once, when the response is written. In a
+fetch session only partitions that may have changed are read, so idle partitions cost nothing.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable, Collection, Sequence
+from functools import partial
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Offset
+from ottla.protocol.now import Now
+from ottla.server.core.log.partition_log import OffsetOutOfRange
+from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.replication.fetch_plan import (
+    FetchingFollower,
+    FetchParams,
+    is_idle,
+    read_end,
+    refuse_read,
+)
+from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSession, RequestedPartition
+from ottla.server.core.replication.leader import Fetched
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.partitions.partitions import Partitions
+
+_log = logging.getLogger("kafka.server.ReplicaManager")
+
+
+class PendingFetch:
+    """One fetch request, from its arrival until its results are complete."""
+
+    def __init__(
+        self,
+        partitions: Partitions,
+        deadlines: Deadlines,
+        requested: Collection[RequestedPartition],
+        params: FetchParams,
+        session: FetchSession | None = None,
+        may_read: Callable[[RequestedPartition], bool] | None = None,
+    ) -> None:
+        """Prepare to serve a request.
+
+        Args:
+            partitions: the partitions of this broker.
+            deadlines: the timers of this node.
+            requested: the partitions that the request names.
+            params: what applies to all of them.
+            session: the session that the request continues. Its partitions are read instead of `requested`.
+            may_read: returns whether the client may read a partition. None if it may read all of them.
+        """
+        self._partitions, self._deadlines = partitions, deadlines
+        self._requested, self._params, self._session = requested, params, session
+        self._may_read = may_read
+        self._find = partitions.find_leader if params.rack is None else partitions.find_replica
+        """Finds a partition. A consumer that sends its rack may also read from a follower."""
+        self._deferred: Deferred[list[FetchResult]]
+        """Set if the request must wait."""
+        self._watched: list[Partition] = []
+        self._deadline: Deadline | None = None
+        self._is_scheduled = self._is_over = False
+
+    def begin(self, now: Now) -> list[FetchResult] | Deferred[list[FetchResult]]:
+        """Return the results, or a Deferred if there are fewer than `min_bytes` and the request may wait."""
+        if self._params.follower is not None:
+            self._partitions.last_fetch_ms[self._params.follower.broker] = now.mono_ms
+        results = self._read_all(now, has_arrived=True)
+        is_empty = not (self._requested if self._session is None else self._session.partitions)
+        if self._params.max_wait_ms <= 0 or is_empty or self._is_enough(results):
+            self._count_throttled(results, now)
+            return results
+        self._deferred = Deferred()
+        self._deadline = self._deadlines.at(now.mono_ms + self._params.max_wait_ms, self._time_out)
+        self._watch_all()
+        return self._deferred
+
+    def cancel(self) -> None:
+        """Stop waiting."""
+        self._is_over = True
+        if self._deadline is not None:
+            self._deadline.cancel()
+        if self._session is not None:
+            self._session.on_due = None
+        for partition in self._watched:
+            partition.unwatch(self)
+
+    # Waiting
+
+    def _watch_all(self) -> None:
+        """Read again whenever a partition has more to send."""
+        is_consumer = self._params.follower is None
+        on_change = self._read_again if is_consumer else self._read_again_soon
+        if self._session is not None:
+            self._session.on_due = on_change
+            return
+        for requested in self._requested:
+            partition, _ = self._find(requested.topic, requested.topic_id, requested.partition)
+            if partition is not None:
+                partition.watch(self, on_change, appends=not is_consumer)
+                self._watched.append(partition)
+
+    def _read_again_soon(self) -> None:
+        """Read again after the next event-loop iteration.
+
+        Producers that have just got their responses send their next requests one after the other. Without the
+        pause each fetch would return only the first of them.
+        """
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            loop = asyncio.get_running_loop()
+            loop.call_soon(loop.call_soon, self._read_again)
+
+    def _read_again(self) -> None:
+        self._is_scheduled = False
+        if self._is_over:
+            return
+        now = self._partitions.now()
+        results = self._read_all(now)
+        if self._is_enough(results):
+            self._complete(results, now)
+
+    def _time_out(self) -> None:
+        now = self._partitions.now()
+        self._complete(self._read_all(now), now)
+
+    def _complete(self, results: list[FetchResult], now: Now) -> None:
+        if self._is_over:
+            return  # a disk failed during the last read, which woke this request again
+        self.cancel()
+        self._count_throttled(results, now)
+        self._deferred.settle(results)
+
+    def _count_throttled(self, results: Sequence[FetchResult], now: Now) -> None:
+        """Count the bytes that the response will contain against the leader's throttle."""
+        for result in results:
+            if result.is_throttled and result.size:
+                self._partitions.throttles.leader.record(result.size, now.mono_ms)
+
+    def _is_enough(self, results: Sequence[FetchResult]) -> bool:
+        size = 0
+        for result in results:
+            if result.is_urgent:
+                return True
+            size += result.size
+        return size >= self._params.min_bytes
+
+    # Reading
+
+    def _read_all(self, now: Now, *, has_arrived: bool = False) -> list[FetchResult]:
+        """Read the partitions in order until `max_bytes` are found. The first batch is always included.
+
+        `has_arrived` is True for the first read, which records the progress of a follower.
+        """
+        session, results = self._session, []
+        bytes_left, is_first = self._params.max_bytes, True
+        for requested in self._requested if session is None else session.due_partitions():
+            result = self._read_one(requested, bytes_left, is_first, now, has_arrived)
+            if result.size:
+                bytes_left, is_first = bytes_left - result.size, False
+            results.append(result)
+        return results
+
+    def _read_one(
+        self, requested: RequestedPartition, bytes_left: int, is_first: bool, now: Now, has_arrived: bool
+    ) -> FetchResult:
+        if self._may_read is not None and not self._may_read(requested):
+            return FetchResult(requested, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        partition, error = self._find(requested.topic, requested.topic_id, requested.partition)
+        if partition is None:
+            return FetchResult(requested, error)
+        session, params = self._session, self._params
+        if session is not None and requested.watched is not partition:
+            self._watch_for(session, requested, partition)
+        replica, log, end = partition.replica, partition.log, None
+        result = refuse_read(replica, log, requested, params, self._partitions.config)
+        if result is None:
+            result, throttle = FetchResult(requested), None
+            if params.follower is not None:
+                if has_arrived:
+                    _record_progress(partition, requested, params.follower, now)
+                throttle = self._partitions.leader_throttle(partition)
+                result.is_throttled = throttle is not None
+            end = read_end(replica, log, params, throttle, now.mono_ms)
+            if end is not None:
+                self._read_records(partition, result, end, min(requested.max_bytes, bytes_left), is_first)
+        if not result.error:
+            result.high_watermark = replica.high_watermark
+            result.last_stable_offset = log.last_stable_offset(replica.high_watermark)
+            result.log_start_offset = log.log_start_offset
+        if session is not None and is_idle(replica, requested, params, end) and not result.is_unsent:
+            session.mark_idle(requested.key)
+        return result
+
+    def _watch_for(self, session: FetchSession, requested: RequestedPartition, partition: Partition) -> None:
+        """Let the partition notify the session. Followers wait for appends, not for commits."""
+        if requested.watched is not None:
+            requested.watched.unwatch(session)
+        requested.watched = partition
+        if self._params.follower is None:
+            partition.watch(session, partial(session.notify, requested.key))
+        else:
+            partition.watch(session, partial(session.mark_due, requested.key))
+            partition.watch(session, partial(session.notify, requested.key), appends=True)
+
+    def _read_records(
+        self, partition: Partition, result: FetchResult, end: Offset, max_bytes: int, is_first: bool
+    ) -> None:
+        """Find the records below `end`, or set the error."""
+        log, offset = partition.log, Offset(result.requested.fetch_offset)
+        try:
+            found = log.read(offset, max_bytes, end_offset=end, min_one_message=is_first)
+            if self._params.read_committed:
+                result.aborted = log.aborted_transactions(offset, found.next_offset)
+            if found.length:
+                result.slice, result.size = found, found.length
+        except OffsetOutOfRange:
+            result.error = ErrorCode.OFFSET_OUT_OF_RANGE
+        except OSError as error:
+            partition.disk_failed("reading records of", error)
+            result.error = ErrorCode.KAFKA_STORAGE_ERROR
+        except UNREADABLE as damage:
+            follower = self._params.follower
+            _log.error(
+                "Error processing fetch with max size %d from %s on partition %s: %s",
+                max_bytes,
+                "consumer" if follower is None else f"replica [{follower.broker}]",
+                partition.name,
+                damage,
+            )
+            result.error = ErrorCode.CORRUPT_MESSAGE
+
+
+def _record_progress(
+    partition: Partition, requested: RequestedPartition, follower: FetchingFollower, now: Now
+) -> None:
+    """Tell the leader that the follower has all records below its fetch offset."""
+    log, offset = partition.log, requested.fetch_offset
+    if log.log_start_offset <= offset <= log.log_end_offset:
+        partition.step(Fetched(*follower, offset, requested.log_start_offset), now)

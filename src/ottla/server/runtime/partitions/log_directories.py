@@ -1,0 +1,180 @@
+"""All log directories of a broker."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Sequence
+
+from ottla.protocol.ids import Offset, TopicPartition
+from ottla.protocol.now import Now
+from ottla.protocol.uuid import Uuid
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.log_directory import LogDirectory
+
+_log = logging.getLogger("kafka.log.LogManager")
+_SLICE_MS = 20
+_PROGRESS_LOG_INTERVAL_MS = 2_000
+"""How often the progress of loading logs is logged."""
+
+
+class LogDirectories:
+    """The directories in `log.dirs`. A new partition goes to the one with the fewest partitions."""
+
+    def __init__(self, directories: Sequence[LogDirectory], clock: Clock) -> None:
+        self._directories, self._clock = directories, clock
+        self._preferred: dict[TopicPartition, LogDirectory] = {}
+
+    async def load(self, keep: Callable[[TopicPartition, Uuid | None], bool]) -> None:
+        """Open all logs, and recover them after a crash. Rename the folders of those that `keep` refuses."""
+        began_ms = self._clock.mono_ms()
+        for directory in self._directories:
+            if directory.offline:
+                _log.error(
+                    "Log directory %s could not be read. The broker continues without it.", directory.path
+                )
+                continue
+            try:
+                await self._load_one(directory, keep)
+            except OSError as error:
+                directory.fail("Error while loading logs", error)
+        count = sum(map(len, self._directories))
+        if count:
+            _log.info("Loaded %d logs in %dms", count, self._clock.mono_ms() - began_ms)
+
+    async def _load_one(
+        self, directory: LogDirectory, keep: Callable[[TopicPartition, Uuid | None], bool]
+    ) -> None:
+        last_logged_ms = paused_ms = self._clock.mono_ms()
+        for _ in directory.load(self._clock.now()):
+            if self._clock.mono_ms() - paused_ms >= _SLICE_MS:
+                await asyncio.sleep(0)
+                paused_ms = self._clock.mono_ms()
+            if paused_ms - last_logged_ms >= _PROGRESS_LOG_INTERVAL_MS:
+                last_logged_ms = paused_ms
+                _log.warning(
+                    "Still loading logs in %s: %d of %d are open",
+                    directory.path,
+                    len(directory),
+                    directory.found,
+                )
+        for name in directory.names():
+            if self.directory_of(name) is not directory:
+                _log.warning(
+                    "%s is in two directories, because a move was interrupted. Deleting one copy.", name
+                )
+                directory.delete(name, self._clock.now())
+            elif not keep(name, directory.topic_id(name)):
+                directory.mark_stray(name, self._clock.now())
+
+    def open_log(
+        self, name: TopicPartition, topic_id: bytes, now: Now, *, is_new: bool
+    ) -> tuple[PartitionLog, Offset] | None:
+        """Return the log of a partition and its checkpointed high watermark. Create it if there is none.
+
+        Return None if a failed directory may contain the log, or if all directories have failed.
+        """
+        for directory in self._directories:
+            if name in directory:
+                return None if directory.offline else directory.loaded_log(name)
+        preferred = self._preferred.pop(name, None)
+        online = sorted(
+            (each for each in self._directories if not each.offline),
+            key=lambda each: (each is not preferred, len(each)),
+        )
+        if not is_new and len(online) < len(self._directories):
+            return None
+        for directory in online:
+            try:
+                return directory.create(name, topic_id, now), Offset(0)
+            except OSError as error:
+                directory.fail(f"Error while creating log for {name}", error)
+        return None
+
+    def delete_log(self, name: TopicPartition, now: Now) -> None:
+        """Delete the log of a partition. If its directory has failed, a later start deletes it."""
+        directory = self.directory_of(name)
+        if directory is None or directory.offline:
+            return
+        try:
+            directory.delete(name, now)
+        except OSError as error:
+            directory.fail(f"Error while renaming dir for {name}", error)
+
+    def replace_log(self, name: TopicPartition, target: LogDirectory, now: Now) -> PartitionLog:
+        """Replace the log by its copy in `target`. Raises OSError.
+
+        The copy gets its name before the old log loses it. A crash in between leaves two equal logs.
+        """
+        before = self.directory_of(name)
+        assert before is not None, "only an existing log is replaced by a copy"
+        log = target.promote_future(name, now)
+        cleaned = before.cleaned_offset(name)
+        before.delete(name, now)
+        if cleaned is not None:
+            target.set_cleaned_offset(name, cleaned)
+        return log
+
+    def drop_future(self, name: TopicPartition) -> None:
+        """Delete the copy of a log that is no longer needed."""
+        for directory in self._directories:
+            directory.drop_future(name)
+
+    def find(self, path: str) -> LogDirectory | None:
+        return next((each for each in self._directories if each.path == path), None)
+
+    def prefer(self, name: TopicPartition, directory: LogDirectory) -> None:
+        """Set the directory for a partition that may be assigned to this broker later."""
+        self._preferred[name] = directory
+
+    def directory_of(self, name: TopicPartition) -> LogDirectory | None:
+        return next((each for each in self._directories if name in each), None)
+
+    def checkpoint_recovery_point(self, name: TopicPartition) -> None:
+        """Write the recovery points of the partition's directory before returning. Raises OSError."""
+        for directory in self._directories:
+            if name in directory:
+                directory.checkpoint_recovery_points()
+
+    def cleaned_offset(self, name: TopicPartition) -> int | None:
+        """Return the offset up to which the partition is compacted, according to the checkpoint."""
+        return next((each.cleaned_offset(name) for each in self._directories if name in each), None)
+
+    def set_cleaned_offset(self, name: TopicPartition, offset: int) -> None:
+        for directory in self._directories:
+            if name in directory:
+                directory.set_cleaned_offset(name, offset)
+
+    def all(self) -> Sequence[LogDirectory]:
+        return self._directories
+
+    def set_producer_expiration(self, expiration_ms: int) -> None:
+        for directory in self._directories:
+            directory.set_producer_expiration(expiration_ms)
+
+    def checkpoint_high_watermarks(self, offsets: dict[TopicPartition, int]) -> None:
+        for directory in self._directories:
+            directory.checkpoint_high_watermarks(offsets)
+
+    def checkpoint_logs(self) -> None:
+        for directory in self._directories:
+            directory.checkpoint_logs()
+
+    def read_last_stop(self) -> None:
+        for directory in self._directories:
+            try:
+                directory.read_last_stop()
+            except OSError as error:
+                directory.fail("Error while reading how the last stop was", error)
+
+    def previous_broker_epoch(self) -> int:
+        """Return the broker epoch of the last clean stop, or -1 if a directory was not closed cleanly."""
+        epochs = {directory.previous_broker_epoch for directory in self._directories}
+        return epochs.pop() or -1 if len(epochs) == 1 else -1
+
+    def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
+        """Close all directories. The next start recovers one that fails."""
+        for directory in self._directories:
+            try:
+                directory.close(broker_epoch, high_watermarks, now)
+            except OSError as error:
+                directory.fail("Error while closing logs", error)

@@ -1,0 +1,384 @@
+"""One log directory: its partitions and checkpoint files (`LogManager`).
+
+A start opens all logs and recovers them after a crash. A running node writes checkpoints of the recovery
+points, log start offsets and high watermarks. A clean stop writes `.kafka_cleanshutdown` last.
+"""
+
+import logging
+from collections.abc import Callable, Generator
+from functools import partial
+
+from ottla.protocol.ids import Offset, TopicPartition
+from ottla.protocol.now import Now
+from ottla.protocol.ports import Disk, Entropy
+from ottla.protocol.topics import METADATA_TOPIC
+from ottla.protocol.uuid import ZERO, Uuid
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.checkpoints import (
+    CLEANED_OFFSETS,
+    HIGH_WATERMARKS,
+    LOG_STARTS,
+    PARTITION_METADATA,
+    RECOVERY_POINTS,
+    delete_clean_shutdown,
+    partition_metadata,
+    read_clean_shutdown,
+    read_offsets,
+    read_partition_metadata,
+    write_clean_shutdown,
+)
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.folder_names import DELETE, FUTURE, STRAY, marked_folder_name, parse_folder_name
+from ottla.server.core.log.loading import (
+    LoadingStep,
+    RebuiltEpochs,
+    RecoveringSegment,
+    TruncatedSegment,
+    open_log,
+)
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
+from ottla.server.runtime.partitions.offset_file import OffsetFile
+
+_log = logging.getLogger("kafka.log.LogManager")
+_CONSEQUENCES = {
+    RECOVERY_POINTS: "resetting the recovery checkpoint to 0",
+    LOG_STARTS: "resetting to the base offset of the first segment",
+    HIGH_WATERMARKS: "resetting the high watermarks to the beginnings of the logs",
+    CLEANED_OFFSETS: "compacting from the beginnings of the logs",
+}
+"""What the node does if it can't read a checkpoint file."""
+
+
+class LogDirectory:
+    """The partitions in one log directory."""
+
+    def __init__(
+        self,
+        disk: Disk,
+        entropy: Entropy,
+        path: str,
+        directory_id: Uuid,
+        config_of: Callable[[str], LogConfig],
+        on_failure: "Callable[[LogDirectory, str, OSError], None]",
+    ) -> None:
+        """`config_of` returns the configuration of a topic.
+
+        `on_failure` is called with a description if a disk operation of no single partition fails.
+        """
+        self._disk, self._entropy, self._on_failure = disk, entropy, on_failure
+        self.path, self.directory_id = path, directory_id
+        self._producer_expiration_ms = PRODUCER_EXPIRATION_MS
+        self._config_of = config_of
+        self._logs: dict[TopicPartition, PartitionLog] = {}
+        self._topic_ids: dict[TopicPartition, Uuid | None] = {}
+        self.futures: dict[TopicPartition, PartitionLog] = {}
+        """Copies of logs in other directories, which will replace them."""
+        self.interrupted: list[TopicPartition] = []
+        """Partitions that were being moved to this directory when the node stopped."""
+        self._high_watermarks: dict[TopicPartition, int] = {}
+        self._cleaned_offsets: dict[TopicPartition, int] = {}
+        self._files = {
+            name: OffsetFile(
+                disk, f"{path}/{name}", partial(self.fail, f"Error while writing to checkpoint file {name}")
+            )
+            for name in (RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED_OFFSETS)
+        }
+        self.offline = directory_id == ZERO
+        """Whether a disk operation has failed, after which the directory is not used any more."""
+        self.previous_broker_epoch: int | None = None
+        """The broker epoch at the last clean shutdown, or None after a crash."""
+        self.found = 0
+        """Number of logs to load."""
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._logs
+
+    def __len__(self) -> int:
+        return len(self._logs)
+
+    def read_last_stop(self) -> None:
+        """Read the broker epoch of the last clean stop, which the registration needs. Raises OSError."""
+        if not self.offline:
+            _, self.previous_broker_epoch = read_clean_shutdown(self._disk, self.path)
+
+    def load(self, now: Now) -> Generator[None, None, None]:
+        """Open all logs in short steps. Raises CheckpointDamaged, OSError."""
+        clean, _ = delete_clean_shutdown(self._disk, self.path)
+        recovery_points = self._read_checkpoint(RECOVERY_POINTS)
+        starts = self._read_checkpoint(LOG_STARTS)
+        self._cleaned_offsets = self._read_checkpoint(CLEANED_OFFSETS)
+        self._high_watermarks = self._read_checkpoint(HIGH_WATERMARKS)
+        folders = self._partition_folders()
+        self.found = len(folders)
+        for name in folders:
+            folder = f"{self.path}/{name}"
+            loading = open_log(
+                self._disk,
+                folder,
+                name,
+                self._config_of(name.topic),
+                entropy=self._entropy,
+                now=now,
+                clean=clean,
+                log_start_offset=starts.get(name, 0),
+                recovery_point=recovery_points.get(name, 0),
+                producer_expiration_ms=self._producer_expiration_ms,
+            )
+            self._logs[name] = yield from _log_steps(name, loading)
+            self._topic_ids[name] = read_partition_metadata(self._disk, folder)
+
+    def _read_checkpoint(self, name: str) -> dict[TopicPartition, int]:
+        """Return the offsets in a checkpoint file, or none if it is damaged. Logs can be opened without."""
+        try:
+            offsets = read_offsets(self._disk, f"{self.path}/{name}")
+        except CheckpointDamaged as damage:
+            _log.warning(
+                "Error occurred while reading %s file of directory %s, %s: %s",
+                name,
+                self.path,
+                _CONSEQUENCES[name],
+                damage,
+            )
+            return {}
+        if offsets:
+            self._files[name].found(offsets)
+        return offsets
+
+    def create(self, name: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
+        """Create the log of a new partition."""
+        self._forget_deleted(name)
+        folder = f"{self.path}/{name}"
+        log = self._new_log(folder, name, now)
+        content = partition_metadata(topic_id)
+        self._disk.replace_later(
+            f"{folder}/{PARTITION_METADATA}", content, partial(self._topic_id_written, log)
+        )
+        self._logs[name], self._topic_ids[name] = log, Uuid(topic_id)
+        return log
+
+    def _forget_deleted(self, name: TopicPartition) -> None:
+        """Remove the offsets of an earlier log called `name` from the checkpoint files."""
+        for file in self._files.values():
+            file.forget_deleted(name, self._logs)
+
+    def create_future(self, name: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
+        """Create an empty copy of a partition in another directory. A start does not load it as the log."""
+        folder = f"{self.path}/{marked_folder_name(name, self._entropy.uuid().hex(), FUTURE)}"
+        log = self.futures[name] = self._new_log(folder, name, now)
+        self._disk.replace(f"{folder}/{PARTITION_METADATA}", partition_metadata(topic_id))
+        return log
+
+    def _new_log(self, folder: str, name: TopicPartition, now: Now) -> PartitionLog:
+        return PartitionLog.create(
+            self._disk,
+            folder,
+            name,
+            self._config_of(name.topic),
+            entropy=self._entropy,
+            now=now,
+            producer_expiration_ms=self._producer_expiration_ms,
+        )
+
+    def drop_future(self, name: TopicPartition) -> None:
+        """Delete a copy that is no longer needed."""
+        future = self.futures.pop(name, None)
+        if future is not None and not self.offline:
+            self._disk.remove_later([future.directory])
+
+    def promote_future(self, name: TopicPartition, now: Now) -> PartitionLog:
+        """Use a complete copy as the log of the partition."""
+        future, folder = self.futures.pop(name), f"{self.path}/{name}"
+        future.close(now)
+        self._forget_deleted(name)
+        self._disk.rename(future.directory, folder)
+        loading = open_log(
+            self._disk,
+            folder,
+            name,
+            self._config_of(name.topic),
+            entropy=self._entropy,
+            now=now,
+            clean=True,
+            log_start_offset=future.log_start_offset,
+            recovery_point=future.recovery_point,
+            producer_expiration_ms=self._producer_expiration_ms,
+        )
+        log = self._logs[name] = _run_all(_log_steps(name, loading))
+        self._topic_ids[name] = read_partition_metadata(self._disk, folder)
+        return log
+
+    def _topic_id_written(self, log: PartitionLog, error: OSError | None) -> None:
+        """Handle the end of the write of a topic id."""
+        if error is not None and self._logs.get(log.partition) is log:
+            log.fail(error)
+
+    def loaded_log(self, name: TopicPartition) -> tuple[PartitionLog, Offset]:
+        """Return a loaded log and its checkpointed high watermark."""
+        log = self._logs[name]
+        high_watermark = min(self._high_watermarks.get(name, 0), log.log_end_offset)
+        return log, Offset(max(high_watermark, log.log_start_offset))
+
+    def topic_id(self, name: TopicPartition) -> Uuid | None:
+        """Return the topic id of a partition, or None if unknown."""
+        return self._topic_ids[name]
+
+    def sizes(self) -> dict[TopicPartition, int]:
+        """Return the size in bytes of each partition."""
+        return {name: self._logs[name].size for name in self.names()}
+
+    def usage(self) -> tuple[int, int]:
+        """Return the total and usable bytes of the volume."""
+        return self._disk.usage(self.path)
+
+    def names(self) -> list[TopicPartition]:
+        return sorted(self._logs)
+
+    def delete(self, name: TopicPartition, now: Now) -> None:
+        """Rename the folder of a log immediately, and delete its files in the background."""
+        to_delete = self._forget(name).rename_for_deletion(now)
+        _log.info("Log for partition %s is renamed to %s and is scheduled for deletion", name, to_delete)
+        self._disk.remove_later([to_delete])
+
+    def mark_stray(self, name: TopicPartition, now: Now) -> None:
+        """Rename the folder of a partition that is not assigned to this broker, and keep its files.
+
+        Only the operator knows whether the files are still needed.
+        """
+        log = self._forget(name)
+        log.close(now)
+        folder = f"{self.path}/{marked_folder_name(name, self._entropy.uuid().hex(), STRAY)}"
+        self._disk.rename(log.directory, folder)
+        _log.warning("Log in %s marked stray and renamed to %s", log.directory, folder)
+
+    def _forget(self, name: TopicPartition) -> PartitionLog:
+        self._topic_ids.pop(name)
+        self._high_watermarks.pop(name, None)
+        self._cleaned_offsets.pop(name, None)
+        return self._logs.pop(name)
+
+    def cleaned_offset(self, name: TopicPartition) -> int | None:
+        """Return the offset up to which the partition is compacted, according to the checkpoint."""
+        return self._cleaned_offsets.get(name)
+
+    def set_cleaned_offset(self, name: TopicPartition, offset: int) -> None:
+        self._cleaned_offsets[name] = offset
+        self._files[CLEANED_OFFSETS].write_later(dict(self._cleaned_offsets))
+
+    def set_producer_expiration(self, expiration_ms: int) -> None:
+        """Set the time after which inactive producers are removed (`producer.id.expiration.ms`)."""
+        self._producer_expiration_ms = expiration_ms
+        for log in self._logs.values():
+            log.set_producer_expiration(expiration_ms)
+
+    def checkpoint_high_watermarks(self, offsets: dict[TopicPartition, int]) -> None:
+        """Write the high watermarks if they have changed."""
+        if not self.offline:
+            self._files[HIGH_WATERMARKS].write_later(self._in_this_directory(offsets))
+
+    def checkpoint_logs(self) -> None:
+        """Write the recovery points and log start offsets if they have changed."""
+        if not self.offline:
+            self._files[RECOVERY_POINTS].write_later(self._recovery_points())
+            self._files[LOG_STARTS].write_later(self._starts())
+
+    def checkpoint_recovery_points(self) -> None:
+        """Write the recovery points before returning. Raises OSError."""
+        self._files[RECOVERY_POINTS].write_now(self._recovery_points())
+
+    def lower_checkpoints(self, name: TopicPartition) -> None:
+        """Lower the recovery point and the cleaned offset in the checkpoints after a log was truncated.
+
+        Otherwise, the records that are appended next would count as flushed and compacted. Raises OSError.
+        """
+        log = self._logs[name]
+        if self._files[RECOVERY_POINTS].may_exceed(name, log.log_end_offset):
+            self.checkpoint_recovery_points()
+        if self._cleaned_offsets.get(name, 0) > log.segments.active.base_offset:
+            self.set_cleaned_offset(name, log.segments.active.base_offset)
+
+    def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
+        """Close all logs and mark the clean stop, unless the disk has failed. Raises OSError."""
+        if self.offline:
+            return
+        for log in self._logs.values():
+            log.close(now)
+        self.checkpoint_recovery_points()
+        self._files[LOG_STARTS].write_now(self._starts())
+        self._files[HIGH_WATERMARKS].write_now(self._in_this_directory(high_watermarks))
+        write_clean_shutdown(self._disk, self.path, broker_epoch)
+
+    def _in_this_directory(self, offsets: dict[TopicPartition, int]) -> dict[TopicPartition, int]:
+        return {name: offset for name, offset in offsets.items() if name in self._logs}
+
+    def _recovery_points(self) -> dict[TopicPartition, int]:
+        return {name: log.recovery_point for name, log in self._logs.items()}
+
+    def _starts(self) -> dict[TopicPartition, int]:
+        """Return the start offsets of logs that start inside their first segment."""
+        return {
+            name: int(log.log_start_offset)
+            for name, log in self._logs.items()
+            if log.log_start_offset > log.segments.first.base_offset
+        }
+
+    def fail(self, what: str, error: OSError) -> None:
+        """Report that a disk operation failed. `what` describes the operation."""
+        self._on_failure(self, what, error)
+
+    def _partition_folders(self) -> list[TopicPartition]:
+        """Return the partitions of all folders. Continue deletions that were interrupted."""
+        found = []
+        for name in self._disk.list(self.path):
+            parsed = parse_folder_name(name)
+            if parsed is None or parsed.partition.topic == METADATA_TOPIC:
+                continue
+            if parsed.suffix == DELETE:
+                self._disk.remove_later([f"{self.path}/{name}"])
+            elif parsed.suffix == FUTURE:
+                self._disk.remove_later([f"{self.path}/{name}"])
+                self.interrupted.append(parsed.partition)
+            elif not parsed.suffix and self._disk.is_dir(f"{self.path}/{name}"):
+                found.append(parsed.partition)
+        return found
+
+
+def _run_all(steps: Generator[None, None, PartitionLog]) -> PartitionLog:
+    while True:
+        try:
+            next(steps)
+        except StopIteration as done:
+            log: PartitionLog = done.value
+            return log
+
+
+def _log_steps(
+    name: TopicPartition, loading: Generator[LoadingStep | None, None, PartitionLog]
+) -> Generator[None, None, PartitionLog]:
+    """Log what opening a log has found, with Kafka's messages."""
+    while True:
+        try:
+            fact = next(loading)
+        except StopIteration as done:
+            log: PartitionLog = done.value
+            return log
+        match fact:
+            case RecoveringSegment(base_offset, remaining):
+                _log.info(
+                    "[LogLoader partition=%s] Recovering unflushed segment %d. %d remaining.",
+                    name,
+                    base_offset,
+                    remaining,
+                )
+            case TruncatedSegment(base_offset, _, end_offset):
+                _log.warning(
+                    "[LogLoader partition=%s] Corruption found in segment %d, truncating to offset %d",
+                    name,
+                    base_offset,
+                    end_offset,
+                )
+            case RebuiltEpochs(damage):
+                _log.warning("[LogLoader partition=%s] Reading leader epochs from the log: %s", name, damage)
+            case _:
+                pass
+        yield

@@ -1,0 +1,63 @@
+"""One checkpoint file of a log directory, written in the background."""
+
+from collections.abc import Callable, Container, Mapping
+from functools import partial
+
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.ports import Disk
+from ottla.server.core.log.checkpoints import offsets_text
+
+
+class OffsetFile:
+    """Writes the latest offsets. Offsets that are replaced during a write are never written."""
+
+    def __init__(self, disk: Disk, path: str, on_failure: Callable[[OSError], None]) -> None:
+        self._disk, self._path, self._on_failure = disk, path, on_failure
+        self._written: Mapping[TopicPartition, int] | None = None
+        self._requested: Mapping[TopicPartition, int] = {}
+        self._under_way: Mapping[TopicPartition, int] | None = None
+
+    def found(self, offsets: Mapping[TopicPartition, int]) -> None:
+        """Set the offsets that were read from the file."""
+        self._written = self._requested = offsets
+
+    def may_exceed(self, name: TopicPartition, offset: int) -> bool:
+        """Return whether the file may have a larger offset for `name`, now or after the pending writes."""
+        versions = self._written, self._under_way, self._requested
+        return any(offsets and offsets.get(name, 0) > offset for offsets in versions)
+
+    def forget_deleted(self, name: TopicPartition, logs: Container[TopicPartition]) -> None:
+        """Remove all partitions but `logs` from the file, if it may have an offset for `name`.
+
+        Call it before a new log gets that name: after a crash, the offset would count for that log.
+        Raises OSError.
+        """
+        if self.may_exceed(name, 0):
+            self.write_now({other: offset for other, offset in self._requested.items() if other in logs})
+
+    def write_later(self, offsets: Mapping[TopicPartition, int]) -> None:
+        """Write `offsets` in the background if they differ from the file. The caller must not change them."""
+        self._requested = offsets
+        if self._under_way is None:
+            self._write_next()
+
+    def write_now(self, offsets: Mapping[TopicPartition, int]) -> None:
+        """Write `offsets` before returning. Raises OSError."""
+        self._requested = offsets
+        if offsets != self._written or self._under_way is not None:
+            self._disk.replace(self._path, offsets_text(offsets))
+            self._written = offsets
+
+    def _write_next(self) -> None:
+        offsets = self._requested
+        if offsets != self._written:
+            self._under_way = offsets
+            self._disk.replace_later(self._path, offsets_text(offsets), partial(self._ended, offsets))
+
+    def _ended(self, offsets: Mapping[TopicPartition, int], error: OSError | None) -> None:
+        self._under_way = None
+        if error is not None:
+            self._on_failure(error)
+            return
+        self._written = offsets
+        self._write_next()

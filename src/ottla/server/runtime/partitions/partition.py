@@ -1,0 +1,319 @@
+"""One partition on this broker: its log, its replica state, and the requests that wait for it."""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Protocol
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Offset, Ticket, TopicPartition
+from ottla.protocol.now import Now
+from ottla.protocol.transaction_version import TV_0
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.partition_log import Appended, Origin, PartitionLog
+from ottla.server.core.replication.ack_waiters import AckWaiters, Committed, Deposed, Respond, Ticked, Wait
+from ottla.server.core.replication.fetch_plan import epoch_error
+from ottla.server.core.replication.fetch_sessions import FetchSession
+from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.core.replication.leader import Effect, Event, LeaderReplica, ProposeIsr
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+
+ALL_IN_SYNC = -1
+"""`acks=all`: all in-sync replicas must acknowledge the records."""
+Watcher = Callable[[], None]
+
+
+class Host(Protocol):
+    """What a partition needs from its broker."""
+
+    deadlines: Deadlines
+
+    def now(self) -> Now: ...
+    def disk_failed(self, partition: "Partition", operation: str, error: OSError) -> None:
+        """Report that an operation on the partition's files failed. `operation` describes the operation."""
+
+    def propose_isr(self, partition: "Partition", proposal: ProposeIsr) -> None:
+        """Propose another ISR to the controller."""
+
+    def log_truncated(self, partition: "Partition") -> None:
+        """Report that the log was truncated. Raises OSError."""
+
+
+class Partition:
+    """A replica on this broker. It changes between leading and following, and keeps its log."""
+
+    __slots__ = (
+        "_acks",
+        "_append_watchers",
+        "_deadline",
+        "_deferreds",
+        "_host",
+        "_last_ticket",
+        "_watchers",
+        "is_offline",
+        "leader",
+        "log",
+        "name",
+        "replica",
+        "topic_id",
+    )
+
+    def __init__(
+        self,
+        name: TopicPartition,
+        topic_id: bytes,
+        log: PartitionLog,
+        replica: FollowerReplica,
+        host: Host,
+    ) -> None:
+        """`replica` follows no leader until the metadata is applied."""
+        self.name, self.topic_id, self.log = name, topic_id, log
+        self._host = host
+        self.is_offline = False
+        self._acks = AckWaiters(replica.high_watermark)
+        self._deferreds: dict[Ticket, Deferred[ErrorCode]] = {}
+        self._last_ticket = 0
+        self._watchers: dict[object, Watcher] = {}
+        self._append_watchers: dict[object, Watcher] = {}
+        self._deadline: Deadline | None = None
+        self.replica: LeaderReplica | FollowerReplica = replica
+        self.leader: LeaderReplica | None = None
+        """The same as `replica` while this broker leads the partition and its disk works, else None."""
+
+    @property
+    def high_watermark(self) -> Offset:
+        return self.replica.high_watermark
+
+    @property
+    def last_stable_offset(self) -> Offset:
+        return self.log.last_stable_offset(self.replica.high_watermark)
+
+    @property
+    def is_committed(self) -> bool:
+        """Whether all records in the log are committed."""
+        return self.replica.high_watermark >= self.log.log_end_offset
+
+    @property
+    def waiting(self) -> int:
+        """Number of requests that wait for this partition. Fetch sessions do not count."""
+        watchers = sum(not isinstance(key, FetchSession) for key in self._watchers)
+        return watchers + len(self._deferreds)
+
+    def epoch_error(self, epoch: int) -> ErrorCode:
+        """Return the error for a request that names a leader epoch, -1 for none (KIP-320)."""
+        return epoch_error(epoch, self.replica.epoch)
+
+    # Leading
+
+    def lead(self, replica: LeaderReplica) -> None:
+        """Start leading, or continue in a new leader epoch."""
+        if self.leader is None:
+            self._acks = AckWaiters(replica.high_watermark)
+        self.replica = self.leader = replica
+        self.log.epochs.assign(replica.epoch, self.log.log_end_offset)
+        self.log.first_gap = None  # followers copy this log including its gaps
+        self.advance_high_watermark(self._host.now())
+        self._schedule_deadline()
+        self.wake()
+
+    def advance_high_watermark(self, now: Now) -> None:
+        """Recompute the high watermark at the start of a leader epoch."""
+        if self.leader is not None and self.leader.appended(self.log.log_end_offset, now):
+            self._committed(now)
+
+    def append(
+        self,
+        data: memoryview | bytearray,
+        now: Now,
+        origin: Origin,
+        required_acks: int,
+        *,
+        transaction_version: int = TV_0,
+    ) -> Appended:
+        """Append a batch as leader. Raises AppendRefused, and OSError if the disk fails.
+
+        `required_acks` is -1 if all in-sync replicas must acknowledge the records.
+        """
+        leader = self._leader_for(required_acks)
+        try:
+            appended = self.log.append(
+                data,
+                leader_epoch=leader.epoch,
+                now=now,
+                origin=origin,
+                transaction_version=transaction_version,
+            )
+        except OSError as error:
+            self.disk_failed("appending records to", error)
+            raise
+        self._appended(leader, now)
+        return appended
+
+    def append_run(self, batches: Sequence[memoryview], now: Now, required_acks: int) -> list[int]:
+        """Append batches of clients with one write, up to the first that `append` must handle.
+
+        Returns the first offset of each appended batch. Raises AppendRefused, and OSError if the disk fails.
+        """
+        leader = self._leader_for(required_acks)
+        try:
+            offsets = self.log.append_run(batches, leader_epoch=leader.epoch, now=now)
+        except OSError as error:
+            self.disk_failed("appending records to", error)
+            raise
+        if offsets:
+            self._appended(leader, now)
+        return offsets
+
+    def _leader_for(self, required_acks: int) -> LeaderReplica:
+        """Return the leader. Raises AppendRefused if fewer than `min.insync.replicas` can acknowledge."""
+        leader = self.leader
+        assert leader is not None, "only the leader appends records of clients"
+        if required_acks == ALL_IN_SYNC and not leader.has_enough_in_sync_replicas:
+            raise AppendRefused(
+                ErrorCode.NOT_ENOUGH_REPLICAS,
+                f"The size of the current ISR {len(leader.isr)} is insufficient to satisfy the min.isr "
+                f"requirement of {leader.min_isr} for partition {self.name}",
+            )
+        return leader
+
+    def _appended(self, leader: LeaderReplica, now: Now) -> None:
+        """Update the high watermark after an append, or start the flush that must come first."""
+        if self.log.must_flush:
+            self.log.sync_later(partial(self._flushed, leader, self.log.log_end_offset))
+        elif leader.appended(self.log.log_end_offset, now):
+            self._committed(now)
+        if self._append_watchers:
+            _call(self._append_watchers)
+
+    def _flushed(self, leader: LeaderReplica, end: Offset, error: OSError | None) -> None:
+        """Count the records below `end`, which are on disk now. Errors were reported to `disk_failed`."""
+        now = self._host.now()
+        if error is None and self.leader is leader and end > leader.log_end and leader.appended(end, now):
+            self._committed(now)
+
+    def step(self, event: Event, now: Now) -> None:
+        """Pass an event to the leader. Ignored if this broker no longer leads the partition."""
+        if self.leader is not None:
+            self._carry_out(self.leader.step(event, now), now)
+
+    def _carry_out(self, effects: Sequence[Effect], now: Now) -> None:
+        for effect in effects:
+            if isinstance(effect, Committed):
+                self._committed(now)
+            elif isinstance(effect, ProposeIsr):
+                self._host.propose_isr(self, effect)
+            else:
+                self.wake()
+
+    def wait_committed(self, offset: Offset, deadline_ms: int, now: Now) -> Deferred[ErrorCode]:
+        """Return a result that is set when all records below `offset` are committed, or at the deadline."""
+        self._last_ticket += 1
+        ticket = Ticket(self._last_ticket)
+        deferred = self._deferreds[ticket] = Deferred()
+        self._settle(self._acks.step(Wait(ticket, offset, deadline_ms), now))
+        self._schedule_deadline()
+        return deferred
+
+    # Following
+
+    def follow(self, replica: FollowerReplica, now: Now) -> None:
+        """Start following another broker, or none. Requests that wait get an error."""
+        self.replica = replica
+        self.depose(now)
+
+    def depose(self, now: Now) -> None:
+        """Stop leading the partition. Requests that wait get an error."""
+        self.leader = None
+        self._settle(self._acks.step(Deposed(), now))
+        self.wake()
+
+    # Waiting
+
+    def watch(self, key: object, watcher: Watcher, *, appends: bool = False) -> None:
+        """Call `watcher` after each commit until `unwatch`, or with `appends` after each append."""
+        (self._append_watchers if appends else self._watchers)[key] = watcher
+
+    def unwatch(self, key: object) -> None:
+        """Stop calling the watcher with this key."""
+        self._watchers.pop(key, None)
+        self._append_watchers.pop(key, None)
+
+    def wake(self) -> None:
+        """Notify readers of a change."""
+        if self._watchers:
+            _call(self._watchers)
+
+    def _committed(self, now: Now) -> None:
+        if self._deferreds:
+            self._settle(self._acks.step(Committed(self.replica.high_watermark), now))
+        else:
+            self._acks.high_watermark = self.replica.high_watermark
+        self.wake()
+
+    def _settle(self, effects: list[Respond]) -> None:
+        for effect in effects:
+            self._deferreds.pop(effect.ticket).settle(effect.error)
+
+    def _schedule_deadline(self) -> None:
+        """Set one deadline for the requests that wait and for the next check of lagging followers."""
+        due = [at for at in (self._acks.next_deadline(), self._next_check()) if at is not None]
+        if due and (self._deadline is None or min(due) < self._deadline.at_ms):
+            if self._deadline is not None:
+                self._deadline.cancel()
+            self._deadline = self._host.deadlines.at(min(due), self._on_deadline)
+
+    def _next_check(self) -> int | None:
+        return None if self.leader is None else self.leader.next_deadline()
+
+    def _on_deadline(self) -> None:
+        self._deadline = None
+        now = self._host.now()
+        self._settle(self._acks.step(Ticked(), now))
+        check_ms = self._next_check()
+        if check_ms is not None and check_ms <= now.mono_ms:
+            self.step(Ticked(), now)
+        self._schedule_deadline()
+
+    # The disk
+
+    def disk_failed(self, operation: str, error: OSError) -> None:
+        """Take the log directory offline after a failed operation, which `operation` describes."""
+        self._host.disk_failed(self, operation, error)
+
+    def take_offline(self, now: Now) -> None:
+        """Stop reading and writing, because the log directory has failed."""
+        self.is_offline = True
+        if isinstance(self.replica, FollowerReplica):
+            self.replica.stop()
+        self.depose(now)
+
+    def update_config(self, config: LogConfig) -> None:
+        """Apply a changed topic configuration."""
+        self.log.update_config(config)
+        if self.leader is not None:
+            self.leader.set_min_insync_replicas(config.min_insync_replicas)
+
+    def truncate_to(self, offset: Offset, now: Now) -> None:
+        """Remove all records from `offset` on. Raises OSError."""
+        if self.log.truncate_to(offset, now):
+            self._host.log_truncated(self)
+
+    def advance_log_start(self, offset: Offset) -> None:
+        """Delete records before `offset`."""
+        self.log.advance_log_start(offset)
+        self.wake()
+
+
+def _call(watchers: dict[object, Watcher]) -> None:
+    for watcher in list(watchers.values()):
+        watcher()
+
+
+def wait_until_committed(
+    partition: Partition, offset: Offset, deadline_ms: int, now: Now
+) -> Deferred[ErrorCode] | None:
+    """Wait until all records below `offset` are committed. Return None if they are, the usual case."""
+    if partition.high_watermark >= offset:
+        return None
+    return partition.wait_committed(offset, deadline_ms, now)

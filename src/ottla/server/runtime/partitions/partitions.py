@@ -1,0 +1,241 @@
+"""All partitions of this broker: creates, finds and deletes them, and applies their state in the metadata."""
+
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from ottla.protocol.errors import NO_ERROR, ErrorCode
+from ottla.protocol.ids import BrokerId, Offset, TopicPartition
+from ottla.protocol.now import Now
+from ottla.protocol.uuid import ZERO
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.metadata.brokers import BrokersImage
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
+from ottla.server.core.metadata.topics import Topic
+from ottla.server.core.replication.config import ReplicationConfig
+from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr, StateChanged
+from ottla.server.core.replication.throttle import Throttle, is_throttled, throttles
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.partition import Partition
+
+
+class Partitions:
+    """The partitions that this broker leads and follows."""
+
+    def __init__(
+        self,
+        broker: BrokerId,
+        directories: LogDirectories,
+        image: Callable[[], MetadataImage],
+        config: ReplicationConfig,
+        clock: Clock,
+        deadlines: Deadlines,
+        on_disk_failure: Callable[[Partition, str, OSError], None],
+        on_proposal: Callable[[Partition, ProposeIsr], None],
+    ) -> None:
+        """Create an empty collection.
+
+        Args:
+            broker: this broker.
+            directories: the log directories of this broker.
+            image: returns the current metadata.
+            config: the configuration of replication.
+            clock: the clock of this node.
+            deadlines: the timers of this node.
+            on_disk_failure: called with a description when an operation on a partition's files fails.
+            on_proposal: called when a leader proposes a new ISR to the controller.
+        """
+        self._broker, self._directories, self._image, self.config = broker, directories, image, config
+        self._clock, self.deadlines = clock, deadlines
+        self._by_name: dict[str, dict[int, Partition]] = {}
+        self._names: dict[bytes, str] = {}
+        self._out_of_reach: set[TopicPartition] = set()
+        """Partitions whose logs are in a failed log directory."""
+        self.throttles = throttles(config)
+        self.last_fetch_ms: dict[int, int] = {}
+        """Monotonic time of the last fetch of each follower."""
+        self._on_disk_failure, self._on_proposal = on_disk_failure, on_proposal
+
+    def __iter__(self) -> Iterator[Partition]:
+        for partitions in self._by_name.values():
+            yield from partitions.values()
+
+    def __len__(self) -> int:
+        return sum(map(len, self._by_name.values()))
+
+    def find(self, topic: str, index: int) -> Partition | None:
+        partitions = self._by_name.get(topic)
+        return None if partitions is None else partitions.get(index)
+
+    def of_topic(self, topic: str) -> list[Partition]:
+        return list(self._by_name.get(topic, {}).values())
+
+    def find_leader(self, topic: str, topic_id: bytes, index: int) -> tuple[Partition | None, ErrorCode]:
+        """Find a partition by topic id, or else by name. Return an error if this broker does not lead it."""
+        partition, error = self.find_replica(topic, topic_id, index)
+        if partition is None or partition.leader is not None:
+            return partition, error
+        return None, ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+    def find_replica(self, topic: str, topic_id: bytes, index: int) -> tuple[Partition | None, ErrorCode]:
+        """Find a partition by topic id, or else by name. Return an error if this broker has no replica."""
+        if topic_id != ZERO:
+            topic = self._names.get(topic_id, "")
+        partitions = self._by_name.get(topic)
+        partition = partitions.get(index) if partitions is not None else None
+        if partition is None:
+            return None, self._error_without_replica(topic, topic_id, index)
+        if partition.is_offline:
+            return None, ErrorCode.KAFKA_STORAGE_ERROR
+        return partition, NO_ERROR
+
+    def _error_without_replica(self, name: str, topic_id: bytes, index: int) -> ErrorCode:
+        """Return the error for a partition without a replica on this broker."""
+        topics = self._image().topics
+        topic = topics.by_name(name) if topic_id == ZERO else topics.by_id(topic_id)
+        if topic is None and topic_id != ZERO:
+            return ErrorCode.UNKNOWN_TOPIC_ID
+        if topic is None or index not in topic.partitions:
+            return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        if (topic.name, index) in self._out_of_reach:
+            return ErrorCode.KAFKA_STORAGE_ERROR
+        return ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+    def lead(self, topic: Topic, index: int, state: PartitionRegistration, now: Now) -> Partition | None:
+        """Lead a partition, or apply its new state if this broker leads it already.
+
+        Create the log if it does not exist. Return None if it is in a failed directory.
+        """
+        partition = self._get_or_create(topic, index, state, now)
+        if partition is None or partition.is_offline:
+            return None
+        if partition.leader is not None and partition.leader.epoch == state.leader_epoch:
+            partition.step(StateChanged(state), now)
+            partition.wake()
+            return partition
+        log = partition.log
+        if log.first_gap is not None and len(state.replicas) > 1:
+            # Followers copy batches, so they could not reach the end of a log whose last segment is empty.
+            self._truncate(partition, log.end_of_records(), now)
+        if partition.is_offline:
+            return None
+        partition.lead(self._leader(partition, state, now))
+        return partition
+
+    def follow(self, topic: Topic, index: int, state: PartitionRegistration, now: Now) -> Partition | None:
+        """Follow the leader, if there is one. Return None if the log is in a failed directory."""
+        partition = self._get_or_create(topic, index, state, now)
+        if partition is None or partition.is_offline:
+            return None
+        if partition.replica.epoch < state.leader_epoch:
+            log = partition.log
+            if log.first_gap is not None and state.leader != NO_LEADER:
+                # The leader still has the records that a power cut may have removed here.
+                self._truncate(partition, log.first_gap, now)
+            if partition.is_offline:
+                return None
+            partition.follow(
+                self._follower(log, partition.high_watermark, state.leader, state.leader_epoch), now
+            )
+        return partition
+
+    def _truncate(self, partition: Partition, offset: Offset, now: Now) -> None:
+        try:
+            partition.truncate_to(offset, now)
+        except OSError as error:
+            partition.disk_failed(f"truncating log to offset {offset} for", error)
+
+    def replace_log(self, partition: Partition, log: PartitionLog) -> None:
+        """Use another log with the same records, after a move between log directories."""
+        committed, replica = partition.high_watermark, partition.replica
+        partition.log = log
+        log.on_disk_failure(partial(partition.disk_failed, "flushing log for"))
+        if isinstance(replica, FollowerReplica):
+            partition.replica = self._follower(log, committed, replica.leader, replica.epoch)
+        partition.advance_high_watermark(self.now())
+
+    def _get_or_create(
+        self, topic: Topic, index: int, state: PartitionRegistration, now: Now
+    ) -> Partition | None:
+        """Return the partition, creating it if needed, or None if its log is in a failed directory."""
+        found = self.find(topic.name, index)
+        if found is not None:
+            return found
+        name = TopicPartition(topic.name, index)
+        self._names[topic.id] = topic.name
+        opened = self._directories.open_log(name, topic.id, now, is_new=state.partition_epoch == 0)
+        if opened is None:
+            self._out_of_reach.add(name)
+            return None
+        log, high_watermark = opened
+        replica = self._follower(log, high_watermark, NO_LEADER, -1)
+        partition = Partition(name, topic.id, log, replica, self)
+        log.on_disk_failure(partial(partition.disk_failed, "flushing log for"))
+        self._by_name.setdefault(topic.name, {})[index] = partition
+        return partition
+
+    def _leader(self, partition: Partition, state: PartitionRegistration, now: Now) -> LeaderReplica:
+        return LeaderReplica(
+            self._broker,
+            state,
+            high_watermark=partition.high_watermark,
+            log_end=partition.log.log_end_offset,
+            min_insync_replicas=partition.log.config.min_insync_replicas,
+            lag_max_ms=self.config.replica_lag_time_max_ms,
+            brokers=self._brokers,
+            last_fetch_ms=self.last_fetch_ms,
+            now=now,
+        )
+
+    def _follower(self, log: PartitionLog, committed: Offset, leader: int, epoch: int) -> FollowerReplica:
+        backoff_ms = self.config.replica_fetch_backoff_ms
+        return FollowerReplica(leader, epoch, log, high_watermark=committed, backoff_ms=backoff_ms)
+
+    def _brokers(self) -> BrokersImage:
+        return self._image().brokers
+
+    def leader_throttle(self, partition: Partition) -> Throttle | None:
+        """Return the throttle for followers that copy the partition from this broker, or None."""
+        replicas = partition.log.config.leader_replication_throttled_replicas
+        is_named = is_throttled(replicas, partition.name.partition, self._broker)
+        return self.throttles.leader if is_named else None
+
+    def is_throttled_follower(self, partition: Partition) -> bool:
+        """Return whether the throttle applies to this broker's copy of the partition."""
+        replicas = partition.log.config.follower_replication_throttled_replicas
+        return is_throttled(replicas, partition.name.partition, self._broker)
+
+    def high_watermarks(self) -> dict[TopicPartition, int]:
+        """Return the high watermark of each partition."""
+        return {partition.name: int(partition.high_watermark) for partition in self}
+
+    def remove(self, topic: Topic, index: int, now: Now) -> None:
+        """Remove a partition and delete its log. Requests that wait get an error."""
+        self._out_of_reach.discard(TopicPartition(topic.name, index))
+        partitions = self._by_name.get(topic.name, {})
+        partition = partitions.pop(index, None)
+        if partition is not None:
+            partition.depose(now)
+        self._directories.delete_log(TopicPartition(topic.name, index), now)
+        if not partitions:
+            self._by_name.pop(topic.name, None)
+            self._names.pop(topic.id, None)
+
+    # For partitions (`Host`)
+
+    def now(self) -> Now:
+        return self._clock.now()
+
+    def disk_failed(self, partition: Partition, operation: str, error: OSError) -> None:
+        self._on_disk_failure(partition, operation, error)
+
+    def propose_isr(self, partition: Partition, proposal: ProposeIsr) -> None:
+        self._on_proposal(partition, proposal)
+
+    def log_truncated(self, partition: Partition) -> None:
+        directory = self._directories.directory_of(partition.name)
+        assert directory is not None, "only an existing log is truncated"
+        directory.lower_checkpoints(partition.name)

@@ -1,0 +1,68 @@
+"""Takes a log directory offline when its disk fails (`ReplicaManager.handleLogDirFailure`).
+
+The node stops if all log directories or the directory of the metadata log have failed. A failed operation is
+never retried: after a failed fsync the kernel may have dropped the pages, and a second fsync would report
+success.
+"""
+
+import logging
+from collections.abc import Callable
+
+from ottla.protocol.now import Now
+from ottla.protocol.uuid import ZERO, Uuid, uuid_text
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.log_directory import LogDirectory
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.partitions.partitions import Partitions
+
+_log = logging.getLogger("kafka.server.ReplicaManager")
+
+
+class StorageFailures:
+    """Handles the first failure of each log directory."""
+
+    def __init__(
+        self,
+        partitions: Partitions,
+        directories: LogDirectories,
+        metadata_directory: str,
+        halt: Callable[[str], None],
+        report: Callable[[Uuid], None],
+        now: Callable[[], Now],
+    ) -> None:
+        self._partitions, self._directories = partitions, directories
+        self._metadata_directory, self._halt, self._now = metadata_directory, halt, now
+        self._report = report
+
+    def offline_ids(self) -> list[Uuid]:
+        """Return the ids of failed directories, for the controller."""
+        offline = [each.directory_id for each in self._directories.all() if each.offline]
+        return [directory_id for directory_id in offline if directory_id != ZERO]
+
+    def partition_failed(self, partition: Partition, operation: str, error: OSError) -> None:
+        """Handle a failed operation on a partition's files. `operation` describes the operation."""
+        directory = self._directories.directory_of(partition.name)
+        if directory is not None:
+            self.failed(directory, f"Error while {operation} {partition.name}", error)
+
+    def failed(self, directory: LogDirectory, what: str, error: OSError) -> None:
+        """Take the directory offline after a failed operation, which `what` describes."""
+        if directory.offline:
+            return
+        directory.offline, path = True, directory.path
+        _log.error("%s in dir %s: %s", what, path, error.strerror or error)
+        _log.warning(
+            "Stopping serving replicas in dir %s with uuid %s because the log directory has failed.",
+            path,
+            uuid_text(directory.directory_id),
+        )
+        for each in list(self._partitions):
+            if each.name in directory:
+                each.take_offline(self._now())
+        if path == self._metadata_directory:
+            self._halt(f"Shutdown broker because the metadata log dir {path} has failed")
+        elif all(each.offline for each in self._directories.all()):
+            paths = ", ".join(each.path for each in self._directories.all())
+            self._halt(f"Shutdown broker because all log dirs in {paths} have failed")
+        else:
+            self._report(directory.directory_id)

@@ -1,0 +1,159 @@
+"""Registers a broker with the controller, sends heartbeats, and requests a controlled shutdown.
+
+Like Kafka's `BrokerLifecycleManager`, it sends a heartbeat every `broker.heartbeat.interval.ms`. While it
+waits to be unfenced or to shut down, it sends them much more often.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.uuid import Uuid
+from ottla.protocol.wire.messages.broker_heartbeat_request import BrokerHeartbeatRequest
+from ottla.protocol.wire.messages.broker_registration_request import BrokerRegistrationRequest
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.peers.controller_channel import ControllerChannel, ControllerUnreachable
+from ottla.server.runtime.peers.refusals import HEARTBEAT, REGISTRATION, advice
+
+_log = logging.getLogger("kafka.server.BrokerLifecycleManager")
+_WAITING_INTERVAL_S = 0.01
+_SHUTDOWN_TIMEOUT_MS = 5_000
+"""How long a broker waits for the controller to confirm its shutdown."""
+_RESPONSE_TIMEOUT_MS = 2_000
+"""How long it waits without a response to a heartbeat. An election takes less time."""
+
+
+class RegistrationFailed(Exception):
+    """The controller refused the registration or did not respond in time. The node must stop."""
+
+
+@dataclass(slots=True)
+class BrokerLifecycle:
+    """Drives one broker through STARTING, RECOVERY, RUNNING, PENDING_CONTROLLED_SHUTDOWN."""
+
+    broker_id: int
+    channel: ControllerChannel
+    registration: Callable[[], BrokerRegistrationRequest]
+    metadata_offset: Callable[[], int]
+    """Returns the offset of the last image that this broker has published."""
+    clock: Clock
+    heartbeat_interval_ms: int
+    session_timeout_ms: int
+    registration_timeout_ms: int
+    offline_dirs: Callable[[], list[Uuid]] = list
+    reported_offline: set[Uuid] = field(default_factory=set)
+    """Failed log directories that the controller knows."""
+    epoch: int = -1
+    ready: bool = False
+    """Whether the logs are recovered, so that the broker can be unfenced."""
+    leaving: bool = False
+    caught_up: asyncio.Event = field(default_factory=asyncio.Event)
+    unfenced: asyncio.Event = field(default_factory=asyncio.Event)
+    may_stop: asyncio.Event = field(default_factory=asyncio.Event)
+    _last_response_ms: int = 0
+    """Monotonic time of the last response to a heartbeat, or of the start of the shutdown."""
+    _wake: asyncio.Event = field(default_factory=asyncio.Event)
+
+    async def register(self) -> None:
+        """Register the broker and keep its epoch. Raises RegistrationFailed."""
+        deadline_ms, reason = self.clock.mono_ms() + self.registration_timeout_ms, ""
+        while True:
+            left_s = (deadline_ms - self.clock.mono_ms()) / 1000
+            if left_s <= 0:
+                raise RegistrationFailed(
+                    f"Shutting down because we were unable to register with the controller quorum: {reason}"
+                )
+            try:
+                response = await self.channel.request(self.registration(), left_s)
+            except ControllerUnreachable as error:
+                _log.warning("Unable to register broker %d.", self.broker_id)
+                reason = str(error)
+                continue
+            code = ErrorCode(response.error_code)
+            if code is ErrorCode.NONE:
+                break
+            reason = f"the controller returned error {code.name}{advice(REGISTRATION, code)}"
+            _log.info("Unable to register broker %d because %s", self.broker_id, reason)
+            await asyncio.sleep(min(left_s, self.heartbeat_interval_ms / 1000))
+        self.epoch = response.broker_epoch
+        _log.info("Successfully registered broker %d with broker epoch %d", self.broker_id, self.epoch)
+
+    async def run(self) -> None:
+        """Send heartbeats until the controller allows the broker to stop."""
+        while not self.may_stop.is_set():
+            self._wake.clear()
+            is_accepted = await self._send_heartbeat()
+            waiting = is_accepted and (not self.unfenced.is_set() or self.leaving)
+            pause_s = _WAITING_INTERVAL_S if waiting else self.heartbeat_interval_ms / 1000
+            try:
+                async with asyncio.timeout(pause_s):
+                    await self._wake.wait()
+            except TimeoutError:
+                pass
+
+    def set_ready(self) -> None:
+        self.ready = True
+        self._wake.set()
+
+    async def leave(self) -> bool:
+        """Ask the controller for a controlled shutdown. Return whether it let the broker stop."""
+        _log.info("Beginning controlled shutdown.")
+        self.leaving, self._last_response_ms = True, self.clock.mono_ms()
+        self._wake.set()
+        deadline_ms = self._last_response_ms + _SHUTDOWN_TIMEOUT_MS
+        while (
+            left_ms := min(deadline_ms, self._last_response_ms + _RESPONSE_TIMEOUT_MS) - self.clock.mono_ms()
+        ) > 0:
+            try:
+                async with asyncio.timeout(left_ms / 1000):
+                    await self.may_stop.wait()
+                    return True
+            except TimeoutError:
+                continue  # the controller may have responded to a heartbeat meanwhile
+        _log.warning("No active controller confirms the shutdown: the broker stops without handing over.")
+        return False
+
+    def send_heartbeat_soon(self) -> None:
+        """Send the next heartbeat immediately, because it has something new for the controller."""
+        self._wake.set()
+
+    async def _send_heartbeat(self) -> bool:
+        """Send a heartbeat. Return False if the controller refuses it, which a retry does not change."""
+        offline = self.offline_dirs()
+        request = BrokerHeartbeatRequest(
+            broker_id=self.broker_id,
+            broker_epoch=self.epoch,
+            current_metadata_offset=self.metadata_offset(),
+            want_fence=not self.ready,
+            want_shut_down=self.leaving,
+            offline_log_dirs=[*offline],
+        )
+        try:
+            response = await self.channel.request(request, self.session_timeout_ms / 2000)
+        except ControllerUnreachable:
+            _log.warning("Unable to send broker heartbeat for %d. Retrying.", self.broker_id)
+            self._wake.set()
+            return True
+        self._last_response_ms = self.clock.mono_ms()
+        error = ErrorCode(response.error_code)
+        if error is not ErrorCode.NONE:
+            _log.warning(
+                "Broker %d sent a heartbeat request but received error %s%s",
+                self.broker_id,
+                error.name,
+                advice(HEARTBEAT, error) or ".",
+            )
+            return False
+        self.reported_offline.update(offline)
+        if response.is_caught_up and not self.caught_up.is_set():
+            _log.info("The broker has caught up. Transitioning from STARTING to RECOVERY.")
+            self.caught_up.set()
+        if not response.is_fenced and not self.unfenced.is_set():
+            _log.info("The broker has been unfenced. Transitioning from RECOVERY to RUNNING.")
+            self.unfenced.set()
+        if response.should_shut_down and self.leaving:
+            _log.info("The controller has asked us to exit controlled shutdown.")
+            self.may_stop.set()
+        return True

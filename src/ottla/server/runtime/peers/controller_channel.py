@@ -1,0 +1,153 @@
+"""Requests of a node to the active controller, over TCP even in the same process.
+
+Kafka's `NodeToControllerChannelManager`.
+
+If the controller can't be reached or returns NOT_CONTROLLER, the request is retried after 2 ms and then every
+50 ms, until it succeeds or times out.
+"""
+
+import asyncio
+import socket
+from collections.abc import Callable
+from typing import Any
+
+from ottla.net.channel import Channel, Disconnected
+from ottla.net.dialer import Dialer
+from ottla.protocol.authorization import Session
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.catalogue import response_class
+from ottla.protocol.wire.headers import put_request_header, read_response_header, response_header_version
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import Bytes, Reader
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.tasks import Tasks
+
+_FIRST_RETRY_S, _RETRY_S = 0.002, 0.05
+Address = tuple[str, int]
+
+
+class ControllerUnreachable(Exception):
+    """No active controller has responded in time."""
+
+
+class ControllerChannel:
+    """A connection to the active controller for one purpose. Heartbeats never wait for other requests."""
+
+    def __init__(
+        self,
+        client_id: str,
+        listener: str,
+        find: Callable[[str], Address | None],
+        dialer: Dialer,
+        tasks: Tasks,
+    ) -> None:
+        """`find` returns the address of the active controller on `listener`, or None if unknown."""
+        self._client_id, self._listener, self._find = client_id, listener, find
+        self._dialer, self._tasks = dialer, tasks
+        self._channel: Channel | None = None
+        self._opening = asyncio.Lock()
+        self._last_failure = ""
+        """Why the last attempt to reach the controller failed."""
+
+    async def request(self, request: Message, timeout_s: float) -> Any:
+        """Return the response of the active controller. Raises ControllerUnreachable, UnsupportedVersion."""
+        pause_s = _FIRST_RETRY_S
+        try:
+            async with asyncio.timeout(timeout_s):
+                while True:
+                    response = await self._try(request)
+                    if response is not None:
+                        return response
+                    await asyncio.sleep(pause_s)
+                    pause_s = min(2 * pause_s, _RETRY_S)
+        except TimeoutError as error:
+            self.close()  # the connection may have broken without a notice
+            reason = self._last_failure or f"no active controller within {timeout_s:g} s"
+            raise ControllerUnreachable(reason) from error
+
+    async def request_for(self, session: Session, request: Message, timeout_s: float) -> Any:
+        """Send a request with the permissions of a client, in an Envelope.
+
+        Return the response. Raises ControllerUnreachable, and ApiError for an error in the EnvelopeResponse.
+        """
+        key, version = request.KEY, request.VERSIONS[1]
+        frame = bytearray()
+        put_request_header(frame, key, version, 0, self._client_id)
+        request.write(frame, version)
+        enveloped = await self.request(_envelope(bytes(frame), session), timeout_s)
+        if enveloped.error_code:
+            raise ApiError(ErrorCode(enveloped.error_code))
+        _, body_at = read_response_header(enveloped.response_data, response_header_version(key, version))
+        return response_class(key).read(Reader(enveloped.response_data, body_at), version)
+
+    def forward(self, frame: bytes, session: Session, timeout_s: float) -> Deferred[Bytes | ApiError]:
+        """Send a client's request frame in an Envelope (KIP-590).
+
+        Return the response frame, REQUEST_TIMED_OUT, or the error in the controller's EnvelopeResponse.
+        """
+        deferred: Deferred[Bytes | ApiError] = Deferred()
+        self._tasks.start(self._forward(frame, session, timeout_s, deferred))
+        return deferred
+
+    def close(self) -> None:
+        if self._channel is not None:
+            self._channel.close()
+
+    async def _forward(
+        self, frame: bytes, session: Session, timeout_s: float, deferred: Deferred[Bytes | ApiError]
+    ) -> None:
+        try:
+            response = await self.request(_envelope(frame, session), timeout_s)
+        except ControllerUnreachable:
+            deferred.settle(ApiError(ErrorCode.REQUEST_TIMED_OUT))
+            return
+        data = response.response_data
+        if response.error_code or data is None:
+            deferred.settle(ApiError(ErrorCode(response.error_code or ErrorCode.UNKNOWN_SERVER_ERROR)))
+        else:
+            deferred.settle(len(data).to_bytes(4, "big") + data)
+
+    async def _try(self, request: Message) -> Any:
+        """Send the request once. Return None if it must be retried."""
+        address = self._find(self._listener)
+        if address is None:
+            return None
+        try:
+            channel = await self._open(address)
+            response = await channel.request(request)
+        except Disconnected as error:
+            self._last_failure = str(error)
+            return None
+        self._last_failure = ""
+        if getattr(response, "error_code", 0) == ErrorCode.NOT_CONTROLLER:
+            channel.close()
+            return None
+        return response
+
+    async def _open(self, address: Address) -> Channel:
+        async with self._opening:
+            channel = self._channel
+            if channel is None or channel.closed or (channel.host, channel.port) != address:
+                self.close()
+                channel = self._channel = await self._dialer.connect(
+                    self._listener, *address, self._client_id
+                )
+            return channel
+
+
+def _envelope(frame: bytes, session: Session) -> Message:
+    from ottla.protocol.wire.messages.default_principal_data import DefaultPrincipalData
+    from ottla.protocol.wire.messages.envelope_request import EnvelopeRequest
+
+    user = DefaultPrincipalData(
+        type=session.principal.type,
+        name=session.principal.name,
+        token_authenticated=session.is_by_token,
+    )
+    principal = bytearray(b"\0\0")
+    user.write(principal, 0)
+    family = socket.AF_INET6 if ":" in session.client_host else socket.AF_INET
+    address = socket.inet_pton(family, session.client_host.partition("%")[0])
+    return EnvelopeRequest(
+        request_data=frame, request_principal=bytes(principal), client_host_address=address
+    )

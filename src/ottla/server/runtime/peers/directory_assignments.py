@@ -1,0 +1,126 @@
+"""Reports the log directory of each replica to the controller (KIP-858).
+
+Like Kafka's `AssignmentsManager`. A broker with several directories chooses one for each replica. If a
+directory fails, the controller must know its partitions to elect other leaders for them.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import BrokerId, TopicPartition
+from ottla.protocol.uuid import Uuid
+from ottla.protocol.wire.message import Message
+from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.local_changes import LocalChanges
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.peers.controller_channel import ControllerChannel, ControllerUnreachable
+
+_log = logging.getLogger("org.apache.kafka.server.AssignmentsManager")
+_MAX_PER_REQUEST = 2_250
+_TIMEOUT_S = 30.0
+_BACKOFF_S, _BACKOFF_MAX_S = 0.1, 10.0
+Replica = tuple[Uuid, int]
+"""Topic id and index of a partition."""
+
+
+class DirectoryAssignments:
+    """Sends one request at a time. Called with each new image, after it was applied to the partitions."""
+
+    def __init__(
+        self,
+        broker: BrokerId,
+        broker_epoch: Callable[[], int],
+        directories: LogDirectories,
+        channel: ControllerChannel,
+        tasks: Tasks,
+    ) -> None:
+        self._broker, self._broker_epoch, self._directories = broker, broker_epoch, directories
+        self._channel, self._tasks = channel, tasks
+        self._due: dict[Replica, Uuid] = {}
+        self._sending = False
+        self._is_supported = False
+        """Whether the metadata.version supports log directories."""
+
+    def moved(self, partition: Partition) -> None:
+        """Report that a partition is in another directory."""
+        held = self._directories.directory_of(partition.name)
+        if self._is_supported and held is not None:
+            self._due[Uuid(partition.topic_id), partition.name.partition] = held.directory_id
+            self._start_sending()
+
+    def publish(self, image: MetadataImage, changes: LocalChanges) -> None:
+        self._is_supported = (image.features.metadata_version or 0) >= metadata_version.DIRECTORY_ASSIGNMENT
+        if not self._is_supported:
+            return
+        for change in (*changes.removed, *changes.leading, *changes.following):
+            replica = change.topic.id, change.partition_id
+            known = None if change.after is None else change.after.directory(self._broker)
+            held = self._directories.directory_of(TopicPartition(change.topic.name, change.partition_id))
+            if known is None or held is None or held.directory_id == known:
+                self._due.pop(replica, None)
+            else:
+                self._due[replica] = held.directory_id
+        self._start_sending()
+
+    def _start_sending(self) -> None:
+        if self._due and not self._sending:
+            self._sending = True
+            self._tasks.start(self._send())
+
+    async def _send(self) -> None:
+        """Send requests until the controller has accepted all assignments that still apply."""
+        backoff_s = _BACKOFF_S
+        while self._due:
+            requested = dict(list(self._due.items())[:_MAX_PER_REQUEST])
+            try:
+                response = await self._channel.request(
+                    _request(self._broker, self._broker_epoch(), requested), _TIMEOUT_S
+                )
+            except ControllerUnreachable:
+                response = None
+            for replica in _accepted_assignments(response):
+                if self._due.get(replica) == requested.get(replica):
+                    self._due.pop(replica, None)
+            if self._due.keys() & requested.keys():
+                _log.info(
+                    "The controller did not accept the directories of all %d replicas. Retrying.",
+                    len(requested),
+                )
+                await asyncio.sleep(backoff_s)
+                backoff_s = min(2 * backoff_s, _BACKOFF_MAX_S)
+        self._sending = False
+
+
+def _request(broker: BrokerId, broker_epoch: int, assignments: Mapping[Replica, Uuid]) -> Message:
+    # Imported here, because most brokers have one directory and never send this request.
+    from ottla.protocol.wire.messages import assign_replicas_to_dirs_request as parts
+
+    topics: dict[tuple[Uuid, Uuid], parts.TopicData] = {}
+    directories: dict[Uuid, parts.DirectoryData] = {}
+    for (topic_id, index), directory_id in assignments.items():
+        directory = directories.setdefault(directory_id, parts.DirectoryData(id=directory_id))
+        topic = topics.get((directory_id, topic_id))
+        if topic is None:
+            topic = topics[directory_id, topic_id] = parts.TopicData(topic_id=topic_id)
+            directory.topics.append(topic)
+        topic.partitions.append(parts.PartitionData(partition_index=index))
+    return parts.AssignReplicasToDirsRequest(
+        broker_id=broker, broker_epoch=broker_epoch, directories=list(directories.values())
+    )
+
+
+def _accepted_assignments(response: Any) -> list[Replica]:
+    """Return the assignments that the controller has accepted."""
+    return [
+        (Uuid(topic.topic_id), partition.partition_index)
+        for directory in (response.directories if response is not None else ())
+        for topic in directory.topics
+        for partition in topic.partitions
+        if partition.error_code == ErrorCode.NONE
+    ]

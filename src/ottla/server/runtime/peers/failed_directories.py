@@ -1,0 +1,33 @@
+"""Stops the broker if it can't report a failed log directory to the controller in time (KIP-858).
+
+The controller would otherwise keep this broker as the leader of partitions that it can't serve.
+"""
+
+from collections.abc import Callable
+from functools import partial
+
+from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
+
+
+class FailedDirectories:
+    """Checks that a heartbeat has reported each failed directory."""
+
+    def __init__(
+        self, lifecycle: BrokerLifecycle, deadlines: Deadlines, timeout_ms: int, halt: Callable[[str], None]
+    ) -> None:
+        self._lifecycle, self._deadlines = lifecycle, deadlines
+        self._timeout_ms, self._halt = timeout_ms, halt
+
+    def report(self, directory_id: Uuid) -> None:
+        """Report a directory that has just failed, and check later that the controller knows it."""
+        self._lifecycle.send_heartbeat_soon()
+        self._deadlines.after(self._timeout_ms, partial(self._check, directory_id))
+
+    def _check(self, directory_id: Uuid) -> None:
+        if directory_id not in self._lifecycle.reported_offline:
+            self._halt(
+                f"Shutting down because couldn't communicate offline log dir {uuid_text(directory_id)} with "
+                "controllers"
+            )

@@ -1,0 +1,33 @@
+"""Collects what is sent to other brokers, so that one request carries all that waits."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Coroutine
+from typing import Any, Generic, TypeVar
+
+from ottla.server.runtime.loop.tasks import Tasks
+
+Item = TypeVar("Item")
+
+
+class Outbox(Generic[Item]):
+    """Items for other brokers. Each broker gets one request at a time, with all items that wait for it."""
+
+    def __init__(self, send: Callable[[int, list[Item]], Coroutine[Any, Any, None]], tasks: Tasks) -> None:
+        """`send` sends items to the broker with this id, and handles the response."""
+        self._send, self._tasks = send, tasks
+        self._waiting: defaultdict[int, list[Item]] = defaultdict(list)
+        self._sending: set[int] = set()
+
+    def add(self, broker_id: int, item: Item) -> None:
+        """Send `item` to a broker, after the current request to it."""
+        self._waiting[broker_id].append(item)
+        if broker_id not in self._sending:
+            self._sending.add(broker_id)
+            self._tasks.start(self._send_all(broker_id))
+
+    async def _send_all(self, broker_id: int) -> None:
+        await asyncio.sleep(0)  # include other items of this event-loop iteration
+        while items := self._waiting.pop(broker_id, None):
+            await self._send(broker_id, items)
+        self._sending.remove(broker_id)

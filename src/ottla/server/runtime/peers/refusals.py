@@ -1,0 +1,37 @@
+"""Advice for the log when the controller refuses a broker. Apache Kafka logs only the error."""
+
+from typing import Final
+
+from ottla.protocol.errors import ErrorCode
+
+REGISTRATION: Final = {
+    ErrorCode.CLUSTER_AUTHORIZATION_FAILED: (
+        "The user of this broker must be in super.users of the controllers. Semicolons separate the users."
+    ),
+    ErrorCode.DUPLICATE_BROKER_REGISTRATION: (
+        "Another broker with this node.id is alive, or was until less than broker.session.timeout.ms ago."
+    ),
+    ErrorCode.INCONSISTENT_CLUSTER_ID: (
+        "The log directories were formatted for another cluster than the one that controller.quorum.voters "
+        "(or bootstrap.servers) leads to."
+    ),
+    ErrorCode.INVALID_REGISTRATION: (
+        "The log of the active controller says why. A directory that was copied from another broker can't be "
+        "used beside it: format a new one."
+    ),
+    ErrorCode.UNSUPPORTED_VERSION: (
+        "The cluster has finalized a feature that this broker does not support; the log of the active "
+        "controller names it."
+    ),
+}
+HEARTBEAT: Final = {
+    ErrorCode.STALE_BROKER_EPOCH: (
+        "The controller does not know this broker any more: it was unregistered, or another one took its "
+        "node.id. Restart it to register it again."
+    ),
+}
+
+
+def advice(known: dict[ErrorCode, str], error: ErrorCode) -> str:
+    """Return the advice for an error, to append to Kafka's message, or an empty string."""
+    return f". {known[error]}" if error in known else ""

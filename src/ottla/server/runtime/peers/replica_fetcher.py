@@ -1,0 +1,161 @@
+"""Copies partitions from one leader over one connection (`ReplicaFetcherThread`)."""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import Any
+
+from ottla.net.channel import Channel, Disconnected, Unreachable
+from ottla.net.dialer import Dialer
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.list_offsets_request import (
+    ListOffsetsPartition,
+    ListOffsetsRequest,
+    ListOffsetsTopic,
+)
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.server.core.metadata.brokers import Endpoint
+from ottla.server.core.replication.fetch_session_handler import FetchSessionHandler, Key, PartitionEffects
+from ottla.server.core.replication.follower import FollowerReplica, Locate, Located
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.copying import carry_out
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.partitions.partitions import Partitions
+
+_log = logging.getLogger("kafka.server.ReplicaFetcherThread")
+
+
+class ReplicaFetcher:
+    """Copies partitions until it is cancelled."""
+
+    def __init__(
+        self,
+        broker: int,
+        broker_epoch: Callable[[], int],
+        endpoint: Callable[[], Endpoint | None],
+        client_id: str,
+        dialer: Dialer,
+        partitions: Partitions,
+        clock: Clock,
+    ) -> None:
+        """`endpoint` returns the address of the leader, or None if it is not registered."""
+        self._broker, self._endpoint, self._client_id, self._clock = broker, endpoint, client_id, clock
+        self._dialer = dialer
+        self._timeout_s = partitions.config.replica_socket_timeout_ms / 1000
+        self._partitions: dict[Key, Partition] = {}
+
+        def is_throttled(key: Key) -> bool:
+            copied = self._partitions.get(key)
+            return copied is not None and partitions.is_throttled_follower(copied)
+
+        throttle = partitions.throttles.follower
+        self._core = FetchSessionHandler(broker, broker_epoch, partitions.config, throttle, is_throttled)
+        self._changed = asyncio.Event()
+        self._channel: Channel | None = None
+
+    def add(self, partition: Partition, replica: FollowerReplica) -> None:
+        key = _key(partition)
+        self._partitions[key] = partition
+        self._core.add(key, replica)
+        self._changed.set()
+
+    def remove(self, partition: Partition) -> None:
+        self._core.remove(_key(partition))
+        self._partitions.pop(_key(partition), None)
+
+    @property
+    def has_lost_leader(self) -> bool:
+        """Whether the connection is broken and was not replaced yet, which takes up to a second."""
+        return bool(self._partitions) and self._channel is not None and self._channel.is_broken
+
+    async def run(self) -> None:
+        while True:
+            self._changed.clear()
+            request = self._core.next_request(self._clock.now())
+            if request is None:
+                await self._pause()
+                continue
+            try:
+                response = await self._ask(request)
+            except (Disconnected, UnsupportedVersion) as error:
+                if not isinstance(error, Unreachable):  # logged once by the dialer, not at each attempt
+                    _log.info("Error sending fetch request to the leader: %s", error)
+                self._core.disconnected(self._clock.now())
+                continue
+            for effects in self._core.handle_response(response, self._clock.now()):
+                await self._carry_out(effects)
+
+    def close(self) -> None:
+        if self._channel is not None:
+            self._channel.close()
+
+    async def _pause(self) -> None:
+        """Wait until there may be something to fetch."""
+        due_ms = self._core.next_deadline()
+        left_s = None if due_ms is None else max(1, due_ms - self._clock.mono_ms()) / 1000
+        try:
+            async with asyncio.timeout(left_s):
+                await self._changed.wait()
+        except TimeoutError:
+            pass
+
+    async def _carry_out(self, decided: PartitionEffects) -> None:
+        partition, replica = self._partitions.get(decided.key), decided.replica
+        if partition is None or partition.replica is not replica:
+            self._core.reset_session()  # its leader epoch has changed meanwhile
+            return
+        locate = carry_out(partition, replica, decided.effects, self._clock.now())
+        while locate is not None:
+            located = await self._locate(partition, replica, locate)
+            if partition.replica is not replica or partition.log.is_deleted:
+                return
+            now = self._clock.now()
+            locate = carry_out(partition, replica, replica.step(located, now), now)
+        if partition.log.must_flush:
+            await self._flush(partition)
+
+    async def _flush(self, partition: Partition) -> None:
+        """Flush before the next fetch acknowledges the records, as `flush.messages` requires."""
+        synced: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        partition.log.sync_later(lambda error: None if synced.done() else synced.set_result(None))
+        await synced
+
+    async def _locate(self, partition: Partition, replica: FollowerReplica, locate: Locate) -> Located:
+        """Request the start or end offset of the leader's log."""
+        requested = ListOffsetsPartition(
+            partition_index=partition.name.partition,
+            current_leader_epoch=replica.epoch,
+            timestamp=locate.spec,
+        )
+        request = ListOffsetsRequest(
+            replica_id=self._broker,
+            topics=[ListOffsetsTopic(name=partition.name.topic, partitions=[requested])],
+        )
+        try:
+            response = (await self._ask(request)).topics[0].partitions[0]
+        except (Disconnected, UnsupportedVersion):
+            return Located(locate.spec, -1, ErrorCode.NETWORK_EXCEPTION)
+        return Located(locate.spec, response.offset, ErrorCode(response.error_code))
+
+    async def _ask(self, request: Message) -> Any:
+        """Send a request to the leader. Reconnect if the connection is broken. Raises Disconnected."""
+        endpoint = self._endpoint()
+        if endpoint is None:
+            raise Disconnected("it has no endpoint on the inter-broker listener")
+        channel = self._channel
+        if (
+            channel is None
+            or channel.closed
+            or (channel.host, channel.port) != (endpoint.host, endpoint.port)
+        ):
+            self.close()
+            self._channel = None
+            channel = self._channel = await self._dialer.connect(
+                endpoint.listener, endpoint.host, endpoint.port, self._client_id
+            )
+        return await channel.request(request, timeout_s=self._timeout_s)
+
+
+def _key(partition: Partition) -> Key:
+    return partition.topic_id, partition.name.partition

@@ -1,0 +1,95 @@
+"""Assigns partitions to fetchers, a few for each leader (`ReplicaFetcherManager`)."""
+
+import asyncio
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from ottla.net.dialer import Dialer
+from ottla.server.core.metadata.brokers import Endpoint
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.partitions.partitions import Partitions
+from ottla.server.runtime.peers.replica_fetcher import ReplicaFetcher
+
+
+class _Running(NamedTuple):
+    fetcher: ReplicaFetcher
+    task: "asyncio.Task[Any]"
+
+
+class ReplicaFetchers:
+    """The fetchers of one broker. Call `follow` after each change of a partition's role."""
+
+    def __init__(
+        self,
+        broker: int,
+        broker_epoch: Callable[[], int],
+        image: Callable[[], MetadataImage],
+        listener: str,
+        partitions: Partitions,
+        clock: Clock,
+        dialer: Dialer,
+        tasks: Tasks,
+    ) -> None:
+        """`listener`: `inter.broker.listener.name`."""
+        self._broker, self._broker_epoch, self._image, self._listener = broker, broker_epoch, image, listener
+        self._partitions, self._clock = partitions, clock
+        self._dialer, self._tasks = dialer, tasks
+        self._running: dict[tuple[int, int], _Running] = {}
+        self._copied: dict[Partition, tuple[int, int]] = {}
+
+    def follow(self, partition: Partition) -> None:
+        """Copy the partition from its current leader. Stop copying if it has none or is led here."""
+        replica = partition.replica
+        self.forget(partition)
+        if not isinstance(replica, FollowerReplica) or replica.leader < 0 or partition.is_offline:
+            return
+        at = self._copied[partition] = (replica.leader, self._slot(partition))
+        if at not in self._running:
+            self._running[at] = self._start(*at)
+        self._running[at].fetcher.add(partition, replica)
+
+    def forget(self, partition: Partition) -> None:
+        """Stop copying the partition."""
+        at = self._copied.pop(partition, None)
+        if at is not None:
+            self._running[at].fetcher.remove(partition)
+
+    def lost_leaders(self) -> frozenset[int]:
+        """Return the leaders that have just closed their connection, because they have probably failed."""
+        return frozenset(
+            leader for (leader, _), running in self._running.items() if running.fetcher.has_lost_leader
+        )
+
+    def close(self) -> None:
+        for running in self._running.values():
+            running.task.cancel()
+            running.fetcher.close()
+        self._running.clear()
+        self._copied.clear()
+
+    def _slot(self, partition: Partition) -> int:
+        """Return which of the `num.replica.fetchers` copies the partition."""
+        return (
+            sum(partition.topic_id) + partition.name.partition
+        ) % self._partitions.config.num_replica_fetchers
+
+    def _start(self, leader: int, slot: int) -> _Running:
+        def endpoint() -> Endpoint | None:
+            broker = self._image().brokers.get(leader)
+            return None if broker is None else broker.endpoint(self._listener)
+
+        client_id = f"broker-{self._broker}-fetcher-{slot}"
+        fetcher = ReplicaFetcher(
+            self._broker,
+            self._broker_epoch,
+            endpoint,
+            client_id,
+            self._dialer,
+            self._partitions,
+            self._clock,
+        )
+        return _Running(fetcher, self._tasks.start(fetcher.run()))

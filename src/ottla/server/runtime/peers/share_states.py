@@ -1,0 +1,172 @@
+"""Sends commands to share coordinators, on this broker or on others (`DefaultStatePersister`)."""
+
+import logging
+from collections import defaultdict
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final, NamedTuple, Protocol, TypeVar
+
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.delete_share_group_state_request import (
+    DeleteShareGroupStateRequest,
+    DeleteStateData,
+)
+from ottla.protocol.wire.messages.initialize_share_group_state_request import (
+    InitializeShareGroupStateRequest,
+    InitializeStateData,
+)
+from ottla.protocol.wire.messages.read_share_group_state_request import (
+    ReadShareGroupStateRequest,
+    ReadStateData,
+)
+from ottla.protocol.wire.messages.read_share_group_state_summary_request import (
+    ReadShareGroupStateSummaryRequest,
+    ReadStateSummaryData,
+)
+from ottla.protocol.wire.messages.write_share_group_state_request import (
+    WriteShareGroupStateRequest,
+    WriteStateData,
+)
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
+from ottla.server.core.shares.coordinator.context import SharesContext
+from ottla.server.core.shares.coordinator.delete import DeleteState
+from ottla.server.core.shares.coordinator.initialize import InitializeState
+from ottla.server.core.shares.coordinator.read import ReadState
+from ottla.server.core.shares.coordinator.summary import ReadSummary
+from ottla.server.core.shares.coordinator.write import WriteState
+from ottla.server.core.shares.partition_key import SharePartitionKey
+from ottla.server.core.state_machine.decision import Command
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.coordinators.coordinators import Coordinators
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.peers.broker_channels import BrokerChannels
+from ottla.server.runtime.peers.outbox import Outbox
+
+_log = logging.getLogger("org.apache.kafka.server.share.persister.PersisterStateManager")
+_FIRST_BACKOFF_MS: Final = 20
+_BACKOFF_MAX_MS: Final = 1_000
+_WAIT_MAX_MS: Final = 10_000
+_RETRIABLE: Final = frozenset(
+    {
+        ErrorCode.COORDINATOR_NOT_AVAILABLE,
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        ErrorCode.NOT_COORDINATOR,
+        ErrorCode.NETWORK_EXCEPTION,
+    }
+)
+_REQUESTS: Final[dict[type, tuple[Any, Any]]] = {
+    InitializeState: (InitializeShareGroupStateRequest, InitializeStateData),
+    ReadState: (ReadShareGroupStateRequest, ReadStateData),
+    WriteState: (WriteShareGroupStateRequest, WriteStateData),
+    DeleteState: (DeleteShareGroupStateRequest, DeleteStateData),
+    ReadSummary: (ReadShareGroupStateSummaryRequest, ReadStateSummaryData),
+}
+"""By command: the request that contains it, and the part of the request for one topic."""
+Result = TypeVar("Result")
+ResultType = TypeVar("ResultType", covariant=True)
+
+
+class ShareCommand(Command[SharesContext, ResultType], Protocol[ResultType]):
+    """A command for one partition. It has the same data and result as its request for other brokers."""
+
+    @property
+    def key(self) -> SharePartitionKey: ...
+    @property
+    def data(self) -> Any: ...
+
+
+class _Sent(NamedTuple):
+    """A command without a final result."""
+
+    command: ShareCommand[Any]
+    result: Deferred[Any]
+    waited_ms: int = 0
+    backoff_ms: int = _FIRST_BACKOFF_MS
+
+
+class ShareStates:
+    """Passes commands to the responsible coordinators, and repeats them while these are not available."""
+
+    def __init__(
+        self,
+        broker_id: int,
+        coordinators: Coordinators[ShareCoordinatorConfig],
+        image: Callable[[], MetadataImage],
+        channels: BrokerChannels,
+        deadlines: Deadlines,
+        tasks: Tasks,
+        create_topic: Callable[[str], None],
+    ) -> None:
+        """`coordinators` are those on this broker. `create_topic` creates their internal topic."""
+        self._broker_id, self._coordinators, self._image = broker_id, coordinators, image
+        self._channels, self._deadlines, self._create_topic = channels, deadlines, create_topic
+        self._outbox = Outbox(self._send_all, tasks)
+
+    def submit(self, command: ShareCommand[Result]) -> Deferred[Result]:
+        """Return the result, which contains the error if the command failed."""
+        sent = _Sent(command, Deferred())
+        self._send(sent)
+        return sent.result
+
+    def _send(self, sent: _Sent) -> None:
+        topic, key = self._coordinators.topic, str(sent.command.key)
+        index = self._coordinators.partition_for(key)
+        if index is None:
+            self._create_topic(topic)
+        partition = None if index is None else self._image().topics.partition(topic, index)
+        if partition is None or partition.leader < 0:
+            self._refuse(sent, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+        elif partition.leader == self._broker_id:
+            self._coordinators.submit(key, sent.command).read(partial(self._on_result, sent))
+        else:
+            self._outbox.add(partition.leader, sent)
+
+    def _refuse(self, sent: _Sent, error: ErrorCode) -> None:
+        self._on_result(sent, sent.command.refused(ApiError(error)))
+
+    def _on_result(self, sent: _Sent, result: Any) -> None:
+        if result.error_code not in _RETRIABLE or sent.waited_ms >= _WAIT_MAX_MS:
+            sent.result.settle(result)
+            return
+        backoff_ms = min(2 * sent.backoff_ms, _BACKOFF_MAX_MS)
+        again = sent._replace(waited_ms=sent.waited_ms + sent.backoff_ms, backoff_ms=backoff_ms)
+        self._deadlines.after(sent.backoff_ms, partial(self._send, again))
+
+    async def _send_all(self, broker_id: int, items: list[_Sent]) -> None:
+        """Send one request for each group and type of command."""
+        requests: defaultdict[tuple[type, str], list[_Sent]] = defaultdict(list)
+        for sent in items:
+            requests[type(sent.command), sent.command.key.group_id].append(sent)
+        for (command_class, group_id), of_request in requests.items():
+            request_class, topic_class = _REQUESTS[command_class]
+            topics: dict[bytes, Any] = {}
+            for sent in of_request:
+                topic_id = sent.command.key.topic_id
+                topic = topics.setdefault(topic_id, topic_class(topic_id=topic_id))
+                topic.partitions.append(sent.command.data)
+            request = request_class(group_id=group_id, topics=list(topics.values()))
+            results = await self._request(broker_id, request)
+            for sent in of_request:
+                result = results.get((sent.command.key.topic_id, sent.command.key.partition))
+                if result is None:
+                    self._refuse(sent, ErrorCode.NETWORK_EXCEPTION)
+                else:
+                    self._on_result(sent, result)
+
+    async def _request(self, broker_id: int, request: Any) -> dict[tuple[bytes, int], Any]:
+        """Return the results by topic id and partition. The result is empty if there is no response."""
+        timeout_s = self._coordinators.config.write_timeout_ms / 1000
+        try:
+            response = await self._channels.request(broker_id, request, timeout_s)
+        except (Disconnected, UnsupportedVersion) as error:
+            _log.warning("%s failed for broker %d: %s", type(request).__name__, broker_id, error)
+            return {}
+        return {
+            (topic.topic_id, result.partition): result
+            for topic in response.results
+            for result in topic.partitions
+        }

@@ -1,0 +1,103 @@
+"""Applies committed metadata to a broker: image after image, a few partitions per event-loop iteration.
+
+Other requests are served in between. A client that already knows a partition whose log does not exist yet
+gets NOT_LEADER_OR_FOLLOWER and retries, as with Kafka.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import Iterator
+
+from ottla.protocol.ids import BrokerId
+from ottla.server.core.metadata.delta import MetadataDelta
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.local_changes import local_changes
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.peers.directory_assignments import DirectoryAssignments
+from ottla.server.runtime.publishers.configs_publisher import ConfigsPublisher
+from ottla.server.runtime.publishers.coordinators_publisher import CoordinatorsPublisher
+from ottla.server.runtime.publishers.partitions_publisher import PartitionsPublisher
+
+_PARTITIONS_PER_ITERATION, _ITERATION_MS = 8, 5
+"""Limits for one event-loop iteration: the number of partitions, and the time.
+
+If an image changes fewer partitions, they are applied together.
+"""
+
+
+class BrokerMetadataPublisher:
+    """Applies each new image to the configuration, partitions and coordinators of this broker."""
+
+    def __init__(
+        self,
+        broker: BrokerId,
+        configs: ConfigsPublisher,
+        partitions: PartitionsPublisher,
+        coordinators: CoordinatorsPublisher,
+        assignments: DirectoryAssignments,
+        clock: Clock,
+        tasks: Tasks,
+    ) -> None:
+        self._broker, self._clock, self._tasks = broker, clock, tasks
+        self._configs, self._partitions = configs, partitions
+        self._coordinators, self._assignments = coordinators, assignments
+        self._waiting: deque[MetadataDelta] = deque()
+        self._task: asyncio.Task[None] | None = None
+        self._applied: MetadataImage | None = None
+        self._is_stopped = False
+
+    def offset(self, newest: MetadataImage) -> int:
+        """Return the offset of the last applied image, or of the newest until the logs are open."""
+        return (self._applied or newest).provenance.offset
+
+    def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
+        if self._is_stopped:
+            return
+        self._partitions.stop_leading(delta.deleted_topics())
+        self._waiting.append(delta)
+        if self._task is None:
+            steps = self._steps()
+            is_large = len(delta.touched.get("partitions", ())) > _PARTITIONS_PER_ITERATION
+            if is_large or self._run_steps(steps):
+                self._task = self._tasks.start(self._finish(steps))
+
+    async def wait(self) -> None:
+        """Wait until everything published so far is applied."""
+        if self._task is not None:
+            await self._task
+
+    async def stop(self) -> None:
+        """Apply nothing more, because the logs are about to be closed."""
+        self._is_stopped = True
+        if self._task is not None:
+            await self._tasks.end([self._task])
+
+    async def _finish(self, steps: Iterator[None]) -> None:
+        is_more = True
+        while is_more:
+            await asyncio.sleep(0)
+            is_more = self._run_steps(steps)
+        self._task = None
+
+    def _run_steps(self, steps: Iterator[None]) -> bool:
+        """Run the steps of one event-loop iteration, and return whether there may be more."""
+        until_ms = self._clock.mono_ms() + _ITERATION_MS
+        for done, _ in enumerate(steps, 1):
+            if done == _PARTITIONS_PER_ITERATION or self._clock.mono_ms() >= until_ms:
+                return True
+        return False
+
+    def _steps(self) -> Iterator[None]:
+        """Apply all waiting deltas, with one step per partition."""
+        while self._waiting:
+            yield from self._apply(self._waiting[0])
+            self._applied = self._waiting.popleft().after
+
+    def _apply(self, delta: MetadataDelta) -> Iterator[None]:
+        """Apply a delta: first configurations, then partitions, then the coordinators on them."""
+        self._configs.publish(delta.after, delta)
+        changes = local_changes(delta, self._broker)
+        yield from self._partitions.publish(changes)
+        self._coordinators.publish(delta, changes)
+        self._assignments.publish(delta.after, changes)

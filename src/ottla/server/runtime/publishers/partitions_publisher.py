@@ -1,0 +1,68 @@
+"""Applies new metadata to the partitions of this broker: deleted ones first, then led, then followed ones."""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from ottla.server.core.metadata.delta import PartitionChange
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.local_changes import LocalChanges
+from ottla.server.core.metadata.topics import Topic
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.partitions import Partitions
+from ottla.server.runtime.peers.replica_fetchers import ReplicaFetchers
+
+
+class PartitionsPublisher:
+    """Called with the changes of each new image that concern this broker."""
+
+    def __init__(
+        self,
+        partitions: Partitions,
+        fetchers: ReplicaFetchers,
+        image: Callable[[], MetadataImage],
+        clock: Clock,
+    ) -> None:
+        """`image` returns the newest image, which may be newer than the changes that are published."""
+        self._partitions, self._fetchers, self._image, self._clock = partitions, fetchers, image, clock
+
+    def stop_leading(self, deleted: Iterable[Topic]) -> None:
+        """Stop leading the partitions of deleted topics immediately: their names can be used again."""
+        now = self._clock.now()
+        for topic in deleted:
+            for partition in self._partitions.of_topic(topic.name):
+                partition.depose(now)
+
+    def publish(self, changes: LocalChanges) -> Iterator[None]:
+        """Apply `changes`, one partition in each step."""
+        for change in changes.removed:
+            self._remove(change)
+            yield
+        for change in changes.leading:
+            self._lead(change)
+            yield
+        for change in changes.following:
+            self._follow(change)
+            yield
+
+    def _remove(self, change: PartitionChange) -> None:
+        removed = self._partitions.find(change.topic.name, change.partition_id)
+        if removed is not None:
+            self._fetchers.forget(removed)
+        self._partitions.remove(change.topic, change.partition_id, self._clock.now())
+
+    def _lead(self, change: PartitionChange) -> None:
+        if change.after is None or self._is_deleted(change.topic):
+            return
+        led = self._partitions.lead(change.topic, change.partition_id, change.after, self._clock.now())
+        if led is not None:
+            self._fetchers.forget(led)
+
+    def _follow(self, change: PartitionChange) -> None:
+        if change.after is None or self._is_deleted(change.topic):
+            return
+        followed = self._partitions.follow(change.topic, change.partition_id, change.after, self._clock.now())
+        if followed is not None:
+            self._fetchers.follow(followed)
+
+    def _is_deleted(self, topic: Topic) -> bool:
+        """Return whether a newer image lacks the topic. Its partitions are then not created or led."""
+        return self._image().topics.by_id(topic.id) is None

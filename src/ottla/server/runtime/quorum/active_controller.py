@@ -1,0 +1,126 @@
+"""The active controller: drives the controller's state machine while this node leads the metadata log."""
+
+import logging
+from collections.abc import Callable, Sequence
+from typing import TypeVar
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ports import Entropy
+from ottla.protocol.wire.metadata_records import encode_metadata_record
+from ottla.server.core.controller.activation import Activate
+from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.controller.machine import ControllerMachine
+from ottla.server.core.controller.sessions import Soft
+from ottla.server.core.controller.settings import ControllerConfig
+from ottla.server.core.controller.state import ControllerState
+from ottla.server.core.metadata.loader import LoadedMetadata
+from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.core.raft.batches import data_batch
+from ottla.server.core.raft.effects import Refused
+from ottla.server.core.state_machine.decision import Command, Event
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.machine_runner import MachineRunner
+from ottla.server.runtime.quorum.driver import QuorumDriver
+
+Response = TypeVar("Response")
+_log = logging.getLogger("kafka.controller.QuorumController")
+
+
+class _EpochLog:
+    """The metadata log, written as the leader of one epoch."""
+
+    def __init__(self, driver: QuorumDriver, epoch: int, clock: Clock) -> None:
+        self._driver, self._epoch, self._clock = driver, epoch, clock
+
+    @property
+    def committed_end(self) -> int:
+        return self._driver.core.high_watermark or 0
+
+    def fits(self, records: Sequence[MetadataRecord]) -> bool:
+        """Return True: batches of the metadata log have no limit."""
+        return True
+
+    def append(self, records: Sequence[MetadataRecord]) -> int:
+        values = [encode_metadata_record(record.message, record.version) for record in records]
+        placed = self._driver.propose(self._epoch, (data_batch(values, self._clock.now().wall_ms),))
+        if isinstance(placed, Refused):
+            raise ApiError(ErrorCode.NOT_CONTROLLER)
+        return placed.end_offset
+
+
+class ActiveController:
+    """Runs commands while this node leads the metadata log, and refuses them otherwise."""
+
+    def __init__(
+        self,
+        config: ControllerConfig,
+        entropy: Entropy,
+        clock: Clock,
+        deadlines: Deadlines,
+        bootstrap: Callable[[], Sequence[MetadataRecord]],
+    ) -> None:
+        self.config, self._entropy, self._clock, self._deadlines = config, entropy, clock, deadlines
+        self._bootstrap = bootstrap
+        self._runner: MachineRunner[ControllerState, Soft, MetadataRecord] | None = None
+        self._claimed_epoch: int | None = None
+
+    @property
+    def is_active(self) -> bool:
+        return self._runner is not None
+
+    def submit(self, command: Command[ControllerContext, Response]) -> Deferred[Response]:
+        """Run `command`, or refuse it with NOT_CONTROLLER while this node does not lead."""
+        if self._runner is not None:
+            return self._runner.submit(command)
+        return settled(command.refused(ApiError(ErrorCode.NOT_CONTROLLER)))
+
+    def post(self, event: Event[ControllerContext]) -> None:
+        """Process an event. Does nothing while this node does not lead."""
+        if self._runner is not None:
+            self._runner.post(event)
+
+    def activate(self, driver: QuorumDriver, epoch: int, loaded: LoadedMetadata) -> None:
+        """Become the active controller of `epoch`. `loaded` contains the state at the end of the log."""
+        end = driver.core.log_end_offset
+        self._log_line(f"Becoming the active controller at epoch {epoch}, next write offset {end}.")
+        self._claimed_epoch = epoch
+        self._runner = MachineRunner(
+            ControllerMachine(self._entropy, self.config),
+            _EpochLog(driver, epoch, self._clock),
+            state=ControllerState.of(loaded, end),
+            soft=Soft(),
+            timers={},
+            clock=self._clock,
+            deadlines=self._deadlines,
+            log_line=self._log_line,
+        )
+        self._runner.post(Activate(self._bootstrap()))
+
+    def leader_changed(self, epoch: int, leader_id: int | None, last_stable_offset: int) -> None:
+        """Log the new leader if it is another node. Everything up to `last_stable_offset` is committed."""
+        if leader_id == self.config.node_id:
+            return
+        leader = "(none)" if leader_id is None else leader_id
+        claimed, self._claimed_epoch = self._claimed_epoch, None
+        if claimed is None:
+            self._log_line(f"In the new epoch {epoch}, the leader is {leader}.")
+        else:
+            self._log_line(
+                "Renouncing the leadership due to a metadata log event. We were the leader at epoch "
+                f"{claimed}, but in the new epoch {epoch}, the leader is {leader}. Reverting to last stable "
+                f"offset {last_stable_offset}."
+            )
+
+    def committed(self, end: int) -> None:
+        if self._runner is not None:
+            self._runner.committed(end)
+
+    def deactivate(self) -> None:
+        runner, self._runner = self._runner, None
+        if runner is not None:
+            runner.close(ErrorCode.NOT_CONTROLLER)
+
+    def _log_line(self, line: str) -> None:
+        _log.info("[QuorumController id=%d] %s", self.config.node_id, line)

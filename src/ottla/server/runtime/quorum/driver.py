@@ -1,0 +1,229 @@
+"""Applies the effects of the raft core in order, and passes events to it."""
+
+import asyncio
+from collections.abc import Callable
+from typing import Any, Protocol, assert_never
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Ticket
+from ottla.protocol.wire.message import Message
+from ottla.server.core.raft.batches import PreparedBatch
+from ottla.server.core.raft.core import RaftCore
+from ottla.server.core.raft.effects import (
+    Accepted,
+    Append,
+    BatchesRejected,
+    BecameLeader,
+    CompleteSnapshot,
+    DeleteBefore,
+    DiscardSnapshot,
+    Effect,
+    HighWatermarkAdvanced,
+    LeaderChanged,
+    LoadSnapshot,
+    LogMessage,
+    LostLeadership,
+    PersistQuorumState,
+    Refused,
+    Respond,
+    RespondFromLog,
+    RespondFromSnapshot,
+    RestartLogAt,
+    Send,
+    ShutdownCompleted,
+    SyncLog,
+    TruncateTo,
+    WriteSnapshotChunk,
+)
+from ottla.server.core.raft.events import Event, Fsynced, Proposed, RequestReceived, Ticked
+from ottla.server.core.raft.positions import EpochAndOffset
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+from ottla.server.runtime.quorum.metadata_log import MetadataLog
+
+
+class QuorumListener(Protocol):
+    """Receives changes of the committed log and the leader."""
+
+    def committed(self, end: int) -> None: ...
+
+    def load_snapshot(self, snapshot: EpochAndOffset) -> None: ...
+
+    def became_leader(self, epoch: int) -> None: ...
+
+    def lost_leadership(self, epoch: int) -> None: ...
+
+    def leader_changed(self, change: LeaderChanged) -> None: ...
+
+    def log_message(self, text: str, *, is_error: bool) -> None: ...
+
+    def batches_rejected(self, reason: str) -> None: ...
+
+
+class QuorumDriver:
+    """Steps the core. Events that effects cause wait until the current step is complete."""
+
+    def __init__(
+        self,
+        core: RaftCore,
+        log: MetadataLog,
+        send: Callable[[Send], None],
+        clock: Clock,
+        deadlines: Deadlines,
+        on_failure: Callable[[Exception], None],
+    ) -> None:
+        self.core, self.log = core, log
+        self._send, self._clock, self._deadlines = send, clock, deadlines
+        self._on_failure = on_failure
+        self.listener: QuorumListener | None = None
+        self._events: list[Event] = []
+        self._stepping = False
+        self._last_ticket = 0
+        self._answers: dict[Ticket, Deferred[Message]] = {}
+        self._accepted: dict[Ticket, Accepted | Refused] = {}
+        self._deadline: Deadline | None = None
+        self._leaving: Deferred[bool] = Deferred()
+
+    def step(self, event: Event) -> None:
+        """Pass an event to the core and apply the effects."""
+        self._events.append(event)
+        if not self._stepping:
+            self._run()
+
+    def continue_soon(self, action: Callable[[], None]) -> None:
+        """Run `action` in the next event-loop iteration, as a part of a step."""
+        asyncio.get_running_loop().call_soon(self._continue, action)
+
+    def _continue(self, action: Callable[[], None]) -> None:
+        if not self._stepping:  # True only after `drop`, because a step ends in its iteration
+            self._run(action)
+
+    def _run(self, action: Callable[[], None] | None = None) -> None:
+        self._stepping = True
+        try:
+            if action is not None:
+                action()
+            while self._events:
+                for effect in self.core.step(self._events.pop(0), self._clock.now()):
+                    self._carry_out(effect)
+        except Exception as error:  # noqa: BLE001  an effect may be applied in part
+            # The node must stop, because later effects could rely on this one.
+            self._on_failure(error)
+            return
+        self._stepping = False
+        self._set_deadline()
+
+    def handle_request(self, request: Message, version: int, listener: str) -> Deferred[Any]:
+        """Handle a request of a peer or client."""
+        ticket = self._ticket()
+        deferred: Deferred[Message] = Deferred()
+        self._answers[ticket] = deferred
+        self.step(RequestReceived(ticket, listener.upper(), version, request))
+        return deferred
+
+    def propose(self, epoch: int, batches: tuple[PreparedBatch, ...]) -> Accepted | Refused:
+        """Append as the leader of `epoch`. Return the offsets of the records, which are not committed yet.
+
+        Must not be called during a step.
+        """
+        assert not self._stepping, "the core has one step at a time"
+        ticket = self._ticket()
+        self.step(Proposed(ticket, epoch, batches))
+        return self._accepted.pop(ticket, Refused(ticket, ErrorCode.NOT_CONTROLLER))
+
+    def when_left(self) -> Deferred[bool]:
+        """Return a result that is set when the core has left the quorum after ShutdownRequested."""
+        return self._leaving
+
+    def drop(self) -> None:
+        """Stop without cleaning up."""
+        self.close()
+        self._stepping = True
+
+    def close(self) -> None:
+        if self._deadline is not None:
+            self._deadline.cancel()
+
+    def _ticket(self) -> Ticket:
+        self._last_ticket += 1
+        return Ticket(self._last_ticket)
+
+    def _set_deadline(self) -> None:
+        if self._deadline is not None:
+            self._deadline.cancel()
+            self._deadline = None
+        at_ms = self.core.next_deadline()
+        if at_ms is not None:
+            self._deadline = self._deadlines.at(at_ms, lambda: self.step(Ticked()))
+
+    def _carry_out(self, effect: Effect) -> None:  # noqa: C901  one case for each effect
+        log, listener = self.log, self.listener
+        assert listener is not None, "the listener is set before the first step"
+        match effect:
+            case PersistQuorumState(content):
+                log.write_quorum_state(content)
+            case Append(epoch, _, _, data):
+                log.append(data, epoch)
+            case SyncLog():
+                log.sync_later(self._synced)
+            case TruncateTo(offset):
+                log.truncate_to(offset)
+            case Accepted() | Refused():
+                self._accepted[effect.ticket] = effect
+            case HighWatermarkAdvanced(offset):
+                listener.committed(offset)
+            case LoadSnapshot(snapshot):
+                listener.load_snapshot(snapshot)
+            case LeaderChanged():
+                listener.leader_changed(effect)
+            case BecameLeader(epoch):
+                listener.became_leader(epoch)
+            case LostLeadership(epoch):
+                listener.lost_leadership(epoch)
+            case Send():
+                self._send(effect)
+            case Respond(ticket, response):
+                self._answers.pop(ticket).settle(response)
+            case RespondFromLog():
+                self._respond_from_log(effect)
+            case RespondFromSnapshot():
+                self._respond_from_snapshot(effect)
+            case WriteSnapshotChunk(snapshot, position, data):
+                log.snapshots.write_chunk(snapshot, position, data)
+            case CompleteSnapshot(snapshot):
+                log.snapshots.complete(snapshot)
+            case DiscardSnapshot(snapshot):
+                log.snapshots.discard(snapshot)
+            case RestartLogAt(snapshot, older):
+                log.restart_at(snapshot, older)
+            case DeleteBefore(snapshot, older):
+                log.delete_before(snapshot, older)
+            case LogMessage(text, is_error):
+                listener.log_message(text, is_error=is_error)
+            case BatchesRejected(reason):
+                listener.batches_rejected(reason)
+            case ShutdownCompleted(in_order):
+                self._leaving.settle(in_order)
+            case _:
+                assert_never(effect)
+
+    def _synced(self, error: OSError | None) -> None:
+        if error is not None:
+            self._on_failure(error)
+        else:
+            self.step(Fsynced())
+
+    def _respond_from_log(self, effect: RespondFromLog) -> None:
+        response: Any = effect.response
+        response.responses[0].partitions[0].records = self.log.read(
+            effect.offset, effect.end_offset, effect.max_bytes
+        )
+        self._answers.pop(effect.ticket).settle(response)
+
+    def _respond_from_snapshot(self, effect: RespondFromSnapshot) -> None:
+        response: Any = effect.response
+        response.topics[0].partitions[0].unaligned_records = self.log.snapshots.read_chunk(
+            effect.snapshot, effect.position, effect.max_bytes
+        )
+        self._answers.pop(effect.ticket).settle(response)

@@ -1,0 +1,164 @@
+"""Applies the committed metadata log of this node: builds images and passes them to the publishers.
+
+It also activates and deactivates the controller of this node when the leader of the quorum changes.
+"""
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Callable, Iterator
+from itertools import islice
+from typing import Final
+
+from ottla.server.core.metadata.delta import MetadataDelta
+from ottla.server.core.metadata.image import MetadataImage, Provenance
+from ottla.server.core.metadata.loader import MetadataLoader
+from ottla.server.core.raft.batches import BatchView, read_metadata_records
+from ottla.server.core.raft.effects import LeaderChanged
+from ottla.server.core.raft.positions import BOOTSTRAP_SNAPSHOT, EpochAndOffset
+from ottla.server.core.raft.snapshots import SnapshotReader
+from ottla.server.runtime.quorum.active_controller import ActiveController
+from ottla.server.runtime.quorum.driver import QuorumDriver
+
+_log = logging.getLogger("kafka.raft.KafkaRaftClient")
+Publish = Callable[[MetadataImage, MetadataDelta], None]
+_RECORDS_PER_ITERATION = 128
+"""A batch may create thousands of partitions. The node serves other requests while it loads them."""
+_LOADED: Final = object()
+
+
+class NodeMetadata:
+    """Loads the committed metadata and publishes its images."""
+
+    def __init__(self, driver: QuorumDriver, on_applied: Callable[[int], None]) -> None:
+        """`on_applied` is called with the size in bytes of the committed batches that were applied."""
+        self._driver, self._on_applied = driver, on_applied
+        self.controller: ActiveController | None = None
+        """The controller of this node, if it has one. Set before the first step."""
+        self._loader = MetadataLoader()
+        self._next = 0
+        self._committed_end = 0
+        self._loading: Iterator[None] | None = None
+        """The remaining steps until all committed batches are loaded."""
+        self._prefix = f"[RaftManager id={driver.core.replica.node_id}] "
+        self._last_message = ""
+        self._publishers: list[Publish] = []
+        self.leader: LeaderChanged | None = None
+        self.caught_up = asyncio.Event()
+        """Set when all metadata that was committed at the start is published."""
+
+    @property
+    def image(self) -> MetadataImage:
+        """The image that was published last."""
+        return self._loader.image
+
+    @property
+    def kraft_version(self) -> int:
+        """The current level of `kraft.version`, which the raft core keeps."""
+        return self._driver.core.replica.voters.kraft_version
+
+    def leader_address(self, listener: str) -> tuple[str, int] | None:
+        """Address of the active controller, or None if unknown."""
+        if self.leader is None or self.leader.leader_id is None:
+            return None
+        endpoint = self.leader.endpoints.get(listener.upper())
+        return (endpoint.host or "localhost", endpoint.port) if endpoint is not None else None
+
+    def subscribe(self, publish: Publish) -> None:
+        """Call `publish` with each new image. Subscribers are called in order."""
+        self._publishers.append(publish)
+
+    # --- called by the driver -------------------------------------------------------------------
+
+    def committed(self, end: int) -> None:
+        self._committed_end = end
+        if self._loading is None:
+            self._loading = self._load_committed()
+            self._continue()
+
+    def _continue(self) -> None:
+        """Load until the next pause. Does nothing if everything was loaded meanwhile."""
+        if self._loading is not None and next(self._loading, _LOADED) is _LOADED:
+            self._loading = None
+        elif self._loading is not None:
+            self._driver.continue_soon(self._continue)
+
+    def _finish_loading(self) -> None:
+        """Load all committed batches without a pause."""
+        if self._loading is not None:
+            deque(self._loading, maxlen=0)
+            self._loading = None
+
+    def _load_committed(self) -> Iterator[None]:
+        """Load and publish committed batches, including those that are committed meanwhile."""
+        end = -1
+        while end < self._committed_end:
+            end, applied = self._committed_end, 0
+            for batch in self._driver.log.batches(self._next, end):
+                yield from self._load(batch)
+                self._next = batch.end_offset
+                applied += len(batch.data)
+            delta = self._loader.publish()
+            if delta is not None:
+                self._publish(delta)
+            self.caught_up.set()
+            self._on_applied(applied)
+            if self.controller is not None:
+                self.controller.committed(end)
+
+    def load_snapshot(self, snapshot: EpochAndOffset) -> None:
+        self._loading = None  # the snapshot replaces the log
+        self._next = snapshot.offset
+        if snapshot == BOOTSTRAP_SNAPSHOT:
+            return
+        reader = SnapshotReader()
+        content = self._driver.log.snapshots.read_all(snapshot)
+        messages = [message for batch in reader.feed(content) for message in batch]
+        reader.finish()
+        timestamp = reader.last_contained_log_timestamp_ms or -1
+        provenance = Provenance(snapshot.offset - 1, snapshot.epoch, timestamp)
+        delta = self._loader.load_snapshot(messages, provenance)
+        self._publish(delta)
+
+    def became_leader(self, epoch: int) -> None:
+        assert self.controller is not None, "only a controller leads"
+        self._finish_loading()
+        self.controller.activate(self._driver, epoch, self._loader.loaded)
+
+    def lost_leadership(self, epoch: int) -> None:
+        if self.controller is not None:
+            self.controller.deactivate()
+
+    def leader_changed(self, change: LeaderChanged) -> None:
+        self.leader = change
+        if self.controller is not None:
+            self.controller.leader_changed(change.epoch, change.leader_id, self._next - 1)
+
+    def log_message(self, text: str, *, is_error: bool) -> None:
+        if text != self._last_message:  # a refused replica retries every few milliseconds
+            self._last_message = text
+            _log.log(logging.ERROR if is_error else logging.INFO, "%s%s", self._prefix, text)
+
+    def batches_rejected(self, reason: str) -> None:
+        _log.warning(
+            "%sThe leader of the quorum sent batches that can't be appended: %s", self._prefix, reason
+        )
+
+    def _load(self, batch: BatchView) -> Iterator[None]:
+        """Load a batch, with a pause after each `_RECORDS_PER_ITERATION` records."""
+        header = batch.header
+        epoch, timestamp_ms = header.leader_epoch, header.max_timestamp
+        if batch.is_control:
+            self._loader.load_batch((), header.last_offset, epoch, timestamp_ms)
+            return
+        records = read_metadata_records(batch)
+        offset = header.base_offset
+        while some := list(islice(records, _RECORDS_PER_ITERATION)):
+            self._loader.load_batch(some, offset, epoch, timestamp_ms)
+            offset += len(some)
+            if offset <= header.last_offset:
+                yield
+
+    def _publish(self, delta: MetadataDelta) -> None:
+        for publish in self._publishers:
+            publish(self._loader.image, delta)

@@ -1,0 +1,69 @@
+"""Batches of the log for a share group, and those that a member has acquired."""
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple, Self
+
+from ottla.server.core.log.read_plan import Slice
+from ottla.server.core.shares.record_state import StateBatch
+from ottla.server.core.shares.share_partition import LogBatch
+
+
+class FoundRecords(NamedTuple):
+    """Consecutive batches in a file."""
+
+    slice: Slice
+    batches: list[LogBatch]
+    positions: list[int]
+    """The position of each batch in the file, and the end of the last one."""
+    aborted: list[LogBatch]
+    """Batches of aborted transactions, if the group must not get them."""
+    acquired: list[StateBatch]
+    """The records that a member has acquired."""
+
+    @property
+    def size(self) -> int:
+        """Size of all batches in bytes."""
+        return self.positions[-1] - self.positions[0]
+
+    @classmethod
+    def read(cls, found: Slice, end_offset: int, transactions: Iterable[tuple[int, int]]) -> Self | None:
+        """Read the headers of the batches in `found` up to `end_offset`. Return None if there are none.
+
+        `transactions` has producer id and first offset of aborted transactions. Raises one of `UNREADABLE`.
+        """
+        end = found.position + found.length
+        batches: list[LogBatch] = []
+        positions, aborted = [found.position], []
+        open_transactions = sorted(transactions, key=lambda transaction: transaction[1])
+        aborting: set[int] = set()
+        """Producers whose transaction will be aborted by a later marker."""
+        for position, header in found.segment.batches_from(found.position, end):
+            batch = LogBatch(header.base_offset, header.last_offset)
+            batches.append(batch)
+            positions.append(position + header.size)
+            while open_transactions and open_transactions[0][1] <= batch.last:
+                aborting.add(open_transactions.pop(0)[0])
+            if header.is_control:
+                aborting.discard(header.producer_id)
+            elif header.is_transactional and header.producer_id in aborting:
+                aborted.append(batch)
+            if batch.last >= end_offset:
+                break
+        return cls(found, batches, positions, aborted, []) if batches else None
+
+    def only(self, acquired: Sequence[StateBatch]) -> Self:
+        """Return the batches that contain the `acquired` records."""
+        if not acquired:
+            return self._replace(batches=[], positions=self.positions[:1])
+        first, last = acquired[0].first, acquired[-1].last
+        low = next(at for at, batch in enumerate(self.batches) if batch.last >= first)
+        high = next((at for at, batch in enumerate(self.batches) if batch.first > last), len(self.batches))
+        return self._replace(
+            batches=self.batches[low:high],
+            positions=self.positions[low : high + 1],
+            acquired=list(acquired),
+        )
+
+    def data(self) -> bytes:
+        """Read the batches. Raises OSError."""
+        return self.slice.file.read(self.positions[0], self.size) if self.size else b""

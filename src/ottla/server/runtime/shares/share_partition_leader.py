@@ -1,0 +1,307 @@
+"""Delivers one partition to one share group while this broker leads the partition.
+
+The share coordinator stores the results. After each change of the leader epoch, they are loaded again.
+"""
+
+import logging
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final, NamedTuple
+
+from ottla.protocol.durations import duration_ms
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import Offset
+from ottla.protocol.wire.messages import (
+    read_share_group_state_request,
+    read_share_group_state_response,
+    write_share_group_state_request,
+    write_share_group_state_response,
+)
+from ottla.protocol.wire.messages.write_share_group_state_request import StateBatch
+from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.shares.config import ShareGroupSettings
+from ottla.server.core.shares.coordinator.read import ReadState
+from ottla.server.core.shares.coordinator.state import UNKNOWN, decode_batches, encode_batches
+from ottla.server.core.shares.coordinator.write import WriteState
+from ottla.server.core.shares.partition_key import SharePartitionKey
+from ottla.server.core.shares.runs import NO_WRITE
+from ottla.server.core.shares.share_partition import Acknowledgement, SharePartition, StateWrite
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
+from ottla.server.runtime.peers.share_states import ShareStates
+from ottla.server.runtime.shares.copied_records import read_records
+from ottla.server.runtime.shares.found_records import FoundRecords
+
+_log = logging.getLogger("kafka.server.share.SharePartition")
+_FENCED: Final = frozenset({ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.FENCED_STATE_EPOCH})
+_GONE: Final = _FENCED | {ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
+_UNAVAILABLE: Final = frozenset(
+    {
+        ErrorCode.COORDINATOR_NOT_AVAILABLE,
+        ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+        ErrorCode.NOT_COORDINATOR,
+        ErrorCode.NETWORK_EXCEPTION,
+    }
+)
+
+
+class Failure(NamedTuple):
+    """The error of a partition, for the client."""
+
+    error: ErrorCode
+    message: str | None = None
+
+
+class SharePartitionLeader:
+    """Connects the delivery state with the log, the share coordinator, and the requests that wait."""
+
+    def __init__(
+        self,
+        key: SharePartitionKey,
+        partition: Partition,
+        settings: Callable[[], ShareGroupSettings],
+        states: ShareStates,
+        queues: DeadLetterQueues,
+        clock: Clock,
+        deadlines: Deadlines,
+        on_close: Callable[["SharePartitionLeader"], None],
+    ) -> None:
+        """Load the state. `on_close` is called when this object must not be used any more."""
+        assert partition.leader is not None, "only the leader delivers records"
+        self.key, self.partition, self._leader_epoch = key, partition, partition.leader.epoch
+        self._settings, self._states, self._queues, self._on_close = settings, states, queues, on_close
+        self._clock, self._deadlines = clock, deadlines
+        self.failure: Failure | None = None
+        """Why this object is closed, or None while it is in use."""
+        self._state: SharePartition | None = None
+        """None until it is loaded."""
+        self._state_epoch = UNKNOWN
+        self._open_writes = 0
+        self._watchers: dict[object, Callable[[], None]] = {}
+        self._deadline: Deadline | None = None
+        partition.watch(self, self._on_partition_change)
+        data = read_share_group_state_request.PartitionData(
+            partition=key.partition, leader_epoch=self._leader_epoch
+        )
+        states.submit(ReadState(key, data)).read(self._on_state)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no change waits to be stored or copied to a dead-letter queue."""
+        return self._state is not None and not self._open_writes
+
+    def watch(self, key: object, watcher: Callable[[], None]) -> None:
+        """Call `watcher` when there may be more records to deliver, until `unwatch`."""
+        self._watchers[key] = watcher
+
+    def unwatch(self, key: object) -> None:
+        self._watchers.pop(key, None)
+
+    def close(self, error: ErrorCode, message: str | None = None) -> None:
+        """Stop deliveries. The next request loads the state again."""
+        if self.failure is None:
+            self.failure = Failure(error, message)
+            self.partition.unwatch(self)
+            if self._deadline is not None:
+                self._deadline.cancel()
+            self._on_close(self)
+            self._wake()
+
+    # Delivering
+
+    def find(self, max_bytes: int, max_records: int) -> FoundRecords | None:
+        """Return records that a member can acquire, or None if there are none now."""
+        state, settings = self._state, self._settings()
+        if state is None or self.failure is not None:
+            return None
+        state.settings, log = settings.delivery, self.partition.log
+        if state.start_offset < log.log_start_offset:
+            state.advance_to(log.log_start_offset)
+        if not state.can_acquire:
+            return None
+        partition, offset = self.partition, Offset(state.next_fetch_offset)
+        end = partition.last_stable_offset if settings.read_committed else partition.high_watermark
+        if offset >= end:
+            return None
+        try:
+            found = log.read(offset, max_bytes, end_offset=end, min_one_message=True)
+            return FoundRecords.read(
+                found,
+                max(offset, state.end_offset) + max_records,
+                log.aborted_transactions(offset, found.next_offset) if settings.read_committed else (),
+            )
+        except OSError as error:
+            self.partition.disk_failed("reading records of", error)
+            self.close(ErrorCode.KAFKA_STORAGE_ERROR)
+        except UNREADABLE as damage:
+            _log.error("Error processing share fetch on partition %s: %s", self.partition.name, damage)
+            self.close(ErrorCode.CORRUPT_MESSAGE)
+        return None
+
+    def acquire(
+        self, member_id: str, found: FoundRecords, max_records: int, batch_size: int, *, is_strict: bool
+    ) -> FoundRecords:
+        """Give records to a member. Returns those that it has acquired."""
+        assert self._state is not None, "records are found after loading"
+        acquired = self._state.acquire(
+            member_id,
+            found.batches,
+            self._clock.mono_ms(),
+            max_records=max_records,
+            batch_size=batch_size,
+            is_strict=is_strict,
+            aborted=found.aborted,
+        )
+        self._schedule_expiry()
+        return found.only(acquired)
+
+    def acknowledge(
+        self, member_id: str, acknowledgements: Sequence[Acknowledgement]
+    ) -> Deferred[Failure | None]:
+        """Accept the reports of a member. The result is available when they are stored."""
+        if self._state is None:
+            return settled(Failure(ErrorCode.INVALID_RECORD_STATE))
+        self._state.settings = self._settings().delivery
+        try:
+            write = self._state.acknowledge(member_id, acknowledgements, self._clock.mono_ms())
+        except ApiError as error:
+            return settled(Failure(error.code, str(error)))
+        return self._store(write)
+
+    def release(self, member_id: str) -> Deferred[Failure | None]:
+        """Make the records of a member available to others, because it has left."""
+        return self._store(None if self._state is None else self._state.release(member_id))
+
+    # The share coordinator
+
+    def _on_state(self, result: read_share_group_state_response.PartitionResult) -> None:
+        if self.failure is not None:
+            return
+        error = ErrorCode(result.error_code)
+        if error:
+            _log.error("Failed to load share partition %s: %s", self.key, result.error_message)
+            self.close(*_failure(error, result.error_message))
+            return
+        self._state_epoch = result.state_epoch
+        start_offset = result.start_offset if result.start_offset != UNKNOWN else self._first_offset()
+        self._state = SharePartition(
+            start_offset, decode_batches(result.state_batches), self._settings().delivery
+        )
+        self._copy_dead_letters()
+        self._wake()
+
+    def _first_offset(self) -> int:
+        """Return the offset at which a new group starts (`share.auto.offset.reset`)."""
+        log, policy = self.partition.log, self._settings().auto_offset_reset
+        if policy == "earliest":
+            return log.log_start_offset
+        if policy != "latest":
+            timestamp = self._clock.now().wall_ms - duration_ms(policy.removeprefix("by_duration:"))
+            found = log.offset_for_timestamp(timestamp)
+            if found is not None:
+                return found.offset
+        return self.partition.high_watermark
+
+    def _store(self, write: StateWrite | None) -> Deferred[Failure | None]:
+        """Store a change. The result is available immediately if there is none."""
+        self._schedule_expiry()
+        if write is None:
+            return settled(None)
+        stored: Deferred[Failure | None] = Deferred()
+
+        def on_result(result: write_share_group_state_response.PartitionResult) -> None:
+            self._open_writes -= 1
+            stored.settle(self._on_stored(write, ErrorCode(result.error_code), result.error_message))
+
+        self._open_writes += 1
+        data = write_share_group_state_request.PartitionData(
+            partition=self.key.partition,
+            state_epoch=self._state_epoch,
+            leader_epoch=self._leader_epoch,
+            start_offset=write.start_offset,
+            delivery_complete_count=write.delivery_complete_count,
+            state_batches=encode_batches(StateBatch, write.batches),
+        )
+        self._states.submit(WriteState(self.key, data)).read(on_result)
+        return stored
+
+    def _on_stored(self, write: StateWrite, error: ErrorCode, message: str | None) -> Failure | None:
+        if self._state is not None and write.id != NO_WRITE:
+            self._state.finish_write(write.id, is_stored=not error)
+        failure = _failure(error, message) if error else None
+        if failure is not None:
+            _log.error("Failed to write the share group state for share partition: %s: %s", self.key, message)
+            if error in _GONE:
+                self.close(*failure)
+        if self.failure is None:
+            self._copy_dead_letters()
+            self._schedule_expiry()
+            self._wake()
+        return failure
+
+    # The dead-letter queue
+
+    def _copy_dead_letters(self) -> None:
+        """Copy records that were not processed, if the group has a dead-letter queue."""
+        assert self._state is not None, "the state is loaded"
+        settings, partition = self._settings(), self.partition
+        for letters in self._state.start_copies():
+            originals = (
+                read_records(partition.log, letters.first, letters.last, partition.high_watermark)
+                if settings.copies_dead_letters
+                else {}
+            )
+            self._open_writes += 1
+            self._queues.write(
+                self.key.group_id, settings.dead_letter_topic, letters, partition.name, originals
+            ).read(partial(self._on_copied, letters.id))
+
+    def _on_copied(self, copy_id: int, failure: str | None) -> None:
+        self._open_writes -= 1
+        if failure is not None:
+            _log.error("Failed to write to DLQ, proceeding to ARCHIVED regardless. %s", failure)
+        if self._state is not None and self.failure is None:
+            self._store(self._state.finish_copy(copy_id))
+            self._wake()
+
+    # Changes
+
+    def _on_partition_change(self) -> None:
+        """Deliver new records, or stop if this broker no longer leads the partition in the same epoch."""
+        leader = self.partition.leader
+        if leader is None or leader.epoch != self._leader_epoch:
+            self.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        else:
+            self._wake()
+
+    def _wake(self) -> None:
+        for watcher in list(self._watchers.values()):
+            watcher()
+
+    def _schedule_expiry(self) -> None:
+        """Set the timer for the first acquisition lock that expires."""
+        at_ms = None if self._state is None or self.failure is not None else self._state.next_deadline()
+        if self._deadline is not None:
+            if self._deadline.at_ms == at_ms:
+                return
+            self._deadline.cancel()
+        self._deadline = None if at_ms is None else self._deadlines.at(at_ms, self._expire)
+
+    def _expire(self) -> None:
+        self._deadline = None
+        assert self._state is not None, "only a loaded state has locks"
+        self._store(self._state.expire_locks(self._clock.mono_ms()))
+        self._copy_dead_letters()
+        self._wake()
+
+
+def _failure(error: ErrorCode, message: str | None) -> Failure:
+    """Return the error for clients after an error of the share coordinator."""
+    if error in _UNAVAILABLE:
+        return Failure(ErrorCode.COORDINATOR_NOT_AVAILABLE, message)
+    if error in _FENCED:
+        return Failure(ErrorCode.NOT_LEADER_OR_FOLLOWER, message)
+    return Failure(error if error in _GONE else ErrorCode.UNKNOWN_SERVER_ERROR, message)

@@ -1,0 +1,94 @@
+"""The partitions that this broker delivers to share groups (`SharePartitionManager`)."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.server.core.metadata.features import SHARE_VERSION
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.shares.config import ShareGroupSettings, SharesConfig
+from ottla.server.core.shares.partition_key import SharePartitionKey
+from ottla.server.core.shares.sessions import ShareSession, ShareSessions
+from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.partitions.partitions import Partitions
+from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
+from ottla.server.runtime.peers.share_states import ShareStates
+from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
+
+_WITH_DEAD_LETTERS: Final = 2
+"""The level of `share.version` that enables dead-letter queues."""
+
+
+class SharePartitions:
+    """Loads the state of a share group when a member reads a partition, and drops it after the last one."""
+
+    def __init__(
+        self,
+        config: SharesConfig,
+        partitions: Partitions,
+        states: ShareStates,
+        queues: DeadLetterQueues,
+        image: Callable[[], MetadataImage],
+        clock: Clock,
+        deadlines: Deadlines,
+    ) -> None:
+        self.sessions = ShareSessions(config.max_share_sessions)
+        self._config, self._partitions, self._states, self._queues = config, partitions, states, queues
+        self._image, self._clock, self._deadlines = image, clock, deadlines
+        self._leaders: dict[SharePartitionKey, SharePartitionLeader] = {}
+
+    def settings(self, group_id: str) -> ShareGroupSettings:
+        """Return the current settings of a group."""
+        image = self._image()
+        overrides = image.configs.get(ConfigResource(ConfigResourceType.GROUP, group_id))
+        return ShareGroupSettings.of(
+            self._config,
+            dict(overrides.sorted_items()),
+            supports_dead_letters=(image.features.get(SHARE_VERSION) or 0) >= _WITH_DEAD_LETTERS,
+        )
+
+    def open(self, key: SharePartitionKey) -> SharePartitionLeader | ErrorCode:
+        """Return the leader of the partition, or the error if this broker does not lead it."""
+        leader = self._leaders.get(key)
+        if leader is None:
+            partition, error = self._partitions.find_leader("", key.topic_id, key.partition)
+            if partition is None:
+                return error
+            leader = self._leaders[key] = SharePartitionLeader(
+                key,
+                partition,
+                partial(self.settings, key.group_id),
+                self._states,
+                self._queues,
+                self._clock,
+                self._deadlines,
+                self._remove,
+            )
+        return leader
+
+    def find(self, key: SharePartitionKey) -> SharePartitionLeader | None:
+        """Return the leader of the partition if a member of the group has read it."""
+        return self._leaders.get(key)
+
+    def leave(self, session: ShareSession) -> Deferred[None]:
+        """Close the session of a member, and release its records. Does nothing if it was closed before."""
+        if not self.sessions.close(session):
+            return settled(None)
+        leaders = [self._leaders[key] for key in session.partitions if key in self._leaders]
+        released = all_of([leader.release(session.member_id) for leader in leaders])
+        return released.then(partial(self._drop_unused, session.group_id))
+
+    def _drop_unused(self, group_id: str, failures: list[Failure | None]) -> None:
+        """Forget the state of a group that has no member on this broker. The share coordinator has it."""
+        del failures
+        if not self.sessions.has_members(group_id):
+            for key, leader in list(self._leaders.items()):
+                if key.group_id == group_id and leader.is_idle:
+                    leader.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+
+    def _remove(self, leader: SharePartitionLeader) -> None:
+        self._leaders.pop(leader.key, None)

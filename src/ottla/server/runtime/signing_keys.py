@@ -1,0 +1,65 @@
+"""The public keys with which an identity provider signs its access tokens (RFC 7517)."""
+
+import asyncio
+import logging
+from typing import Any, Final
+
+import jwt
+
+from ottla.net.web import fetch
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.tasks import Tasks
+
+_log = logging.getLogger("org.apache.kafka.common.security.oauthbearer.internals.secured.RefreshingHttpsJwks")
+_RETRY_S: Final = 10.0
+_MISSING_PAUSE_MS: Final = 60_000
+"""Unknown keys cause at most one request to the provider in this time. Anyone can invent key ids."""
+
+
+class SigningKeys:
+    """Keys by id. They are fetched again after an interval, and when a token has an unknown one."""
+
+    def __init__(self, url: str, refresh_ms: int, clock: Clock, tasks: Tasks) -> None:
+        self._url, self._refresh_s, self._clock, self._tasks = url, refresh_ms / 1000, clock, tasks
+        self._keys: dict[str | None, Any] = {}
+        self._is_missing = asyncio.Event()
+        self._next_search_ms = 0
+
+    async def start(self) -> None:
+        """Fetch the keys, and then keep them up to date. Raises OSError, ValueError."""
+        self._keys = await asyncio.to_thread(_fetch, self._url)
+        self._tasks.start(self._refresh())
+
+    def find(self, key_id: str | None) -> Any:
+        """Return a key, or None. A token without an id fits if the provider has only one key."""
+        if key_id is None and len(self._keys) == 1:
+            return next(iter(self._keys.values()))
+        key = self._keys.get(key_id)
+        if key is None and self._clock.mono_ms() >= self._next_search_ms:
+            self._next_search_ms = self._clock.mono_ms() + _MISSING_PAUSE_MS
+            self._is_missing.set()
+        return key
+
+    async def _refresh(self) -> None:
+        wait_s = self._refresh_s
+        while True:
+            try:
+                async with asyncio.timeout(wait_s):
+                    await self._is_missing.wait()
+            except TimeoutError:
+                pass  # the interval has passed
+            self._is_missing.clear()
+            try:
+                self._keys, wait_s = await asyncio.to_thread(_fetch, self._url), self._refresh_s
+            except (OSError, ValueError) as error:
+                _log.warning("OAuth JWKS refresh of %s encountered an error: %s", self._url, error)
+                wait_s = min(_RETRY_S, self._refresh_s)
+
+
+def _fetch(url: str) -> dict[str | None, Any]:
+    """Return the keys at a URL. Raises OSError, ValueError."""
+    try:
+        found = jwt.PyJWKSet.from_json(fetch(url).decode())
+    except jwt.PyJWTError as error:
+        raise ValueError(f"{url} has no usable keys: {error}") from None
+    return {each.key_id: each.key for each in found.keys}

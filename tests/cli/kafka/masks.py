@@ -1,0 +1,107 @@
+"""Mask values that differ between runs, such as times, ids and ports, before outputs are compared.
+
+Frames of Java stack traces, and causes inside Java's libraries, are removed.
+"""
+
+import re
+
+from tests.support.paths import ROOT
+
+_TOOLS = ROOT / "src/ottla/cli/kafka"
+_STACK_FRAMES = re.compile(
+    r"^\t+(at |\.\.\. ).*\n|^Caused by: (joptsimple\.internal|java\.lang\.NumberFormat).*\n", re.MULTILINE
+)
+_RANDOM_GROUP_ID = re.compile(r"perf-consumer-\d+(\) *)?")
+_SETS = re.compile(
+    r"\[[a-z-]+\](, \[[a-z-]+\])+|(?<=states are: )[\w, ]+|(?<=types are: )[\w, ]+|"
+    r"(?<=supports operations \[)[\w, ]+"
+)
+_OFFSETS = re.compile(r'(?<="offsets":\[)[\d,]+')
+_LISTED_OPERATIONS = re.compile(r"(?:^ {40,}\t\w+ +\n)+", re.MULTILINE)
+_ACL_ENTRIES = re.compile(r"\(principal=.*\)(?:\n\t\(principal=.*\))+")
+_ACL_RESOURCES = re.compile(r"(?:^\w+ ACLs for resource .*\n(?: ?\t.*\n)+\n)+", re.MULTILINE)
+_BLOCKS = re.compile(r"(?:.+\n)+\n")
+_ALWAYS = (
+    (re.compile(r"^\[20\d\d-[^\]]*\]", re.MULTILINE), "[TIME]"),
+    (re.compile(r"^\w{3} \d+, .* org\.jline\..*\nWARNING: .*\n", re.MULTILINE), ""),
+    (re.compile(r"(?<=tokenId : )[\w-]{22}|^[\w-]{22}(?= [\w+/]{86}==)", re.MULTILINE), "TOKEN-ID"),
+    (re.compile(r"[\w+/]{86}=="), "HMAC"),
+    (re.compile(r"\b20\d\d-\d\d-\d\dT\d\d:\d\d\b(?!:)"), "DATE"),
+    # Ottla's tools never print passwords.
+    (re.compile(r"(?<=hmac :)\S+"), "[hidden]"),
+    (re.compile(r"(?<=password=)secret\b"), "[hidden]"),
+    # The commit that Kafka's jars were built from.
+    (re.compile(r"\b1156b2752aaa28ea\b"), "unknown"),
+)
+_MASKS = (
+    (re.compile(r"\b20\d\d-\d\d-\d\d \d\d:\d\d:\d\d[,:]\d{3}"), "TIME"),
+    (re.compile(r"\b\d+ ms ago *"), "N ms ago"),
+    # Speeds and latencies.
+    (re.compile(r"\b\d+(\.\d+)?(?= (records/sec|MB/sec|ms)\b)"), "N"),
+    (re.compile(r"(?<=th = )\d+|(?<=^0\t)[\d.]+", re.MULTILINE), "N"),
+    (re.compile(r"^(\S+), (\S+), ([\d.]+), [\d.]+, (\d+), [\d.]+, .*", re.MULTILINE), r"\1, \2, \3, \4, N"),
+    (
+        re.compile(r"^((?:.*- )?TIME, TIME, [\d.]+), [\d.]+, [\d.]+, (\d+), \d+$", re.MULTILINE),
+        r"\1, N, N, \2, N",
+    ),
+    (re.compile(r'(?<="avg_throughput":)[\d.]+'), "N"),
+    (re.compile(r"\b1[5-9]\d{11}\b"), "MILLISECONDS"),
+    (re.compile(r"(?<=MILLISECONDS                \t)\d+ *"), "N                    "),
+    (re.compile(r"(?<=TopicId: )[\w-]{22}"), "TOPIC-ID"),
+    (re.compile(r'(?<="topicId":")[\w-]{22}'), "TOPIC-ID"),
+    (re.compile(r"(?<![\w-])[\w-]{22}(?= /127\.0\.0\.1 )"), "MEMBER-ID             "),
+    (re.compile(r"(?<=Cluster ID: )[\w-]{22}|(?<=ClusterId:              )[\w-]{22}"), "CLUSTER-ID"),
+    (re.compile(r'(?<="directoryId": ")[\w-]{22}|(?<=, directoryId=)[\w-]{22}'), "DIRECTORY-ID"),
+    (re.compile(r"(?<=HighWatermark:          )\d+"), "OFFSET"),
+    (re.compile(r"(?<=^1     \t)[\w-]{22}\t\d+ *", re.MULTILINE), "DIRECTORY-ID\tOFFSET"),
+    (re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"), "UUID"),
+    (re.compile(r"console-consumer-\d{1,5}\b"), "console-consumer-N"),
+    (re.compile(r"(?<=correlation id )\d+"), "N"),
+    (re.compile(r"(?<=crc: )\d+"), "CRC"),
+    (re.compile(r"(?<=FinalizedVersionLevel: )\S+ *|(?<=Epoch: )\d+"), "LEVEL"),
+    (re.compile(r"\b(localhost|127\.0\.0\.1) \d{4,5}\b"), "HOST PORT"),
+    (re.compile(r"^\[TIME\] WARN .* Not updating high watermark .*\n", re.MULTILINE), ""),
+    (re.compile(r"^\[TIME\] ERROR .*ListTransactionsHandler\)\n", re.MULTILINE), ""),
+    (re.compile(r"^\[TIME\] WARN .*AdminMetadataManager\)\n(org\.apache.*\n)?", re.MULTILINE), ""),
+    (re.compile(r"(?<=tries=)\d+|(?<= after )\d+(?= attempt)"), "N"),
+    (re.compile(r"(?<=deadlineMs=)\d+|(?<=timed out at )\d+|(?<=nextAllowedTryMs=)\d+"), "MILLISECONDS"),
+    (re.compile(r"(^\[TIME\] WARN .*(not be established|recoverable issue).*\n)\1+", re.MULTILINE), r"\1"),
+)
+
+
+def masked(text: str, variables: dict[str, str]) -> str:
+    """Return the text with masks.
+
+    `variables` are the values of `$B` and the other variables of a transcript.
+    """
+    text = with_sorted_operations(_STACK_FRAMES.sub("", text))
+    text = _RANDOM_GROUP_ID.sub("perf-consumer-N", text)
+    for path in _TOOLS.glob("*/usage.txt"):
+        usage = _RANDOM_GROUP_ID.sub("perf-consumer-N", path.read_text())
+        text = text.replace(usage, "<usage>\n")
+        if usage.startswith("usage: "):
+            text = text.replace(usage.partition("\n\n")[0], "<short usage>")
+    for variable, value in variables.items():
+        text = text.replace(value, variable)
+    for pattern, name in _ALWAYS:
+        text = pattern.sub(name, text)
+    if "$B" not in variables:
+        return text  # without a node, no other values differ
+    host, _, port = variables["$B"].rpartition(":")
+    text = re.sub(rf"(localhost|{re.escape(host)}):{port}\b", "$B", text)
+    for pattern, name in _MASKS:
+        text = pattern.sub(name, text)
+    text = _ACL_ENTRIES.sub(lambda match: "\n\t".join(sorted(match[0].split("\n\t"))), text)
+    text = _ACL_RESOURCES.sub(lambda match: "".join(sorted(_BLOCKS.findall(match[0]))), text)
+    text = _OFFSETS.sub(lambda match: ",".join(sorted(match[0].split(","), key=int)), text)
+    return _SETS.sub(_sorted, text)
+
+
+def with_sorted_operations(text: str) -> str:
+    """Sort the operations in the usage text of kafka-acls, as Java's order is random."""
+    return _LISTED_OPERATIONS.sub(lambda match: "".join(sorted(match[0].splitlines(keepends=True))), text)
+
+
+def _sorted(match: re.Match[str]) -> str:
+    """Sort the elements of a printed set, as Java's order is random."""
+    return ", ".join(sorted(match[0].split(", ")))

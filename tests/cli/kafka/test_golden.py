@@ -1,0 +1,103 @@
+"""Ottla's tools print the same as Apache Kafka's tools, byte for byte.
+
+`record.py` records Kafka's outputs. `masks.py` masks values that differ between runs.
+"""
+
+import re
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from difflib import unified_diff
+from pathlib import Path
+
+import pytest
+
+from tests.cli.kafka import our_tools
+from tests.cli.kafka.steps import Node, addresses, change_node, write_file
+from tests.cli.kafka.transcript import DATA, GOLDEN, Output, Step, brokers_of, read_transcript, settings_of
+from tests.system.e2e.ottla_node import OttlaNode, both_listeners
+from tests.system.e2e.our_cluster import our_cluster
+
+_SETTINGS_OF_APACHE_NODE = ("group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3")
+_UNTIL_S = 30
+_FEATURE = re.compile(r"^Feature: (\S+)", re.MULTILINE)
+_UNSUPPORTED = re.compile(r"^\t(\w+\(\d+\)): UNSUPPORTED", re.MULTILINE)
+
+
+@pytest.mark.parametrize("transcript", sorted(GOLDEN.glob("*.txt")), ids=lambda path: path.stem)
+def test_our_tools_print_the_same_as_those_of_kafka(transcript: Path, tmp_path: Path) -> None:
+    steps = read_transcript(transcript)
+    with ExitStack() as stack:
+        variables = {"$T": str(tmp_path), "$D": str(DATA)}
+        nodes = stack.enter_context(our_nodes(tmp_path, brokers_of(steps), settings_of(steps)))
+        if nodes:
+            variables |= addresses(nodes, max(nodes))
+        differences: list[str] = []
+        for step in steps:
+            if step.kind == "broker":
+                change_node(step, nodes)
+            else:
+                differences += _differences(step, tmp_path, variables, stack)
+    assert not differences, "\n" + "\n".join(differences)
+
+
+@contextmanager
+def our_nodes(directory: Path, brokers: int, settings: Mapping[str, str]) -> Iterator[Mapping[int, Node]]:
+    """Start nodes. Yields brokers by id, followed by the controller if it is a separate node."""
+    if brokers > 1:
+        with our_cluster(directory, controllers=1, brokers=brokers) as cluster:
+            yield cluster.nodes
+    elif brokers:
+        node = OttlaNode(directory / "node")
+        node.overrides = [
+            *both_listeners(node.port, node.controller_port),
+            *_SETTINGS_OF_APACHE_NODE,
+            *(f"{key}={value}" for key, value in settings.items()),
+        ]
+        try:
+            node.start()
+            yield {1: node}
+        finally:
+            node.kill()
+    else:
+        yield {}
+
+
+def _differences(step: Step, directory: Path, variables: dict[str, str], stack: ExitStack) -> Iterator[str]:
+    if step.kind == "file":
+        write_file(step, directory, variables)
+    elif step.kind == "&":
+        process = our_tools.start(step.words(variables))
+        stack.callback(process.wait)
+        stack.callback(process.kill)
+    elif step.kind == "?":
+        deadline = time.monotonic() + _UNTIL_S
+        while step.awaited not in our_tools.output_of(step.words(variables), [], variables).out:
+            assert time.monotonic() < deadline, step.text
+    elif step.kind in "$%":
+        ours = (
+            our_tools.output_of(step.words(variables), step.stdin, variables)
+            if step.kind == "$"
+            else our_tools.output_until(step.awaited, step.words(variables), variables)
+        )
+        expected = _without_unsupported(step.expected, ours)
+        if ours != expected:
+            yield f"{step.kind} {step.text}"
+            yield from unified_diff(_lines(expected), _lines(ours), "Apache Kafka", "Ottla", lineterm="", n=1)
+
+
+def _without_unsupported(expected: Output, ours: Output) -> Output:
+    """Adapt Kafka's output to the APIs and features that Ottla does not support."""
+    out = expected.out
+    if "Feature: " in out and expected.code == 0:
+        supported = set(_FEATURE.findall(ours.out))
+        lines = (line for line in out.splitlines(keepends=True) if set(_FEATURE.findall(line)) <= supported)
+        out = "".join(lines)
+    for name in _UNSUPPORTED.findall(ours.out):
+        line = re.compile(rf"^\t{re.escape(name)}: .*?(,?)$", re.MULTILINE)
+        out = line.sub(rf"\t{name}: UNSUPPORTED\1", out)
+    return Output(out, expected.err, expected.code)
+
+
+def _lines(output: Output) -> list[str]:
+    return [*output.out.split("\n"), "--- stderr", *output.err.split("\n"), f"--- exit {output.code}"]

@@ -1,0 +1,29 @@
+"""Apache Kafka's tools print the same with Ottla's nodes as with Apache Kafka's."""
+
+import pytest
+
+from tests.cli.kafka.record import record_transcript
+from tests.cli.kafka.test_golden import our_nodes
+from tests.cli.kafka.transcript import GOLDEN, read_transcript, transcript_text
+
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+TRANSCRIPTS = (
+    "acls",
+    "cluster",
+    "configs",
+    "console_consumer",
+    "console_producer",
+    "consumer_groups",
+    "delegation_tokens",
+    "topics",
+    "users",
+)
+"""Transcripts without random output and without features or APIs that Ottla does not support."""
+
+
+@pytest.mark.parametrize("transcript", TRANSCRIPTS)
+def test_kafka_tools_print_the_same_with_ottla(transcript: str) -> None:
+    path = GOLDEN / f"{transcript}.txt"
+    assert transcript_text(record_transcript(read_transcript(path), our_nodes)) == transcript_text(
+        read_transcript(path)
+    )

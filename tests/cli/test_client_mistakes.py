@@ -1,0 +1,44 @@
+"""Mistakes in a client's configuration that `ottla doctor` explains."""
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.cli.shared.client_mistakes import check_client_properties
+from ottla.cli.shared.security_properties import security_arguments
+from ottla.protocol.config_exception import ConfigException
+
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required;"
+
+
+@pytest.mark.parametrize(
+    ("wrong", "meant"),
+    [
+        ("sasl.jass.config", "sasl.jaas.config"),
+        ("security.protocoll", "security.protocol"),
+        ("ssl.trustore.location", "ssl.truststore.location"),
+    ],
+)
+def test_a_misspelt_key_is_named(wrong: str, meant: str) -> None:
+    with pytest.raises(ConfigException, match=f"Did you mean {meant} by {wrong}"):
+        check_client_properties({wrong: ""})
+
+
+def test_keys_that_only_java_clients_use_are_accepted() -> None:
+    names = ("ssl.keystore.type", "client.dns.lookup", "sasl.client.callback.handler.class", "client.rack")
+    check_client_properties(dict.fromkeys(names, ""))
+
+
+def test_a_login_module_that_java_clients_can_not_use_is_refused() -> None:
+    check_client_properties({"sasl.mechanism": "PLAIN", "sasl.jaas.config": PLAIN})
+    with pytest.raises(ConfigException, match=r"but SCRAM-SHA-512 needs .*\.ScramLoginModule"):
+        check_client_properties({"sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": PLAIN})
+
+
+def test_a_missing_mechanism_is_named() -> None:
+    with pytest.raises(ConfigException, match=r"sasl\.mechanism is not set, so GSSAPI"):
+        security_arguments({"security.protocol": "SASL_PLAINTEXT"})
+
+
+def test_the_doctor_names_an_unknown_option(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["doctor", "--comand-config", "client.properties"]) == 1
+    assert "Unknown option --comand-config. See" in capsys.readouterr().err

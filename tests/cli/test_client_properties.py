@@ -1,0 +1,94 @@
+"""Client properties, from files and command lines."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.shared.client_properties import ClientProperties, key_values, read_properties
+from ottla.protocol.config_exception import ConfigException
+
+
+def test_defaults_are_those_of_the_kafka_clients() -> None:
+    settings = ClientProperties({}).settings("me")
+    assert (settings.client_id, settings.request_timeout_ms, settings.default_api_timeout_ms) == (
+        "me",
+        30_000,
+        60_000,
+    )
+
+
+def test_given_properties_override_the_defaults() -> None:
+    settings = ClientProperties({"client.id": "you", "retry.backoff.ms": " 7 "}).settings("me")
+    assert (settings.client_id, settings.retry_backoff_ms) == ("you", 7)
+
+
+@pytest.mark.parametrize("text", ["soon", "-1", "1.5", "2147483648"])
+def test_values_of_the_wrong_type_are_refused(text: str) -> None:
+    with pytest.raises(ConfigException, match=r"request\.timeout\.ms"):
+        ClientProperties({"request.timeout.ms": text})
+
+
+def test_keys_without_effect_are_ignored() -> None:
+    assert ClientProperties({"made.up": "x"}).settings("me").client_id == "me"
+
+
+def test_unknown_security_protocols_are_refused() -> None:
+    ClientProperties({"security.protocol": "plaintext"})
+    with pytest.raises(ConfigException, match=r"Invalid value TELNET for configuration security\.protocol"):
+        ClientProperties({"security.protocol": "TELNET"})
+
+
+def test_a_properties_file_is_parsed_like_in_java(tmp_path: Path) -> None:
+    file = tmp_path / "client.properties"
+    file.write_text("# words\na = 1\nb: two \\\n  words\n")
+    assert read_properties(str(file)) == {"a": "1", "b": "two words"}
+
+
+def test_the_error_for_a_missing_file_names_it() -> None:
+    with pytest.raises(Failure) as raised:
+        read_properties("/absent/file")
+    assert (str(raised.value), raised.value.thrown) == (
+        "/absent/file",
+        "java.nio.file.NoSuchFileException",
+    )
+
+
+def test_arguments_are_parsed_as_pairs() -> None:
+    assert key_values(["a=1", "b=2=3", "c"]) == {"a": "1", "b": "2=3", "c": ""}
+
+
+def jaas(options: str) -> str:
+    return f"a.LoginModule required {options};"
+
+
+def test_a_client_can_log_in_with_an_access_token() -> None:
+    settings = ClientProperties(
+        {
+            "security.protocol": "SASL_SSL",
+            "sasl.mechanism": "OAUTHBEARER",
+            "sasl.oauthbearer.token.endpoint.url": "https://localhost/token",
+            "sasl.jaas.config": jaas('clientId="me" clientSecret="secret"'),
+        }
+    ).settings("me")
+    assert callable(settings.sasl_oauth_token)
+
+
+@pytest.mark.parametrize(
+    ("mechanism", "options", "reason"),
+    [
+        ("CRAM-MD5", "", "sasl.mechanism CRAM-MD5 is not supported. Choose one of: PLAIN"),
+        ("PLAIN", 'username="me"', "sasl.jaas.config has no password"),
+        ("OAUTHBEARER", "", "sasl.oauthbearer.token.endpoint.url is missing"),
+    ],
+)
+def test_a_login_that_cannot_work_is_refused_immediately(mechanism: str, options: str, reason: str) -> None:
+    given = {"security.protocol": "SASL_SSL", "sasl.mechanism": mechanism, "sasl.jaas.config": jaas(options)}
+    with pytest.raises(ConfigException, match=re.escape(reason)):
+        ClientProperties(given)
+
+
+def test_a_file_with_certificates_that_cannot_be_read_is_named() -> None:
+    with pytest.raises(ConfigException, match=r"/absent\.jks: No such file or directory"):
+        ClientProperties({"security.protocol": "SSL", "ssl.truststore.location": "/absent.jks"})

@@ -1,0 +1,107 @@
+"""Findings in the overview of a cluster."""
+
+from typing import Any
+
+from ottla.cli.cluster_overview.findings import Severity, findings
+from ottla.cli.cluster_overview.screen import as_json, screen
+from ottla.cli.cluster_overview.state import ClusterState, NodeState
+from ottla.cli.shared.overview.table import Paint
+from ottla.client.core.admin.topics import DescribedPartition
+from ottla.protocol.ids import TopicPartition
+
+ORDERS = TopicPartition("orders", 0)
+BROKER, BOTH = ("broker",), ("broker", "controller")
+
+
+def cluster(
+    leader: int | None = 1, isr: tuple[int, ...] = (1, 2), down: int = 0, **facts: Any
+) -> ClusterState:
+    """Return a cluster of two nodes. The broker `down` is not running."""
+    nodes = [
+        NodeState(1, BOTH, "a:9092", leads_quorum=True, metadata_lag=0),
+        NodeState(2, BROKER, "b:9092", alive=down != 2, metadata_lag=0),
+    ]
+    partitions = {ORDERS: DescribedPartition(0, leader, (1, 2), isr, None, None)}
+    return ClusterState("id", "a:9092", nodes, partitions, **facts)
+
+
+def findings_of(state: ClusterState) -> list[str]:
+    return [finding.what for finding in findings(state)]
+
+
+def test_a_healthy_cluster_has_no_findings() -> None:
+    assert findings_of(cluster()) == []
+    assert "No problems found." in screen(cluster(), Paint(on=False))
+
+
+def test_a_finding_names_a_broker_that_is_down_and_its_replicas() -> None:
+    assert findings_of(cluster(isr=(1,), down=2)) == [
+        "Broker 2 (b:9092) is down, and with it the replicas of 1 partition."
+    ]
+
+
+def controllers(*down: int, count: int = 3) -> ClusterState:
+    """Return a cluster of `count` controllers. The first one that is not `down` is active."""
+    running = [each for each in range(1, count + 1) if each not in down]
+    nodes = [
+        NodeState(
+            each, ("controller",), f"c{each}:9093", alive=each in running, leads_quorum=each == running[0]
+        )
+        for each in range(1, count + 1)
+    ]
+    return ClusterState("id", "a:9092", nodes, {})
+
+
+def test_a_finding_names_controllers_that_are_down_and_how_many_more_can_fail() -> None:
+    [finding] = findings(controllers(3))
+    assert finding.severity is Severity.RISKY
+    assert finding.what == (
+        "Controllers down: 3 (c3:9093). The cluster needs 2 of its 3 controllers: no more can fail."
+    )
+    [finding] = findings(controllers(3, count=5))
+    assert finding.severity is Severity.UNTIDY
+    assert finding.what.endswith("needs 3 of its 5 controllers: 1 more can fail.")
+
+
+def test_a_suggested_command_names_the_cluster() -> None:
+    [finding] = findings(cluster(leader=2))
+    assert "leader-election --bootstrap-server a:9092 --election-type preferred" in finding.help
+
+
+def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() -> None:
+    worst, *_ = findings(cluster(leader=None, isr=(2,), down=2))
+    assert worst.severity is Severity.BAD
+    assert worst.what == "Clients can't read or write orders-0: no leader."
+    assert worst.help.startswith("Start broker 2")
+
+
+def test_partitions_below_min_insync_replicas_have_their_own_finding() -> None:
+    assert any("acks=all" in each for each in findings_of(cluster(isr=(1,), down=2, min_isr={"orders": 2})))
+
+
+def test_a_lagging_replica_on_a_running_broker_is_a_finding() -> None:
+    assert findings_of(cluster(isr=(1,))) == ["Replicas on running brokers don't keep up with orders-0."]
+
+
+def test_a_replica_that_is_being_added_is_not_missing() -> None:
+    assert findings_of(cluster(isr=(1,), moving=frozenset({ORDERS}))) == [
+        "Being moved to other brokers: orders-0."
+    ]
+
+
+def test_a_leader_that_is_not_the_preferred_one_is_a_finding() -> None:
+    assert findings_of(cluster(leader=2)) == ["The preferred leader does not lead orders-0."]
+
+
+def test_the_lag_of_a_broker_is_the_largest_of_its_replicas() -> None:
+    assert cluster(lags={(2, ORDERS): 7}).lag_of(2) == 7
+
+
+def test_a_missing_lag_is_unknown() -> None:
+    assert cluster().lag_of(2) is None
+
+
+def test_the_json_output_has_the_findings() -> None:
+    told_ = as_json(cluster(leader=None, isr=()))
+    assert told_["partitions"]["offline"] == ["orders-0"]
+    assert told_["findings"][0]["severity"] == "bad"

@@ -1,0 +1,14 @@
+"""`ottla server-stop`."""
+
+import pytest
+
+from ottla.cli.kafka.server_stop.main import run
+
+
+@pytest.mark.parametrize("option", ["--help", "-h"])
+def test_help_stops_no_node(
+    option: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("PATH", "")  # without `ps` no node is found, should this test ever fail
+    assert run([option]) == 0
+    assert capsys.readouterr().out.startswith("Stop the nodes on this machine")

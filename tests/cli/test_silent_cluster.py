@@ -1,0 +1,21 @@
+"""A tool says how to find out why a cluster does not respond, before its call times out."""
+
+import socket
+from pathlib import Path
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.cli.shared import session
+
+
+def test_a_silent_cluster_leads_to_the_doctor(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(session, "_SILENCE_S", 0.05)
+    path = tmp_path / "client.properties"
+    path.write_text("default.api.timeout.ms=300\n")
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        assert run(["topics", "--bootstrap-server", address, "--command-config", str(path), "--list"]) == 1
+    assert f"doctor {address} --command-config FILE" in capsys.readouterr().err

@@ -1,0 +1,31 @@
+"""A client measures itself and reports the values of each period."""
+
+from ottla.client.core.telemetry.metrics import ClientMetrics, Metric
+
+
+def test_average_and_maximum_are_those_of_one_period() -> None:
+    metrics = ClientMetrics()
+    for latency_ms in (1, 2, 6):
+        metrics.measure("node.request.latency", latency_ms, node=1)
+    assert metrics.report(1, deltas=True) == [
+        Metric("node.request.latency.avg", 3, node=1),
+        Metric("node.request.latency.max", 6, node=1),
+    ]
+    assert metrics.report(1, deltas=True) == []
+
+
+def test_totals_grow_or_are_those_of_one_period() -> None:
+    metrics = ClientMetrics()
+    metrics.count("connection.creation", 4)
+    assert metrics.report(2, deltas=False)[0] == Metric("connection.creation.rate", 2)
+    metrics.count("connection.creation")
+    assert metrics.report(1, deltas=False)[1] == Metric("connection.creation.total", 5, is_total=True)
+    metrics.count("connection.creation", 2)
+    assert metrics.report(1, deltas=True)[1] == Metric("connection.creation.total", 2, is_total=True)
+
+
+def test_a_share_is_the_part_of_the_period() -> None:
+    metrics = ClientMetrics()
+    metrics.spend("poll.idle.ratio.avg", 0.5)
+    assert metrics.report(2, deltas=True) == [Metric("poll.idle.ratio.avg", 0.25)]
+    assert metrics.report(2, deltas=True) == [Metric("poll.idle.ratio.avg", 0)]

@@ -1,0 +1,96 @@
+"""A node keeps its certificate if the new one is useless."""
+
+import ssl
+import time
+from pathlib import Path
+
+import pytest
+
+from ottla.net.tls.contexts import server_context
+from ottla.net.tls.current_context import CurrentContext
+from ottla.net.tls.issuing import Authority
+from ottla.net.tls.self_test import check_nodes_can_connect
+from ottla.net.tls.settings import TlsError, TlsSettings
+
+NOW_MS = int(time.time() * 1_000)
+LONG_AGO_MS = 631_152_000_000
+OURS, FOREIGN = Authority.create(NOW_MS), Authority.create(NOW_MS)
+HOSTS = ("node-1", "localhost")
+
+
+class Node:
+    """A listener whose certificate is in a file, which can be replaced."""
+
+    def __init__(self, directory: Path) -> None:
+        self._file = directory / "node-1.pem"
+        self._file.write_bytes(OURS.issue("node-1", HOSTS, NOW_MS))
+        self._settings = TlsSettings(
+            keystore_location=str(self._file),
+            truststore_certificates=OURS.certificate.decode(),
+            allow_dn_changes=False,
+            allow_san_changes=False,
+        )
+        self.context = CurrentContext(self._create, lambda: self._settings)
+
+    @staticmethod
+    def _create(settings: TlsSettings) -> ssl.SSLContext:
+        context = server_context(settings)
+        check_nodes_can_connect(context, settings)
+        return context
+
+    def accepts(self, certificate: bytes) -> bool:
+        """Replace the file, and return whether new connections use it."""
+        before = self.context()
+        self._file.write_bytes(certificate + b"\n")
+        return self.context() is not before
+
+
+@pytest.fixture
+def node(tmp_path: Path) -> Node:
+    return Node(tmp_path)
+
+
+def test_a_renewed_certificate_is_used_and_named_in_the_log(
+    node: Node, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("INFO")
+    assert node.accepts(OURS.issue("node-1", HOSTS, NOW_MS))
+    assert caplog.messages[-1].endswith("/node-1.pem")
+
+
+@pytest.mark.parametrize(
+    ("certificate", "reason"),
+    [
+        (OURS.issue("node-1", HOSTS, LONG_AGO_MS), "expired"),
+        (OURS.issue("node-2", HOSTS, NOW_MS), "DistinguishedName does not match"),
+        (OURS.issue("node-1", ("node-1",), NOW_MS), "SubjectAltNames do not match"),
+        (FOREIGN.issue("node-1", HOSTS, NOW_MS), "Nodes with these certificates can't connect to each other"),
+    ],
+    ids=["expired", "another node", "missing host", "foreign authority"],
+)
+def test_a_useless_certificate_is_not_used(
+    node: Node, certificate: bytes, reason: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    assert not node.accepts(certificate)
+    assert reason in caplog.text
+
+
+def test_a_listener_without_other_nodes_refuses_expired_certificates_too(tmp_path: Path) -> None:
+    path = tmp_path / "node.pem"
+    path.write_bytes(OURS.issue("node", HOSTS, NOW_MS))
+    current = CurrentContext(server_context, lambda: TlsSettings(keystore_location=str(path)))
+    before = current()
+    path.write_bytes(OURS.issue("node", HOSTS, LONG_AGO_MS) + b"\n")
+    assert current() is before
+
+
+def test_nodes_that_do_not_trust_their_own_authority_are_refused() -> None:
+    pem = FOREIGN.issue("node", HOSTS, NOW_MS).decode()
+    key, end, certificate = pem.partition("-----END PRIVATE KEY-----\n")
+    settings = TlsSettings(
+        keystore_key=key + end,
+        keystore_certificate_chain=certificate,
+        truststore_certificates=OURS.certificate.decode(),
+    )
+    with pytest.raises(TlsError, match="unable to get local issuer certificate"):
+        check_nodes_can_connect(server_context(settings), settings)

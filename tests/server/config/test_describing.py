@@ -1,0 +1,46 @@
+"""Configurations in responses to DescribeConfigs."""
+
+from ottla.server.config.broker_configs import BrokerConfigs
+from ottla.server.config.describing import describe_topic
+
+LISTED_BY_KAFKA = [
+    "compression.type",
+    "remote.log.delete.on.disable",
+    "leader.replication.throttled.replicas",
+    "remote.storage.enable",
+    "min.insync.replicas",
+    "segment.jitter.ms",
+    "remote.log.copy.disable",
+    "local.retention.ms",
+    "cleanup.policy",
+    "flush.ms",
+    "follower.replication.throttled.replicas",
+    "compression.lz4.level",
+    "segment.bytes",
+    "retention.ms",
+    "compression.gzip.level",
+    "flush.messages",
+    "compression.zstd.level",
+    "max.compaction.lag.ms",
+    "file.delete.delay.ms",
+    "max.message.bytes",
+    "min.compaction.lag.ms",
+    "message.timestamp.type",
+    "local.retention.bytes",
+    "preallocate",
+    "index.interval.bytes",
+    "min.cleanable.dirty.ratio",
+    "unclean.leader.election.enable",
+    "retention.bytes",
+    "delete.retention.ms",
+    "message.timestamp.after.max.ms",
+    "message.timestamp.before.max.ms",
+    "segment.ms",
+    "segment.index.bytes",
+]
+"""What DescribeConfigs of a topic returned from Apache Kafka 4.3.1, in this order."""
+
+
+def test_the_configurations_of_a_topic_have_the_order_of_kafka() -> None:
+    listed = [config.name for config in describe_topic(BrokerConfigs({}), {})]
+    assert [name for name in listed if name in LISTED_BY_KAFKA] == LISTED_BY_KAFKA

@@ -1,0 +1,42 @@
+"""The login module in `sasl.jaas.config`."""
+
+import pytest
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.jaas import parse_jaas
+
+
+def test_a_module_has_a_class_and_options() -> None:
+    module = parse_jaas("org.apache.PlainLoginModule required username=\"ana\" user_ana='a;b' debug=true;")
+    assert module.name == "org.apache.PlainLoginModule"
+    assert module.options == {"username": "ana", "user_ana": "a;b", "debug": "true"}
+
+
+def test_quotes_and_backslashes_are_escaped() -> None:
+    assert parse_jaas(r'Module required password="a\"b\\c";').options == {"password": 'a"b\\c'}
+
+
+def test_comments_are_ignored() -> None:
+    assert parse_jaas("Module /* one */ required // two\n password=x;").options == {"password": "x"}
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("", "Login module not specified in JAAS config"),
+        ("Module", "Login module control flag not specified in JAAS config"),
+        ("Module username=x;", "Invalid login module control flag 'username' in JAAS config"),
+        ("Module required username;", "Value not specified for key 'username' in JAAS config"),
+        ("Module required username=;", "Value not specified for key 'username' in JAAS config"),
+        ("Module required username=x", "JAAS config entry not terminated by semi-colon"),
+        ("A required; B required;", "JAAS config property contains 2 login modules, should be 1 module"),
+    ],
+)
+def test_an_invalid_text_is_refused_with_the_message_of_kafka(text: str, message: str) -> None:
+    with pytest.raises(ConfigException) as raised:
+        parse_jaas(text)
+    assert str(raised.value) == message
+
+
+def test_the_text_of_a_module_hides_its_passwords() -> None:
+    assert "secret" not in repr(parse_jaas("Module required password=secret;"))

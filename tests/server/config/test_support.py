@@ -1,0 +1,126 @@
+"""Each of Kafka's keys is in one table: supported, unsupported or ignored."""
+
+from collections import Counter
+from itertools import chain
+
+import pytest
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.config import support
+from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
+from ottla.server.config.definitions import AUTHORIZER, BROKER, CLIENT_METRICS, DYNAMIC_BROKER, GROUP, TOPIC
+from ottla.server.config.support import Reasons
+from ottla.server.config.support_checks import check_supported, ignored_keys
+from tests.server.config.effects import (
+    AUTHORIZER_EFFECTS,
+    BROKER_EFFECTS,
+    DYNAMIC_EFFECTS,
+    GROUP_EFFECTS,
+    TOPIC_EFFECTS,
+    Effects,
+)
+from tests.support.paths import ROOT
+
+TESTS = ROOT / "tests"
+NOTHING: Reasons = {}
+KINDS = {
+    "broker": (BROKER, support.BROKER_SUPPORTED, support.BROKER_UNSUPPORTED, support.BROKER_IGNORED),
+    "topic": (TOPIC, support.TOPIC_SUPPORTED, support.TOPIC_UNSUPPORTED, support.TOPIC_IGNORED),
+    "group": (GROUP, support.GROUP_SUPPORTED, NOTHING, support.GROUP_IGNORED),
+    "client metrics": (CLIENT_METRICS, (), NOTHING, support.CLIENT_METRICS_IGNORED),
+}
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_every_key_is_in_exactly_one_table(kind: str) -> None:
+    definitions, supported, unsupported, ignored = KINDS[kind]
+    placed = Counter(chain(supported, *unsupported.values(), *ignored.values()))
+    assert placed == Counter(definitions.names())
+
+
+@pytest.mark.parametrize(
+    ("supported", "effects"),
+    [
+        (support.BROKER_SUPPORTED, BROKER_EFFECTS),
+        (support.DYNAMIC_SUPPORTED, DYNAMIC_EFFECTS),
+        (support.TOPIC_SUPPORTED, TOPIC_EFFECTS),
+        (support.GROUP_SUPPORTED, GROUP_EFFECTS),
+        (tuple(AUTHORIZER.names()), AUTHORIZER_EFFECTS),
+    ],
+)
+def test_every_supported_key_has_a_test_of_its_effect(supported: tuple[str, ...], effects: Effects) -> None:
+    assert Counter(chain(*effects.values())) == Counter(supported)
+    for test in effects:
+        file, name = test.split("::")
+        assert f"def {name}(" in (TESTS / file).read_text(), test
+
+
+def test_every_dynamic_only_key_is_in_a_table() -> None:
+    only_altered = {name for name in DYNAMIC_BROKER.names() if name not in BROKER}
+    assert only_altered == set(support.DYNAMIC_SUPPORTED)
+
+
+def test_a_key_of_an_unsupported_feature_is_refused_with_the_reason() -> None:
+    with pytest.raises(
+        ConfigException, match=r"^remote\.log\.storage\.system\.enable can't be set: tiered storage"
+    ):
+        check_supported({"remote.log.storage.system.enable": "true"})
+
+
+def test_the_default_of_an_unsupported_feature_is_accepted() -> None:
+    check_supported({"ssl.protocol": "TLSv1.3", "sasl.kerberos.kinit.cmd": "/usr/bin/kinit"})
+
+
+def test_some_keys_can_not_be_set_for_single_listeners() -> None:
+    with pytest.raises(ConfigException, match=r"single listeners can't have their own max\.connections yet"):
+        check_supported({"listener.name.internal.max.connections": "5"})
+
+
+def test_keys_of_encryption_and_logins_can_be_set_for_single_listeners() -> None:
+    check_supported({"listener.name.internal.ssl.keystore.location": "/x"})
+
+
+@pytest.mark.parametrize("prefix", ["listener.name.x.", "listener.name.x.plain.", "scram-sha-256."])
+@pytest.mark.parametrize("key", [key.name for key in BROKER if key.type == "CLASS" and "sasl." in key.name])
+def test_a_java_class_for_logins_is_refused_with_any_prefix(prefix: str, key: str) -> None:
+    with pytest.raises(ConfigException, match=f"^{prefix}{key} can't be set: Java classes can't be loaded"):
+        check_supported({prefix + key: "com.acme.Ldap"})
+
+
+@pytest.mark.parametrize(
+    ("mechanism", "handler"),
+    [
+        ("plain", "internals.PlainServerCallbackHandler"),
+        ("oauthbearer", "OAuthBearerValidatorCallbackHandler"),
+    ],
+)
+def test_a_handler_of_kafka_is_accepted_only_for_its_own_mechanism(mechanism: str, handler: str) -> None:
+    name = f"org.apache.kafka.common.security.{mechanism}.{handler}"
+    check_supported({f"listener.name.x.{mechanism}.sasl.server.callback.handler.class": name})
+    with pytest.raises(ConfigException):
+        check_supported({"listener.name.x.gssapi.sasl.server.callback.handler.class": name})
+
+
+def test_ignored_keys_are_returned_with_the_reason() -> None:
+    given = {"num.io.threads": "8", "num.network.threads": "3", "num.partitions": "1", "made.up": "x"}
+    assert list(ignored_keys(given)) == [
+        (["num.io.threads", "num.network.threads"], "Ottla uses one event loop instead of thread pools"),
+        (["made.up"], "Kafka 4.4 knows no such configuration"),
+    ]
+
+
+def test_super_users_without_an_authorizer_are_ignored_with_the_reason() -> None:
+    given = {"super.users": "User:admin"}
+    assert list(ignored_keys(given)) == [
+        (["super.users"], "authorizer.class.name is not set, so all clients may do everything")
+    ]
+    assert not list(ignored_keys(given | {"authorizer.class.name": STANDARD_AUTHORIZER}))
+
+
+def test_the_right_name_is_suggested_for_a_misspelt_key() -> None:
+    assert list(ignored_keys({"log.retenton.hours": "1"})) == [
+        (
+            ["log.retenton.hours"],
+            "Kafka 4.4 knows no such configuration (did you mean log.retention.hours?)",
+        )
+    ]

@@ -1,0 +1,20 @@
+"""Random histories of a group keep the invariants."""
+
+import pytest
+
+from tests.server.core.groups.group_history import History
+
+
+@pytest.mark.parametrize("block", range(10))
+def test_random_histories_keep_the_invariants(block: int) -> None:
+    joined = stable = 0
+    for seed in range(block * 12, block * 12 + 12):
+        history = History(seed)
+        try:
+            history.run(steps=120)
+        except AssertionError as broken:
+            raise AssertionError(f"seed {seed}: {broken}") from broken
+        joined += history.joined
+        stable += history.stable
+    assert joined > 100, "the histories have enough joins"
+    assert stable > 50, "the histories have enough stable groups"

@@ -1,0 +1,55 @@
+"""The coordinator remembers why the members of a group got a new assignment."""
+
+import pytest
+
+from ottla.server.core.groups.list_groups import ListGroups
+from ottla.server.core.groups.modern.member_assignment import LEAVING
+from tests.server.core.groups.consumers import heartbeat, join, with_topics
+from tests.server.core.groups.coordinator import Coordinator
+from tests.server.core.groups.members import a_stable_group
+
+
+@pytest.fixture
+def coordinator() -> Coordinator:
+    return Coordinator(image=with_topics(t=4, u=2))
+
+
+def reason(coordinator: Coordinator) -> str:
+    (group,) = coordinator.ask(ListGroups())
+    return str(group.last_rebalance.reason)
+
+
+def test_a_member_joined(coordinator: Coordinator) -> None:
+    coordinator.ask(join("a"))
+    assert reason(coordinator) == "Member a joins the consumer group using the consumer protocol."
+
+
+def test_a_member_left(coordinator: Coordinator) -> None:
+    coordinator.ask(join("a"))
+    coordinator.ask(join("b"))
+    coordinator.ask(heartbeat("b", LEAVING))
+    assert reason(coordinator) == "Member b left the consumer group."
+
+
+def test_a_member_sent_no_heartbeats(coordinator: Coordinator) -> None:
+    coordinator.ask(join("a"))
+    coordinator.advance(45_000)
+    assert reason(coordinator) == "Member a fenced from the group because the member session expired."
+
+
+def test_a_member_reads_other_topics(coordinator: Coordinator) -> None:
+    coordinator.ask(join("a"))
+    coordinator.ask(heartbeat("a", 2, topics=frozenset("u")))
+    assert reason(coordinator) == "Member a updated its subscribed topics to: [u]."
+
+
+def test_a_topic_got_more_partitions(coordinator: Coordinator) -> None:
+    coordinator.ask(join("a"))
+    coordinator.image = with_topics(t=5, u=2)
+    coordinator.ask(heartbeat("a", 2))
+    assert reason(coordinator) == "Topics of the group or their partitions have changed."
+
+
+def test_a_classic_member_joined(coordinator: Coordinator) -> None:
+    a_stable_group(coordinator, "a")
+    assert reason(coordinator).startswith("Adding new member a")

@@ -1,0 +1,102 @@
+"""LeaveGroup from members and administrators, for one or many members."""
+
+from ottla.protocol.errors import ErrorCode
+from ottla.server.core.groups.classic.leave import Leaving
+from ottla.server.core.groups.classic.responses import Joined
+from ottla.server.core.groups.types.classic import ClassicGroupState
+from tests.server.core.groups.coordinator import Coordinator
+from tests.server.core.groups.members import a_member, a_stable_group, beats, joins, leaves
+
+GONE, UNKNOWN, FENCED = ErrorCode.NONE, ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_INSTANCE_ID
+
+
+def test_members_can_t_leave_a_missing_group() -> None:
+    assert Coordinator().ask(leaves("a", "b")) == (UNKNOWN, UNKNOWN)
+
+
+def test_a_group_is_empty_after_its_last_member_has_left() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a")
+    assert coordinator.ask(leaves("a")) == (GONE,)
+    group = coordinator.reload().group()
+    assert (group.state, group.generation, group.leader) == (ClassicGroupState.EMPTY, 2, None)
+
+
+def test_the_other_members_must_join_again_after_one_has_left() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a", "b")
+    coordinator.ask(leaves("a"))
+    assert coordinator.ask(beats("b", 1)) is ErrorCode.REBALANCE_IN_PROGRESS
+    response = coordinator.ask(joins("b"))
+    assert (response.generation, response.leader) == (2, "b")
+
+
+def test_an_unknown_member_that_leaves_changes_nothing() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a")
+    assert coordinator.ask(leaves("ghost")) == (UNKNOWN,)
+    assert coordinator.group().state is ClassicGroupState.STABLE
+
+
+def test_waiting_requests_of_a_member_that_leaves_are_refused() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a", "b")
+    waiting = coordinator.submit(joins("a"))
+    assert coordinator.ask(leaves("a")) == (GONE,)
+    assert coordinator.responses[waiting] == Joined(UNKNOWN)
+
+
+def test_a_rebalance_ends_when_the_last_missing_member_leaves() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a", "b")
+    waiting = coordinator.submit(joins("a"))
+    coordinator.ask(leaves("b"))
+    assert coordinator.responses[waiting].generation == 2
+
+
+def test_the_initial_delay_is_not_shortened_when_a_member_leaves() -> None:
+    coordinator = Coordinator()
+    waiting = a_member(coordinator, "a")
+    a_member(coordinator, "b")
+    coordinator.ask(leaves("b"))
+    assert waiting not in coordinator.responses
+
+
+def test_a_group_is_empty_after_the_initial_delay_if_all_members_have_left() -> None:
+    coordinator = Coordinator()
+    a_member(coordinator, "a")
+    coordinator.ask(leaves("a"))
+    assert coordinator.group().state is ClassicGroupState.PREPARING_REBALANCE
+    coordinator.advance(3_000)
+    assert coordinator.group().state is ClassicGroupState.EMPTY
+
+
+def test_a_pending_member_can_leave() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a")
+    coordinator.ask(joins(fresh="b"))
+    waiting = coordinator.submit(joins("a"))
+    assert coordinator.ask(leaves("b")) == (GONE,)
+    assert coordinator.responses[waiting].generation == 2
+
+
+def test_an_administrator_removes_static_members_by_instance_id() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a", "b", "c", instances={"a": "ia", "b": "ib"})
+    asked = leaves(Leaving("", "ia"), Leaving("", "nobody"), Leaving("", None), Leaving("b", "ib"))
+    assert coordinator.ask(asked) == (GONE, UNKNOWN, UNKNOWN, GONE)
+    assert [member.id for member in coordinator.group().all_members()] == ["c"]
+
+
+def test_members_leave_even_if_others_in_the_request_are_fenced() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a", "b", instances={"a": "ia", "b": "ib"})
+    assert coordinator.ask(leaves(Leaving("ghost", "ia"), Leaving("b", "ib"))) == (FENCED, GONE)
+    assert [member.id for member in coordinator.group().all_members()] == ["a"]
+
+
+def test_members_that_leave_in_one_request_cause_one_rebalance() -> None:
+    coordinator = Coordinator()
+    a_stable_group(coordinator, "a", "b", "c")
+    coordinator.ask(leaves("a", "b", "c"))
+    assert (coordinator.group().generation, coordinator.group().state) == (2, ClassicGroupState.EMPTY)

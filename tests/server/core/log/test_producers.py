@@ -1,0 +1,157 @@
+"""Idempotent producers: duplicates, gaps and fenced epochs are detected (KIP-98)."""
+
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from ottla.protocol.errors import ErrorCode
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producer_entry import BATCHES_KEPT, ProducerEntry
+from tests.server.core.log.a_log import (
+    START_MS,
+    a_log,
+    a_transactional_batch,
+    an_idempotent_batch,
+    at,
+    code,
+    put,
+    refused,
+    values,
+)
+
+LAST = 0x7FFFFFFF
+DAY_MS = 24 * 60 * 60 * 1000
+
+
+def the_producer(log: PartitionLog, producer: int = 1) -> ProducerEntry:
+    (found,) = [entry for entry in log.producers() if entry.producer_id == producer]
+    return found
+
+
+def test_a_duplicate_gets_the_offsets_of_the_first_batch_and_is_not_written() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", b"b", sequence=0))
+    put(log, an_idempotent_batch(b"c", sequence=2))
+    again = put(log, an_idempotent_batch(b"a", b"b", sequence=0))
+    assert again.duplicate
+    assert (again.first_offset, again.last_offset, again.log_append_time) == (0, 1, START_MS)
+    assert values(log) == [b"a", b"b", b"c"]
+
+
+def test_duplicates_of_the_last_five_batches_are_detected() -> None:
+    log = a_log()
+    for sequence in range(BATCHES_KEPT + 1):
+        put(log, an_idempotent_batch(b"x", sequence=sequence))
+    assert put(log, an_idempotent_batch(b"x", sequence=1)).duplicate
+    assert code(log, an_idempotent_batch(b"x", sequence=0)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+
+
+def test_a_batch_with_another_last_sequence_is_not_a_duplicate() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", b"b", sequence=0))
+    assert code(log, an_idempotent_batch(b"a", sequence=0)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+
+
+def test_a_gap_in_the_sequences_is_refused() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=0))
+    refusal = refused(log, an_idempotent_batch(b"c", sequence=2))
+    assert refusal.error is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert refusal.message == (
+        "Out of order sequence number for producer 1 at offset 1 in partition orders-0: 2 (incoming seq. "
+        "number), 0 (current end sequence number)"
+    )
+
+
+def test_an_unknown_producer_can_start_at_any_sequence() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=17))
+    put(log, an_idempotent_batch(b"b", sequence=18))
+
+
+def test_a_batch_with_an_older_epoch_is_fenced() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=0, epoch=2))
+    refusal = refused(log, an_idempotent_batch(b"b", sequence=1, epoch=1))
+    assert refusal.error is ErrorCode.INVALID_PRODUCER_EPOCH
+    assert refusal.message == (
+        "Epoch of producer 1 at offset 1 in orders-0 is 1, which is < the last seen epoch 2 (TV-1)"
+    )
+
+
+def test_a_new_epoch_starts_at_sequence_zero() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=0))
+    assert code(log, an_idempotent_batch(b"b", sequence=1, epoch=1)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    put(log, an_idempotent_batch(b"b", sequence=0, epoch=1))
+    assert len(the_producer(log).batches) == 1
+
+
+def test_a_batch_of_an_older_epoch_is_not_a_duplicate() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=0))
+    put(log, an_idempotent_batch(b"b", sequence=0, epoch=1))
+    assert code(log, an_idempotent_batch(b"a", sequence=0)) is ErrorCode.INVALID_PRODUCER_EPOCH
+
+
+def test_sequences_wrap_around_to_zero() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=LAST - 1))
+    put(log, an_idempotent_batch(b"b", b"c", b"d", sequence=LAST))
+    put(log, an_idempotent_batch(b"e", sequence=2))
+    assert put(log, an_idempotent_batch(b"b", b"c", b"d", sequence=LAST)).first_offset == 1
+    assert the_producer(log).last_sequence == 2
+
+
+def test_batches_of_coordinators_are_checked_for_epochs_but_not_for_sequences() -> None:
+    log = a_log()
+    for epoch in (1, 2):
+        put(log, an_idempotent_batch(b"a", sequence=-1, epoch=epoch), origin=Origin.COORDINATOR)
+    zombie = an_idempotent_batch(b"a", sequence=-1, epoch=1)
+    assert code(log, zombie, origin=Origin.COORDINATOR) is ErrorCode.INVALID_PRODUCER_EPOCH
+
+
+def test_producers_are_independent() -> None:
+    log = a_log()
+    for producer in (1, 2, 3):
+        put(log, an_idempotent_batch(b"x", sequence=0, producer=producer))
+    assert [entry.producer_id for entry in log.producers()] == [1, 2, 3]
+
+
+def test_an_inactive_producer_expires_after_a_day() -> None:
+    log = a_log()
+    put(log, an_idempotent_batch(b"a", sequence=0))
+    log.remove_expired_producers(at(DAY_MS - 1))
+    assert len(log.producers()) == 1
+    log.remove_expired_producers(at(DAY_MS))
+    assert log.producers() == []
+    put(log, an_idempotent_batch(b"b", sequence=9))
+
+
+def test_a_producer_with_an_open_transaction_does_not_expire() -> None:
+    log = a_log()
+    put(log, a_transactional_batch(b"a", producer=1))
+    log.remove_expired_producers(at(DAY_MS))
+    assert len(log.producers()) == 1
+
+
+@settings(deadline=None)
+@given(st.lists(st.tuples(st.integers(0, 3), st.booleans()), max_size=40))
+def test_the_sequences_of_each_producer_have_no_gap_and_no_duplicate(
+    sends: list[tuple[int, bool]],
+) -> None:
+    """Each batch can be sent twice, as after a lost response."""
+    log = a_log()
+    nexts = dict.fromkeys(range(4), 0)
+    for producer, repeated in sends:
+        sequence = nexts[producer]
+        value = b"%d:%d" % (producer, sequence)
+        first = put(log, an_idempotent_batch(value, sequence=sequence, producer=producer))
+        if repeated:
+            again = put(log, an_idempotent_batch(value, sequence=sequence, producer=producer))
+            assert again.duplicate
+            assert again.first_offset == first.first_offset
+        nexts[producer] += 1
+    for producer, end in nexts.items():
+        mine = [value for value in values(log) if value is not None and value.startswith(b"%d:" % producer)]
+        assert mine == [b"%d:%d" % (producer, sequence) for sequence in range(end)]

@@ -1,0 +1,49 @@
+"""What a fetch session sends again."""
+
+import pytest
+
+from ottla.protocol.errors import ErrorCode
+from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSession, RequestedPartition
+
+
+def a_result(requested: RequestedPartition, diverging: tuple[int, int] | None = None) -> FetchResult:
+    return FetchResult(requested, diverging=diverging, high_watermark=5, log_start_offset=0)
+
+
+@pytest.fixture
+def requested() -> RequestedPartition:
+    return RequestedPartition(
+        "orders",
+        b"o" * 16,
+        partition=0,
+        max_bytes=1_000,
+        fetch_offset=5,
+        current_leader_epoch=3,
+        log_start_offset=0,
+        last_fetched_epoch=2,
+    )
+
+
+@pytest.fixture
+def session(requested: RequestedPartition) -> FetchSession:
+    session = FetchSession(7, privileged=True, uses_topic_ids=True, created_ms=0, used_ms=0)
+    session.update({requested.key: requested}, [])
+    return session
+
+
+def test_the_same_offsets_are_sent_once(session: FetchSession, requested: RequestedPartition) -> None:
+    session.record_sent([a_result(requested)])
+    assert not a_result(requested).is_unsent
+
+
+def test_a_follower_gets_the_high_watermark_again_after_it_has_truncated(
+    session: FetchSession, requested: RequestedPartition
+) -> None:
+    session.record_sent([a_result(requested, diverging=(1, 5))])
+    assert a_result(requested).is_unsent
+
+
+def test_the_offsets_are_sent_after_an_error(session: FetchSession, requested: RequestedPartition) -> None:
+    session.record_sent([a_result(requested)])
+    session.record_sent([FetchResult(requested, ErrorCode.KAFKA_STORAGE_ERROR)])
+    assert a_result(requested).is_unsent

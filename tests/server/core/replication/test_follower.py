@@ -1,0 +1,96 @@
+"""A follower makes its log equal to the leader's."""
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Offset
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.replication.follower import (
+    AdvanceLogStart,
+    Append,
+    FollowerReplica,
+    LeaderResponse,
+    Locate,
+    Located,
+    OffsetSpec,
+    TruncateFullyAndStartAt,
+    TruncateTo,
+)
+from tests.server.core.log.a_log import a_batch, a_log, at, put, put_each
+
+BACKOFF_MS = 1_000
+
+
+def a_follower(log: PartitionLog | None = None, high_watermark: int = 0) -> FollowerReplica:
+    return FollowerReplica(2, 9, log or a_log(), high_watermark=Offset(high_watermark), backoff_ms=BACKOFF_MS)
+
+
+def a_log_of_epochs(*epochs: int) -> PartitionLog:
+    """Return batches with one record each."""
+    log = a_log()
+    for epoch in epochs:
+        put(log, a_batch(b"x"), epoch=epoch)
+    return log
+
+
+def test_a_follower_fetches_from_the_end_of_its_log_with_the_last_epoch() -> None:
+    assert a_follower(a_log_of_epochs(0, 0, 3)).position(at()) == (3, 3, 0)
+    assert a_follower().position(at()) == (0, -1, 0)
+
+
+def test_the_high_watermark_of_a_follower_is_not_after_the_end_of_its_log() -> None:
+    log = a_log_of_epochs(0, 0)
+    follower = a_follower(log)
+    assert follower.step(LeaderResponse(2, records=b"more", high_watermark=3), at()) == [Append(b"more")]
+    assert follower.high_watermark == 2
+    put_each(log, [b"c", b"d"])
+    assert follower.high_watermark == 3
+
+
+def test_a_follower_deletes_the_records_that_the_leader_has_deleted() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0), high_watermark=2)
+    assert follower.step(LeaderResponse(2, high_watermark=2, log_start=1), at()) == [
+        AdvanceLogStart(Offset(1))
+    ]
+
+
+def test_a_diverging_log_is_truncated_to_the_end_of_the_last_common_epoch() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0, 2, 2), high_watermark=5)
+    assert follower.step(LeaderResponse(5, diverging=(0, 2)), at()) == [TruncateTo(Offset(2))]
+    assert follower.high_watermark == 2
+
+
+def test_a_follower_without_the_leader_s_epoch_truncates_to_the_end_of_the_previous_one() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 4))
+    assert follower.step(LeaderResponse(3, diverging=(2, 9)), at()) == [TruncateTo(Offset(2))]
+
+
+def test_a_log_longer_than_the_leader_s_is_truncated() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0))
+    assert follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at()) == [
+        Locate(OffsetSpec.LATEST)
+    ]
+    assert follower.position(at()) is None
+    assert follower.step(Located(OffsetSpec.LATEST, 1), at()) == [TruncateTo(Offset(1))]
+
+
+def test_a_log_that_ends_before_the_leader_s_log_start_restarts_there() -> None:
+    follower = a_follower(a_log_of_epochs(0, 0, 0))
+    follower.step(LeaderResponse(3, ErrorCode.OFFSET_OUT_OF_RANGE), at())
+    assert follower.step(Located(OffsetSpec.LATEST, 90), at()) == [Locate(OffsetSpec.EARLIEST)]
+    assert follower.step(Located(OffsetSpec.EARLIEST, 50), at()) == [TruncateFullyAndStartAt(Offset(50))]
+
+
+def test_a_partition_with_an_error_is_fetched_again_after_a_backoff() -> None:
+    follower = a_follower()
+    follower.step(LeaderResponse(0, ErrorCode.NOT_LEADER_OR_FOLLOWER), at())
+    assert follower.position(at(BACKOFF_MS - 1)) is None
+    assert follower.position(at(BACKOFF_MS)) is not None
+
+
+def test_a_fenced_follower_waits_for_new_metadata() -> None:
+    follower = a_follower()
+    follower.step(LeaderResponse(0, ErrorCode.FENCED_LEADER_EPOCH), at())
+    assert (follower.position(at(10**6)), follower.next_deadline()) == (None, None)
+
+
+def test_the_response_to_an_earlier_fetch_is_ignored() -> None:
+    assert a_follower(a_log_of_epochs(0)).step(LeaderResponse(0, records=b"x"), at()) == []

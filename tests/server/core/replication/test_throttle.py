@@ -1,0 +1,40 @@
+"""Replication throttles, whose rate is measured over windows."""
+
+from ottla.server.core.replication.config import ReplicationConfig
+from ottla.server.core.replication.throttle import Throttle, is_throttled, throttles
+
+
+def test_a_rate_is_exceeded_until_its_windows_have_passed() -> None:
+    throttle = Throttle(windows=3, window_ms=1_000)
+    throttle.bytes_per_s = 100
+    throttle.record(150, 0)
+    assert throttle.is_exceeded(999)
+    assert not throttle.is_exceeded(1_500)
+    throttle.record(350, 1_500)
+    assert throttle.is_exceeded(2_999)
+    assert not throttle.is_exceeded(4_500)
+
+
+def test_without_a_limit_nothing_is_throttled() -> None:
+    throttle = Throttle(windows=1, window_ms=1)
+    throttle.record(2**40, 0)
+    assert not throttle.is_exceeded(0)
+
+
+def test_a_topic_can_throttle_single_replicas_or_all() -> None:
+    some, all_ = frozenset({"0:1", "3:2"}), frozenset({"*"})
+    assert [is_throttled(some, partition, 1) for partition in (0, 3)] == [True, False]
+    assert is_throttled(all_, 7, 7)
+    assert not is_throttled(frozenset(), 0, 1)
+
+
+def test_moves_between_directories_have_windows_of_their_own() -> None:
+    config = ReplicationConfig(
+        alter_log_dirs_replication_quota_window_num=2,
+        alter_log_dirs_replication_quota_window_size_seconds=3,
+    )
+    directories = throttles(config).directories
+    directories.bytes_per_s = 1
+    directories.record(100, 0)
+    assert directories.is_exceeded(5_999)
+    assert not directories.is_exceeded(6_000)

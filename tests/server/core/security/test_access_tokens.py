@@ -1,0 +1,111 @@
+"""Which access tokens are accepted."""
+
+import hmac
+import json
+import time
+from base64 import urlsafe_b64encode
+from typing import Any
+
+import pytest
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+
+from ottla.server.core.security.access_tokens import AccessTokens, TokenRules
+from ottla.server.core.security.sasl.mechanism import LoginFailed
+from ottla.server.core.security.sasl.oauth_bearer import InvalidToken, OauthBearerServer
+from tests.support.identity_provider import AUDIENCE, ISSUER, KEY_ID, IdentityProvider
+from tests.support.secured import unsigned_token
+
+PROVIDER = IdentityProvider()
+NOW_S = int(time.time())
+
+
+def tokens(**rules: Any) -> AccessTokens:
+    given = {"expected_issuer": ISSUER, "expected_audience": (AUDIENCE,), **rules}
+    keys = {KEY_ID: PROVIDER.public_key}
+    return AccessTokens(TokenRules(**given), lambda key_id: keys.get(key_id or ""), lambda: NOW_S * 1000)
+
+
+def test_a_token_names_the_user_and_when_the_login_expires() -> None:
+    identity = tokens().validate(PROVIDER.new_token(exp=NOW_S + 60))
+    assert (identity.user, identity.expires_ms) == ("ana", (NOW_S + 60) * 1000)
+
+
+@pytest.mark.parametrize(
+    ("claims", "reason"),
+    [
+        ({"exp": None}, "exp"),
+        ({"iat": None}, "iat"),
+        ({"iss": "https://other.example"}, "issuer"),
+        ({"iss": None}, "iss"),
+        ({"aud": "other"}, "Audience"),
+        ({"aud": None}, "aud"),
+        ({"exp": NOW_S - 31}, "expired"),
+        ({"nbf": NOW_S + 60}, "not valid yet"),
+        ({"sub": None}, "names no user"),
+        ({"sub": " "}, "names no user"),
+        ({"key_id": "other"}, "has no key"),
+    ],
+)
+def test_other_tokens_are_refused(claims: dict[str, Any], reason: str) -> None:
+    with pytest.raises(InvalidToken, match=reason):
+        tokens().validate(PROVIDER.new_token(**claims))
+
+
+def test_clocks_may_differ_a_little() -> None:
+    assert tokens().validate(PROVIDER.new_token(exp=NOW_S - 29))
+
+
+def test_a_token_of_another_provider_is_refused() -> None:
+    with pytest.raises(InvalidToken, match="Signature verification failed"):
+        tokens().validate(IdentityProvider().new_token())
+
+
+def test_an_unsigned_token_is_refused() -> None:
+    with pytest.raises(InvalidToken):
+        tokens().validate(unsigned_token())
+
+
+def test_a_token_that_is_signed_with_the_public_key_is_refused() -> None:
+    """The key is public, so anyone could make such a token."""
+    public = PROVIDER.public_key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
+    _, payload, _ = PROVIDER.new_token().split(".")
+    header = urlsafe_b64encode(json.dumps({"alg": "HS256", "kid": KEY_ID}).encode()).rstrip(b"=").decode()
+    signed = f"{header}.{payload}"
+    signature = urlsafe_b64encode(hmac.digest(public, signed.encode(), "sha256")).rstrip(b"=").decode()
+    with pytest.raises(InvalidToken):
+        tokens().validate(f"{signed}.{signature}")
+
+
+def test_another_claim_can_name_the_user() -> None:
+    assert tokens(sub_claim_name="email").validate(PROVIDER.new_token(email="a@b.c")).user == "a@b.c"
+
+
+def server() -> OauthBearerServer:
+    return OauthBearerServer(tokens().validate)
+
+
+def test_a_client_logs_in_with_a_token() -> None:
+    started = server()
+    assert started.respond(f"n,,\x01auth=Bearer {PROVIDER.new_token()}\x01\x01".encode()) == b""
+    assert started.identity is not None
+    assert started.identity.user == "ana"
+
+
+def test_an_invalid_token_is_refused_after_the_acknowledgement_of_the_client() -> None:
+    started = server()
+    assert started.respond(b"n,,\x01auth=Bearer x.y.z\x01\x01") == b'{"status":"invalid_token"}'
+    with pytest.raises(LoginFailed, match="invalid_token") as refusal:
+        started.respond(b"\x01")
+    assert "DecodeError" in refusal.value.detail
+    assert started.identity is None
+
+
+@pytest.mark.parametrize("message", [b"", b"\x01", b"n,,\x01\x01", b"n,,\x01auth=Basic x\x01\x01"])
+def test_other_messages_are_refused(message: bytes) -> None:
+    with pytest.raises(LoginFailed):
+        server().respond(message)
+
+
+def test_a_client_may_not_act_for_another_user() -> None:
+    with pytest.raises(LoginFailed, match="different from the token's principal name"):
+        server().respond(f"n,a=ben,\x01auth=Bearer {PROVIDER.new_token()}\x01\x01".encode())

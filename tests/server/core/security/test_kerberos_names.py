@@ -1,0 +1,46 @@
+"""Users for Kerberos principals. The rules are those of Apache Kafka's documentation and tests."""
+
+import pytest
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.core.security.kerberos_names import KerberosNames
+from ottla.server.core.security.sasl.mechanism import LoginFailed
+
+RULES = (
+    "RULE:[1:$1](App\\..*)s/App\\.(.*)/$1/g",
+    "RULE:[2:$1](App\\..*)s/App\\.(.*)/$1/g",
+    "RULE:[2:$1@$0](nn@.*)s/.*/name-node/U",
+    "DEFAULT",
+)
+
+
+@pytest.mark.parametrize(
+    ("principal", "user"),
+    [
+        ("App.service-name/example.com@REALM.COM", "service-name"),
+        ("App.service-name@REALM.COM", "service-name"),
+        ("nn/host@OTHER.COM", "NAME-NODE"),
+        ("ana@REALM.COM", "ana"),
+        ("kafka/host@REALM.COM", "kafka"),
+    ],
+)
+def test_the_first_rule_that_applies_counts(principal: str, user: str) -> None:
+    assert KerberosNames(RULES, "REALM.COM").user(principal) == user
+
+
+def test_without_a_rule_principals_of_other_realms_are_refused() -> None:
+    with pytest.raises(LoginFailed, match=r"No rules apply to ana@OTHER\.COM"):
+        KerberosNames(["DEFAULT"], "REALM.COM").user("ana@OTHER.COM")
+
+
+def test_a_user_cannot_contain_a_realm() -> None:
+    with pytest.raises(LoginFailed, match=r"Non-simple name ana@REALM\.COM"):
+        KerberosNames(["RULE:[1:$1@$0]"], "REALM.COM").user("ana@REALM.COM")
+
+
+@pytest.mark.parametrize(
+    "rule", ["default", "RULE:[x:$1]", "RULE:[1:$1](.*)s/a/b", "RULE:[1:$2]", "RULE:[1:$1](*)"]
+)
+def test_invalid_rules_are_refused(rule: str) -> None:
+    with pytest.raises(ConfigException, match="Invalid rule"):
+        KerberosNames([rule], "REALM.COM")

@@ -1,0 +1,51 @@
+"""A deferred result is set once, read once, and ignored after it was abandoned."""
+
+import pytest
+
+from ottla.server.core.state_machine.deferred import Deferred, all_of
+
+
+def test_a_result_is_delivered_whether_it_is_read_before_or_after_it_is_set() -> None:
+    results: list[int] = []
+    early, late = Deferred[int](), Deferred[int]()
+    early.settle(1)
+    early.read(results.append)
+    late.read(results.append)
+    late.settle(2)
+    assert results == [1, 2]
+
+
+def test_transformations_run_in_order_before_or_after_the_result_is_set() -> None:
+    results: list[str] = []
+    early, late = Deferred[int](), Deferred[int]()
+    early.settle(1)
+    early.then(lambda number: number + 1).then(str).read(results.append)
+    late.then(lambda number: number + 1).then(str).read(results.append)
+    late.settle(2)
+    assert results == ["2", "3"]
+
+
+def test_results_are_collected_in_the_order_of_their_requests() -> None:
+    results: list[list[str]] = []
+    first, second = Deferred[str](), Deferred[str]()
+    all_of([first, second]).read(results.append)
+    second.settle("b")
+    assert results == []
+    first.settle("a")
+    assert results == [["a", "b"]]
+
+
+def test_an_abandoned_result_is_not_delivered() -> None:
+    results: list[int] = []
+    deferred = Deferred[int]()
+    deferred.read(results.append)
+    deferred.abandon()
+    deferred.settle(1)
+    assert results == []
+
+
+def test_a_result_can_not_be_set_twice() -> None:
+    deferred = Deferred[int]()
+    deferred.settle(1)
+    with pytest.raises(AssertionError, match="set once"):
+        deferred.settle(2)

@@ -1,0 +1,266 @@
+"""The life of a transaction, as its coordinator decides it."""
+
+import pytest
+
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import ProducerIdAndEpoch
+from ottla.server.core.transactions.add_partitions import VerifyPartitions
+from ottla.server.core.transactions.transaction_metadata import LAST_EPOCH, Status
+from tests.server.core.transactions.coordinator import ID, A, B, Coordinator
+
+BOTH_VERSIONS = pytest.mark.parametrize("version", [1, 2])
+
+
+@BOTH_VERSIONS
+def test_a_committed_transaction_has_commit_markers_in_all_its_partitions(version: int) -> None:
+    coordinator = Coordinator(version)
+    producer = coordinator.start_producer()
+    assert coordinator.add(producer, A) is ErrorCode.NONE
+    assert coordinator.add(producer, B) is ErrorCode.NONE
+    assert coordinator.end(producer).error is ErrorCode.NONE
+    [markers] = coordinator.markers
+    assert markers.is_commit
+    assert markers.partitions == {A, B}
+    assert coordinator.is_in(Status.PREPARE_COMMIT)
+    coordinator.write_markers()
+    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+
+
+@BOTH_VERSIONS
+def test_an_aborted_transaction_has_abort_markers(version: int) -> None:
+    coordinator = Coordinator(version)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    coordinator.end(producer, is_commit=False)
+    [markers] = coordinator.markers
+    assert not markers.is_commit
+    coordinator.write_markers()
+    assert coordinator.is_in(Status.COMPLETE_ABORT)
+
+
+def test_the_next_transaction_starts_when_the_last_one_has_its_markers() -> None:
+    coordinator = Coordinator(1)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    coordinator.end(producer)
+    assert coordinator.add(producer, B) is None
+    coordinator.write_markers()
+    assert coordinator.last_response is ErrorCode.NONE
+    assert coordinator.is_in(Status.ONGOING)
+    assert coordinator.state.transactions[ID].partitions == {B}
+
+
+def test_the_next_transaction_is_refused_if_the_markers_take_as_long_as_a_retry() -> None:
+    coordinator = Coordinator(1)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    coordinator.end(producer)
+    coordinator.add(producer, B)
+    coordinator.wait(19)
+    assert coordinator.last_response is None
+    coordinator.wait(1)
+    assert coordinator.last_response is ErrorCode.CONCURRENT_TRANSACTIONS
+    coordinator.write_markers()
+    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+
+
+def test_a_request_that_was_refused_while_it_waited_has_no_effect() -> None:
+    coordinator = Coordinator(1)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    coordinator.end(producer)
+    coordinator.add(producer, B)
+    coordinator.refuse_last()
+    coordinator.write_markers()
+    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+
+
+def test_brokers_need_not_wait_for_markers() -> None:
+    coordinator = Coordinator(2)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    ended = coordinator.end(producer)
+    assert coordinator.add(ended.producer, B) is ErrorCode.CONCURRENT_TRANSACTIONS
+
+
+def test_each_transaction_has_an_epoch_of_its_own_from_version_2_on() -> None:
+    coordinator = Coordinator(2)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    ended = coordinator.end(producer)
+    assert ended.producer == ProducerIdAndEpoch(producer.id, producer.epoch + 1)
+    assert coordinator.markers[0].producer == ended.producer
+
+
+def test_the_epoch_stays_the_same_before_version_2() -> None:
+    coordinator = Coordinator(1)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    assert coordinator.end(producer).producer == producer
+
+
+@BOTH_VERSIONS
+def test_a_repeated_end_has_the_same_response(version: int) -> None:
+    coordinator = Coordinator(version)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    first = coordinator.end(producer)
+    assert coordinator.end(producer).error is ErrorCode.CONCURRENT_TRANSACTIONS
+    coordinator.write_markers()
+    assert coordinator.end(producer) == first
+
+
+@BOTH_VERSIONS
+def test_a_transaction_that_was_committed_can_not_be_aborted(version: int) -> None:
+    coordinator = Coordinator(version)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    coordinator.end(producer)
+    assert coordinator.end(producer, is_commit=False).error is ErrorCode.INVALID_TXN_STATE
+    coordinator.write_markers()
+    assert coordinator.end(producer, is_commit=False).error is ErrorCode.INVALID_TXN_STATE
+
+
+def test_a_transaction_that_has_not_started_can_be_aborted_from_version_2_on() -> None:
+    coordinator = Coordinator(2)
+    producer = coordinator.start_producer()
+    assert coordinator.end(producer, is_commit=False).producer.epoch == producer.epoch + 1
+    coordinator.wait(1)
+    assert coordinator.is_in(Status.COMPLETE_ABORT)
+    assert not coordinator.markers
+
+
+@BOTH_VERSIONS
+def test_a_new_producer_aborts_the_transaction_of_the_old_one_and_fences_it(version: int) -> None:
+    coordinator = Coordinator(version)
+    old = coordinator.start_producer()
+    coordinator.add(old, A)
+    assert coordinator.init().error is ErrorCode.CONCURRENT_TRANSACTIONS
+    assert not coordinator.markers[0].is_commit
+    coordinator.write_markers()
+    new = coordinator.start_producer()
+    assert (new.id, new.epoch) == (old.id, old.epoch + 2)
+    assert coordinator.add(old, B) is ErrorCode.PRODUCER_FENCED
+    assert coordinator.end(old).error is ErrorCode.PRODUCER_FENCED
+    assert coordinator.add(new, B) is ErrorCode.NONE
+
+
+@BOTH_VERSIONS
+def test_a_transaction_is_aborted_after_its_timeout(version: int) -> None:
+    coordinator = Coordinator(version)
+    _, producer = coordinator.init(timeout_ms=5_000)
+    coordinator.wait(10_000)
+    coordinator.add(producer, A)
+    coordinator.wait(4_999)
+    assert coordinator.is_in(Status.ONGOING)
+    coordinator.wait(1)
+    assert coordinator.is_in(Status.PREPARE_ABORT)
+    assert coordinator.state.transactions[ID].producer.epoch == producer.epoch + 1
+
+
+@BOTH_VERSIONS
+def test_a_new_coordinator_completes_what_the_old_one_decided(version: int) -> None:
+    coordinator = Coordinator(version)
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A, B)
+    coordinator.end(producer)
+    before = coordinator.markers
+    coordinator.fail_over()
+    assert coordinator.markers == before
+    coordinator.write_markers()
+    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+
+
+def test_a_new_coordinator_keeps_the_timeout_of_ongoing_transactions() -> None:
+    coordinator = Coordinator()
+    _, producer = coordinator.init(timeout_ms=5_000)
+    coordinator.add(producer, A)
+    coordinator.wait(3_000)
+    coordinator.fail_over()
+    coordinator.wait(2_000)
+    assert coordinator.is_in(Status.PREPARE_ABORT)
+
+
+def test_a_transaction_times_out_although_the_clock_of_its_first_coordinator_was_ahead() -> None:
+    coordinator = Coordinator()
+    coordinator.wait(3_600_000)
+    _, producer = coordinator.init(timeout_ms=5_000)
+    coordinator.add(producer, A)
+    coordinator.now_ms = 0
+    coordinator.fail_over()
+    coordinator.wait(5_000)
+    assert coordinator.is_in(Status.PREPARE_ABORT)
+
+
+def test_an_unused_transactional_id_expires() -> None:
+    coordinator = Coordinator()
+    producer = coordinator.start_producer()
+    coordinator.wait(604_799_999)
+    assert ID in coordinator.state.transactions
+    coordinator.wait(1)
+    assert ID not in coordinator.state.transactions
+    assert coordinator.add(producer, A) is ErrorCode.INVALID_PRODUCER_ID_MAPPING
+
+
+def test_a_partition_is_verified_only_during_its_transaction() -> None:
+    coordinator = Coordinator()
+    producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    assert coordinator.submit(VerifyPartitions(ID, producer, frozenset([A, B]))) == {
+        A: ErrorCode.NONE,
+        B: ErrorCode.TRANSACTION_ABORTABLE,
+    }
+    coordinator.end(producer)
+    coordinator.write_markers()
+    assert coordinator.submit(VerifyPartitions(ID, producer, frozenset([A]))) == {
+        A: ErrorCode.PRODUCER_FENCED
+    }
+
+
+@BOTH_VERSIONS
+def test_a_producer_gets_a_new_id_when_its_epochs_are_exhausted(version: int) -> None:
+    coordinator = Coordinator(version)
+    producer = coordinator.start_producer()
+    while producer.epoch < LAST_EPOCH:
+        producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    ended = coordinator.end(producer).producer
+    assert coordinator.markers[0].producer.id == producer.id
+    coordinator.write_markers()
+    next_producer = ended if version == 2 else coordinator.start_producer()
+    assert next_producer.id != producer.id
+    assert next_producer.epoch == 0
+    assert coordinator.add(next_producer, A) is ErrorCode.NONE
+
+
+def test_a_transaction_times_out_later_if_no_new_producer_id_is_available_yet() -> None:
+    coordinator = Coordinator(2)
+    producer = coordinator.start_producer()
+    while producer.epoch < LAST_EPOCH:
+        producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    coordinator.machine = coordinator.machine._replace(new_producer_id=_refuse)
+    coordinator.wait(60_000)
+    assert coordinator.is_in(Status.ONGOING)
+    coordinator.machine = coordinator.machine._replace(new_producer_id=lambda: 7)
+    coordinator.wait(1_000)
+    assert coordinator.is_in(Status.PREPARE_ABORT)
+
+
+def _refuse() -> int:
+    raise ApiError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+
+
+def test_a_client_that_missed_its_new_epoch_gets_it_again() -> None:
+    coordinator = Coordinator(1)
+    producer = coordinator.start_producer()
+    first = coordinator.init(expected=producer)
+    assert first.producer.epoch == producer.epoch + 1
+    assert coordinator.init(expected=producer) == first
+
+
+def test_a_client_with_an_older_epoch_is_fenced() -> None:
+    coordinator = Coordinator(1)
+    old = coordinator.start_producer()
+    coordinator.start_producer()
+    assert coordinator.init(expected=old).error is ErrorCode.PRODUCER_FENCED

@@ -1,0 +1,26 @@
+"""The configuration of `ottla start --secure`."""
+
+from pathlib import Path
+
+import pytest
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.node.quick_start import Ports
+from ottla.server.node.secure_start import CLIENT_FILE, secure_properties
+
+PORTS = Ports(9092, 9093)
+ALICE = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret";'
+
+
+@pytest.mark.parametrize("content", ["", "sasl.mechanism=PLAIN", f"sasl.jaas.config={ALICE}"])
+def test_the_password_of_the_administrator_is_never_replaced_by_another(content: str, tmp_path: Path) -> None:
+    (tmp_path / CLIENT_FILE).write_text(content)
+    with pytest.raises(ConfigException, match="must have the name and the password of the user admin"):
+        secure_properties(str(tmp_path), PORTS, 0)
+
+
+def test_the_password_of_the_administrator_stays_the_same(tmp_path: Path) -> None:
+    def users() -> str:
+        return secure_properties(str(tmp_path), PORTS, 0)["plain.sasl.jaas.config"].partition("user_admin")[2]
+
+    assert users() == users()

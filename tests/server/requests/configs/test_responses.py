@@ -1,0 +1,22 @@
+"""Requests about configurations get the same responses as from Apache Kafka 4.4.0 with the same properties.
+
+`kafka_responses.json` has Kafka's responses. `test_against_kafka` records them.
+"""
+
+from pathlib import Path
+
+from ottla.cli.kafka.storage import main as storage
+from tests.server.requests.configs.recording import recorded, responses_of
+from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
+from tests.system.e2e.ottla_node import ottla_node
+
+
+def test_responses_are_the_same_as_those_of_kafka(tmp_path: Path) -> None:
+    named = ApacheKafka(tmp_path / "named")
+    properties = named.configure()
+    assert storage.run(["format", "--standalone", "-t", CLUSTER_ID, "-c", str(properties)]) == 0
+    with ottla_node(tmp_path / "node", properties=properties):
+        ours, theirs = responses_of(named, 0.05), recorded()
+    assert ours.keys() == theirs.keys()
+    for label, response in theirs.items():
+        assert ours[label] == response, label

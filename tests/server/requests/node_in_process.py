@@ -1,0 +1,181 @@
+"""A real node on this process's event loop, and connections that send it frames."""
+
+import asyncio
+import sys
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
+from pathlib import Path
+from struct import Struct
+from tempfile import TemporaryDirectory
+from types import FrameType
+from typing import Any
+
+import ottla
+from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.catalogue import response_class
+from ottla.protocol.wire.headers import put_request_header, read_response_header, response_header_version
+from ottla.protocol.wire.index import REQUESTS
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from ottla.protocol.wire.primitives import Reader
+from ottla.server.node.config import node_config
+from ottla.server.node.node import Node, Platform
+from ottla.server.node.quick_start import alone_properties, choose_ports, format_on_first_use
+from ottla.server.requests.request_metrics import RequestMetrics
+from ottla.server.runtime.disk.local_disk import LocalDisk
+from ottla.server.runtime.loop.clock import Clock
+from ottla.sim.checkers.whole_node import partitions_of
+
+_SIZE = Struct(">i")
+_FETCH_BYTES_MAX = 1_000_000
+_SOURCE = Path(ottla.__file__).parent
+_GENERATED = _SOURCE / "wire/messages"
+
+
+class RunningNode:
+    """A node that serves clients on 127.0.0.1."""
+
+    def __init__(self, node: Node, port: int) -> None:
+        self.node, self._port = node, port
+
+    @property
+    def metrics(self) -> RequestMetrics:
+        assert self.node.services is not None, "the node has started"
+        return self.node.services.request_metrics
+
+    @asynccontextmanager
+    async def connection(self) -> "AsyncIterator[Client]":
+        reader, writer = await asyncio.open_connection("127.0.0.1", self._port)
+        try:
+            yield Client(reader, writer)
+        finally:
+            writer.close()
+            await writer.wait_closed()
+
+    async def create_topic(self, name: str, partitions: int = 1) -> bytes:
+        """Create a topic and return its id when its partitions are led."""
+        topic = CreatableTopic(name=name, num_partitions=partitions, replication_factor=1)
+        request = CreateTopicsRequest(topics=[topic], timeout_ms=10_000)
+        async with self.connection() as client:
+            response = await client.ask("create_topics", 7, request)
+        assert not response.topics[0].error_code, response
+        while sum(partition.name.topic == name for partition in partitions_of(self.node)) < partitions:
+            await asyncio.sleep(0.001)
+        return bytes(response.topics[0].topic_id)
+
+
+class Client:
+    """One connection that sends and receives frames. It does not use Ottla's client code."""
+
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._reader, self._writer = reader, writer
+
+    async def ask(self, api: str, version: int, request: Message) -> Any:
+        self.send(a_frame(api, version, request))
+        return decoded(await self.receive(), api, version)
+
+    async def exchange(self, *frames: bytes) -> None:
+        """Send requests with one write, and wait for all responses."""
+        self.send(b"".join(frames))
+        for _ in frames:
+            await self.receive()
+
+    def send(self, data: bytes) -> None:
+        self._writer.write(data)
+
+    async def receive(self) -> bytes:
+        """Return the next response without its size.
+
+        Raises IncompleteReadError if the node closes the connection.
+        """
+        (size,) = _SIZE.unpack(await self._reader.readexactly(_SIZE.size))
+        return await self._reader.readexactly(size)
+
+
+def a_produce_request(topic_id: bytes, partition: int = 0) -> ProduceRequest:
+    """One batch with one record."""
+    batch = bytes(build_batch([Record(0, 1_700_000_000_000, None, b"value")]))
+    data = PartitionProduceData(index=partition, records=batch)
+    topic = TopicProduceData(topic_id=topic_id, partition_data=[data])
+    return ProduceRequest(acks=-1, timeout_ms=10_000, topic_data=[topic])
+
+
+def a_fetch_request(
+    topic_id: bytes, partition: int = 0, offset: int = 0, max_wait_ms: int = 0
+) -> FetchRequest:
+    """Fetch from one partition without a session."""
+    requested = FetchPartition(partition=partition, fetch_offset=offset, partition_max_bytes=_FETCH_BYTES_MAX)
+    topic = FetchTopic(topic_id=topic_id, partitions=[requested])
+    return FetchRequest(
+        max_wait_ms=max_wait_ms, min_bytes=1, max_bytes=_FETCH_BYTES_MAX, session_epoch=-1, topics=[topic]
+    )
+
+
+def a_frame(api: str, version: int, request: Message) -> bytes:
+    """A whole request frame with its size in front."""
+    frame = bytearray(_SIZE.size)
+    put_request_header(frame, REQUESTS[api].key, version, 7, "client")
+    request.write(frame, version)
+    _SIZE.pack_into(frame, 0, len(frame) - _SIZE.size)
+    return bytes(frame)
+
+
+def decoded(frame: bytes, api: str, version: int) -> Any:
+    key = REQUESTS[api].key
+    _, body_at = read_response_header(frame, response_header_version(key, version))
+    return response_class(key).read(Reader(frame, body_at), version)
+
+
+@asynccontextmanager
+async def a_node(**overrides: str) -> AsyncIterator[RunningNode]:
+    """Run a node with a broker and a controller. Configuration keys have `_` for the dots."""
+    with TemporaryDirectory(prefix="ottla-") as directory:
+        ports = choose_ports(0)
+        given = {key.replace("_", "."): value for key, value in overrides.items()}
+        node = new_node(alone_properties(directory, ports) | given)
+        await node.start()
+        try:
+            yield RunningNode(node, ports.broker)
+        finally:
+            await node.stop()
+
+
+def new_node(properties: Mapping[str, str]) -> Node:
+    """Return a node that is formatted but not started."""
+    config = node_config(properties)
+    platform = Platform(LocalDisk(_fail_to_remove), SystemEntropy(), Clock(), _halt)
+    format_on_first_use(config, platform)
+    return Node(config, platform)
+
+
+def _halt(reason: str) -> None:
+    raise AssertionError(reason)
+
+
+def _fail_to_remove(path: str, error: OSError) -> None:
+    raise error
+
+
+@contextmanager
+def called_files() -> Iterator[set[str]]:
+    """Collect the source files of ours whose functions are called in the `with` block."""
+    names, files = set[str](), set[str]()
+
+    def record(frame: FrameType, event: str, argument: object) -> None:
+        names.add(frame.f_code.co_filename)
+
+    sys.setprofile(record)
+    try:
+        yield files
+    finally:
+        sys.setprofile(None)
+        ours = (Path(name) for name in names if name.startswith(str(_SOURCE)))
+        files.update(str(path.relative_to(_SOURCE)) for path in ours if _GENERATED not in path.parents)

@@ -1,0 +1,76 @@
+"""The size of the audit log is bounded, and values of secret configurations are hidden."""
+
+import json
+from typing import Any
+
+from ottla.protocol.authorization import ANONYMOUS, Operation, Principal, Resource, ResourceType, Session
+from ottla.protocol.wire.messages.config_record import ConfigRecord
+from ottla.server.core.metadata.image import EMPTY
+from ottla.server.core.metadata.loader import MetadataLoader
+from ottla.server.core.security.authorizer import Decision
+from ottla.server.requests.audit_log import AuditLog
+from ottla.server.requests.audited_changes import changes
+from ottla.server.runtime.loop.clock import Clock
+
+TOPIC = Resource(ResourceType.TOPIC, "topic")
+
+
+class Written:
+    """An audit log whose lines and time tests control."""
+
+    def __init__(self) -> None:
+        self.lines: list[dict[str, Any]] = []
+        self.now_s = 0.0
+        clock = Clock(mono_s=lambda: self.now_s, wall_s=lambda: 1_766_400_000.5)
+        self.log = AuditLog(lambda line: self.lines.append(json.loads(line)), clock)
+
+    def deny(self, user: str, times: int = 1) -> None:
+        session = Session(Principal("User", user), "10.0.0.1")
+        for _ in range(times):
+            self.log.decision(Decision(False, "DefaultDeny"), session, Operation.READ, TOPIC, "Fetch")
+
+
+def test_a_client_that_is_refused_all_the_time_fills_no_disk() -> None:
+    written = Written()
+    written.deny("alice", times=1_000)
+    written.deny("bob")
+    written.now_s = 1
+    written.deny("bob")
+    assert [line["event"] for line in written.lines] == [*["denied"] * 21, "omitted", "denied"]
+    assert written.lines[-2]["client"] == "User:alice at 10.0.0.1"
+    assert written.lines[-2]["count"] == 980
+
+
+def test_logins_are_written() -> None:
+    written = Written()
+    written.log.login(Session(ANONYMOUS, "10.0.0.1"), "SECURE", "SCRAM-SHA-256")
+    written.log.failed_login("10.0.0.1", "SECURE", "SCRAM-SHA-256", "unknown user or wrong password", "eve")
+    common = {
+        "time": "2025-12-22T10:40:00.500Z",
+        "host": "10.0.0.1",
+        "listener": "SECURE",
+        "mechanism": "SCRAM-SHA-256",
+    }
+    assert written.lines == [
+        {**common, "event": "login", "principal": "User:ANONYMOUS"},
+        {**common, "event": "failed login", "user": "eve", "reason": "unknown user or wrong password"},
+    ]
+
+
+def test_only_values_that_are_known_to_be_public_are_written() -> None:
+    values = {
+        "log.cleaner.threads": "2",
+        "ssl.key.password": "canary",
+        "listener.name.secure.scram-sha-256.sasl.jaas.config": "canary",
+        "a.key.of.a.plugin": "canary",
+    }
+    loader = MetadataLoader(EMPTY)
+    records = [
+        ConfigRecord(resource_type=4, resource_name="1", name=name, value=value)
+        for name, value in values.items()
+    ]
+    loader.load_batch(records, 0, 0, 0)
+    delta = loader.publish()
+    assert delta is not None
+    (change,) = changes(delta)
+    assert change.after == dict.fromkeys(values, "[hidden]") | {"log.cleaner.threads": "2"}

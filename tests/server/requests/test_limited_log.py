@@ -1,0 +1,19 @@
+"""Clients can't fill the log."""
+
+import logging
+
+import pytest
+
+from ottla.protocol.now import Now
+from ottla.server.requests.limited_log import LimitedLog
+
+
+def test_many_lines_in_a_second_are_only_counted(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO")
+    log = LimitedLog(logging.getLogger("ottla"), "%s more errors")
+    for _ in range(1_000):
+        log.info(Now(5_000, 0), "an error of %s", "host")
+    logged = len(caplog.messages)
+    assert logged < 50
+    log.info(Now(6_000, 0), "the next")
+    assert caplog.messages[logged:] == [f"{1_000 - logged} more errors", "the next"]

@@ -1,0 +1,126 @@
+"""What a client may do before its login, and while it repeats it."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from types import MappingProxyType
+
+import pytest
+
+from ottla.net.channel import Channel, Disconnected
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
+from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
+from ottla.sim.history import History
+from ottla.sim.single_node import CONTROLLER_PORT, HOST, PORT, single_node
+from ottla.sim.workloads.topic_setup import create_topic
+from ottla.sim.world import SimWorld
+from tests.server.requests.node_in_process import a_fetch_request, a_frame
+
+LOGIN_PORT = 9094
+LISTENERS = f"PLAINTEXT://{HOST}:{PORT},LOGIN://{HOST}:{LOGIN_PORT}"
+SETTINGS = {
+    "listeners": f"{LISTENERS},CONTROLLER://{HOST}:{CONTROLLER_PORT}",
+    "advertised.listeners": LISTENERS,
+    "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "listener.name.login.plain.sasl.jaas.config": (
+        'org.apache.kafka.common.security.plain.PlainLoginModule required user_ana="secret";'
+    ),
+    "connections.max.reauth.ms": "60000",
+}
+
+NO_CHANGES: Mapping[str, str] = MappingProxyType({})
+
+
+def run(story: Callable[[Channel], Awaitable[None]], overrides: Mapping[str, str] = NO_CHANGES) -> None:
+    """Run `story` in virtual time, with a connection to a listener that requires a login."""
+    world = SimWorld(1)
+    machine = single_node(world, {**SETTINGS, **overrides})
+
+    async def life() -> None:
+        await machine.start()
+        channel = Channel(HOST, LOGIN_PORT, "client")
+        await channel.open()
+        await story(channel)
+        await machine.stop()
+
+    world.run(life())
+
+
+def test_a_client_without_a_login_is_disconnected_after_30_seconds_even_if_it_sends_requests() -> None:
+    async def story(channel: Channel) -> None:
+        opened_s = asyncio.get_running_loop().time()
+        while not channel.closed:
+            with suppress(Disconnected):
+                await channel.request(ApiVersionsRequest())
+            await asyncio.sleep(1)
+        assert 29 < asyncio.get_running_loop().time() - opened_s < 32
+
+    run(story)
+
+
+def test_a_failed_login_costs_older_clients_as_much_time_as_others() -> None:
+    """They send the messages of the mechanism without a header, and get no response."""
+
+    async def story(channel: Channel) -> None:
+        loop = asyncio.get_running_loop()
+        reader, writer = await asyncio.open_connection(HOST, LOGIN_PORT)
+        writer.write(a_frame("sasl_handshake", 0, SaslHandshakeRequest(mechanism="PLAIN")))
+        writer.write(b"\0\0\0\x0a\0ana\0wrong")
+        assert await reader.readexactly(4)
+        sent_s = loop.time()
+        await reader.read()
+        assert loop.time() - sent_s > 0.1
+
+    run(story)
+
+
+def test_no_other_request_is_handled_while_a_client_repeats_its_login() -> None:
+    async def story(channel: Channel) -> None:
+        await create_topic("topic", 1, {}, History())
+        await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
+        await channel.request(SaslAuthenticateRequest(auth_bytes=b"\0ana\0secret"))
+        asked = MetadataRequest(topics=[MetadataRequestTopic(name="topic")])
+        topic_id = (await channel.request(asked)).topics[0].topic_id
+        for _ in range(3):
+            assert (await channel.request(a_fetch_request(topic_id))).responses
+        await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
+        with pytest.raises(Disconnected):
+            await channel.request(a_fetch_request(topic_id))
+
+    run(story)
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "reason"),
+    [
+        ("sasl.enabled.mechanisms", "", "so clients could not log in to listener LOGIN"),
+        ("plain.connections.max.reauth.ms", "an hour", "Not a number of type LONG"),
+    ],
+)
+def test_a_node_does_not_start_if_the_logins_of_a_listener_are_invalid(
+    name: str, value: str, reason: str
+) -> None:
+    world = SimWorld(1)
+    machine = single_node(world, {**SETTINGS, f"listener.name.login.{name}": value})
+
+    async def life() -> None:
+        await machine.start()
+
+    with pytest.raises(ConfigException, match=reason):
+        world.run(life())
+
+
+@pytest.mark.parametrize("limit", ["0", "-5"])
+def test_sessions_without_a_positive_limit_do_not_expire(limit: str) -> None:
+    async def story(channel: Channel) -> None:
+        await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
+        response = await channel.request(SaslAuthenticateRequest(auth_bytes=b"\0ana\0secret"))
+        assert response.session_lifetime_ms == 0
+        await asyncio.sleep(1)
+        assert (await channel.request(MetadataRequest())).brokers
+
+    run(story, {"connections.max.reauth.ms": limit})

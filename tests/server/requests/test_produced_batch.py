@@ -1,0 +1,16 @@
+"""The records that a produce request can contain for a partition."""
+
+import pytest
+
+from ottla.protocol.errors import ErrorCode
+from ottla.server.requests.data.produced_batch import BatchRefused, one_batch
+from tests.system.differential.batches import batch, patched
+
+GOOD = batch("a")
+
+
+@pytest.mark.parametrize("records", [patched(GOOD, magic=-1), GOOD + bytes(20)], ids=["first", "second"])
+def test_bytes_that_are_not_a_batch_are_corrupt_at_any_position(records: bytes) -> None:
+    with pytest.raises(BatchRefused) as refused:
+        one_batch(bytearray(records), 9)
+    assert refused.value.error is ErrorCode.CORRUPT_MESSAGE

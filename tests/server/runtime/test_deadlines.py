@@ -1,0 +1,99 @@
+"""Deadlines on a real event loop, with a clock that the test sets."""
+
+import asyncio
+from functools import partial
+
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.sim.loop import SimLoop
+
+
+def told(
+    deadlines_at: list[int], *, cancelled: tuple[int, ...] = (), raising: int | None = None
+) -> list[int]:
+    """Let all deadlines pass. Return those that ran, in order."""
+
+    async def run() -> list[int]:
+        time_s, ran = [0.0], list[int]()
+        deadlines = Deadlines(Clock(lambda: time_s[0]))
+        asyncio.get_running_loop().set_exception_handler(lambda loop, context: None)
+        done = asyncio.Event()
+
+        def action(at: int) -> None:
+            if at == raising:
+                raise RuntimeError("planted")
+            ran.append(at)
+
+        asked = {at: deadlines.at(at, partial(action, at)) for at in deadlines_at}
+        deadlines.at(1_000, done.set)
+        for at in cancelled:
+            asked[at].cancel()
+        time_s[0] = 1
+        deadlines.at(0, lambda: None)
+        await asyncio.wait_for(done.wait(), 5)
+        return ran
+
+    return asyncio.run(run())
+
+
+def test_deadlines_run_in_order_of_time() -> None:
+    assert told([30, 10, 20]) == [10, 20, 30]
+
+
+def test_a_cancelled_deadline_does_not_run() -> None:
+    assert told([10, 20], cancelled=(10,)) == [20]
+
+
+def test_a_postponed_deadline_runs_only_at_its_new_time() -> None:
+    loop, ran = SimLoop(), list[float]()
+    deadlines = Deadlines(Clock(loop.time, loop.time))
+
+    async def run() -> None:
+        silence = deadlines.at(1_000, lambda: ran.append(loop.time()))
+        silence.postpone(2_000)
+        silence.postpone(3_000)
+        deadlines.at(2_500, lambda: ran.append(loop.time()))
+        await asyncio.sleep(6)
+
+    loop.run_until_complete(run())
+    loop.close()
+    assert [round(at, 1) for at in ran] == [2.5, 3.0]
+
+
+def test_a_postponed_deadline_can_be_cancelled() -> None:
+    loop, ran = SimLoop(), list[str]()
+    deadlines = Deadlines(Clock(loop.time, loop.time))
+
+    async def run() -> None:
+        silence = deadlines.at(1_000, lambda: ran.append("silent"))
+        silence.postpone(2_000)
+        await asyncio.sleep(1.5)
+        silence.cancel()
+        await asyncio.sleep(2)
+
+    loop.run_until_complete(run())
+    loop.close()
+    assert ran == []
+    assert len(deadlines) == 0
+
+
+def test_an_action_that_raises_does_not_delay_others() -> None:
+    assert told([10, 20, 30], raising=20) == [10, 30]
+
+
+def test_after_a_blocked_event_loop_received_data_is_handled_before_deadlines() -> None:
+    loop, ran = SimLoop(), list[str]()
+    deadlines = Deadlines(Clock(loop.time, loop.time))
+
+    def hold_up() -> None:
+        loop._idle.now = 5
+
+    async def run() -> None:
+        loop.call_at(0.5, hold_up)
+        deadlines.at(1_000, lambda: ran.append("who is silent for a second has gone"))
+        loop.call_at(2, lambda: ran.append("somebody speaks"))
+        await asyncio.sleep(6)
+
+    loop.run_until_complete(run())
+    loop.close()
+    assert ran == ["somebody speaks", "who is silent for a second has gone"]

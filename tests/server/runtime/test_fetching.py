@@ -1,0 +1,170 @@
+"""Fetch sessions read only partitions that may have changed."""
+
+import asyncio
+from collections.abc import Callable
+
+import pytest
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import BrokerId
+from ottla.protocol.uuid import Uuid
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.metadata.image import EMPTY
+from ottla.server.core.metadata.topics import Topic
+from ottla.server.core.replication.config import ReplicationConfig
+from ottla.server.core.replication.fetch_plan import FetchingFollower, FetchParams
+from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSession, RequestedPartition
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.partitions.fetching import PendingFetch
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.log_directory import LogDirectory
+from ottla.server.runtime.partitions.partitions import Partitions
+from tests.server.core.log.a_log import START_MS, a_batch, at
+from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk, MemoryFile
+from tests.server.core.replication.a_partition import a_state
+
+ORDERS = Topic("orders", Uuid(b"o" * 16))
+COUNT = 5
+CONSUMER, FOLLOWER = None, FetchingFollower(2, -1)
+
+
+def unexpected(*arguments: object) -> None:
+    raise AssertionError(arguments)
+
+
+class Reader:
+    """A fetch session with all partitions of a broker, which continues after the last records."""
+
+    def __init__(self, follower: FetchingFollower | None) -> None:
+        disk, clock = MemoryDisk(), Clock(lambda: 0, lambda: START_MS / 1000)
+        disk.make_dir("/data")
+        directory = LogDirectory(
+            disk, CountingEntropy(), "/data", Uuid(b"d" * 16), lambda topic: LogConfig(), unexpected
+        )
+        self._deadlines = Deadlines(clock)
+        self.partitions = Partitions(
+            BrokerId(1),
+            LogDirectories([directory], clock),
+            lambda: EMPTY,
+            ReplicationConfig(),
+            clock,
+            self._deadlines,
+            lambda partition, doing, error: partition.take_offline(at()),
+            lambda partition, proposal: None,
+        )
+        isr = (1,) if follower is None else (1, 2)
+        for index in range(COUNT):
+            self.partitions.lead(ORDERS, index, a_state(isr), at())
+        self.session = FetchSession(7, follower is not None, uses_topic_ids=True, created_ms=0, used_ms=0)
+        self._params = FetchParams(1, 1_000_000, 0, read_committed=False, follower=follower)
+
+    def sizes(self, *changed: tuple[int, int]) -> list[int]:
+        """Return the results of a fetch."""
+        return [result.size for result in self._fetched(changed)]
+
+    def ask(self, *changed: tuple[int, int]) -> list[int]:
+        """Fetch with new offsets of some partitions. Return the partitions that were read."""
+        return [result.requested.partition for result in self._fetched(changed)]
+
+    def _fetched(self, changed: tuple[tuple[int, int], ...]) -> list[FetchResult]:
+        named = [RequestedPartition("orders", ORDERS.id, *each) for each in _requested(changed)]
+        self.session.update({each.key: each for each in named}, [])
+        found = PendingFetch(self.partitions, self._deadlines, named, self._params, self.session).begin(at())
+        assert isinstance(found, list), "it does not want to wait"
+        self.session.record_sent(found)
+        return found
+
+    def throttle(self, bytes_per_s: int) -> None:
+        self.partitions.throttles.leader.bytes_per_s = bytes_per_s
+        for partition in self.partitions:
+            partition.update_config(LogConfig(leader_replication_throttled_replicas=frozenset({"*"})))
+
+    def append(self, index: int) -> None:
+        partition = self.partitions.find("orders", index)
+        assert partition is not None
+        partition.append(bytearray(a_batch(b"x")), at(), Origin.CLIENT, 1)
+
+
+def _requested(changed: tuple[tuple[int, int], ...]) -> list[tuple[int, int, int, int, int, int]]:
+    return [(index, 1_000_000, offset, -1, 0, -1) for index, offset in changed]
+
+
+def on_a_loop(scene: Callable[[], None]) -> None:
+    async def run() -> None:
+        scene()
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("follower", [CONSUMER, FOLLOWER])
+def test_a_partition_is_read_again_after_an_append(follower: FetchingFollower | None) -> None:
+    def scene() -> None:
+        reader = Reader(follower)
+        assert reader.ask(*((index, 0) for index in range(COUNT))) == [0, 1, 2, 3, 4]
+        reader.ask()
+        assert reader.ask() == []
+        reader.append(3)
+        assert reader.ask() == [3]
+
+    on_a_loop(scene)
+
+
+def test_a_partition_is_always_read_for_a_follower_out_of_sync() -> None:
+    def scene() -> None:
+        reader = Reader(FetchingFollower(3, -1))
+        reader.ask((1, 0))
+        assert reader.ask() == reader.ask() == [1]
+
+    on_a_loop(scene)
+
+
+def test_a_closed_session_gets_no_notifications() -> None:
+    def scene() -> None:
+        reader = Reader(CONSUMER)
+        reader.ask((1, 0))
+        reader.session.close()
+        reader.append(1)
+        assert reader.session.due == {}
+
+    on_a_loop(scene)
+
+
+@pytest.mark.parametrize(("follower", "is_in_sync"), [(2, True), (3, False)])
+def test_a_throttled_leader_delays_only_followers_out_of_sync(follower: int, is_in_sync: bool) -> None:
+    def scene() -> None:
+        reader = Reader(FetchingFollower(follower, -1))
+        reader.throttle(bytes_per_s=1)
+        reader.append(1)
+        (first,) = reader.sizes((1, 0))
+        assert first > 0
+        assert reader.sizes() == [first if is_in_sync else 0]
+
+    on_a_loop(scene)
+
+
+def test_a_waiting_request_gets_one_response_if_the_disk_fails(monkeypatch: pytest.MonkeyPatch) -> None:
+    def scene() -> None:
+        reader = Reader(CONSUMER)
+        reader.append(1)
+        reader.append(1)
+        requested = [RequestedPartition("orders", ORDERS.id, *each) for each in _requested(((1, 0),))]
+        requested[0].max_bytes = 100  # less than two batches, so that their headers are read
+        params = FetchParams(1_000, 1_000_000, 1_000, read_committed=False)
+        found = PendingFetch(reader.partitions, reader._deadlines, requested, params).begin(at())
+        assert isinstance(found, Deferred)
+        responses = list[list[FetchResult]]()
+        found.read(responses.append)
+        monkeypatch.setattr(MemoryFile, "read", _fail)
+        reader.append(1)
+        assert [result.error for results in responses for result in results] == [
+            ErrorCode.KAFKA_STORAGE_ERROR
+        ]
+
+    on_a_loop(scene)
+
+
+def _fail(file: MemoryFile, position: int, size: int) -> bytes:
+    raise OSError("the disk is gone")

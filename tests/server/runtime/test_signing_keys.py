@@ -1,0 +1,82 @@
+"""The public keys of an identity provider."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.signing_keys import SigningKeys
+from tests.support.identity_provider import KEY_ID, IdentityProvider
+
+
+def fail(error: BaseException) -> None:
+    raise error
+
+
+def test_a_new_key_is_found_when_a_token_needs_it(tmp_path: Path) -> None:
+    async def story() -> None:
+        file, tasks = tmp_path / "keys.json", Tasks(fail)
+        before, after = IdentityProvider(), IdentityProvider()
+        before.properties(file)
+        keys = SigningKeys(file.as_uri(), 3_600_000, Clock(), tasks)
+        await keys.start()
+        assert keys.find(KEY_ID) == before.public_key
+        after.properties(file, key_id="second")
+        assert keys.find("second") is None
+        async with asyncio.timeout(10):
+            while keys.find("second") is None:
+                await asyncio.sleep(0.001)
+        assert keys.find("second") == after.public_key
+        await tasks.cancel()
+
+    asyncio.run(story())
+
+
+def test_invented_key_ids_cause_at_most_one_request_per_minute(tmp_path: Path) -> None:
+    async def story() -> None:
+        file, tasks = tmp_path / "keys.json", Tasks(fail)
+        IdentityProvider().properties(file)
+        keys = SigningKeys(file.as_uri(), 3_600_000, Clock(), tasks)
+        await keys.start()
+        second = IdentityProvider()
+        second.properties(file)
+        async with asyncio.timeout(10):
+            while keys.find(KEY_ID) != second.public_key:
+                assert keys.find("invented") is None
+                await asyncio.sleep(0.001)
+        IdentityProvider().properties(file)
+        for number in range(100):
+            assert keys.find(str(number)) is None
+            await asyncio.to_thread(int)  # any request would be ahead of this in the queue of threads
+        assert keys.find(KEY_ID) == second.public_key
+        await tasks.cancel()
+
+    asyncio.run(story())
+
+
+def test_keys_are_fetched_again_after_an_interval(tmp_path: Path) -> None:
+    async def story() -> None:
+        file, tasks = tmp_path / "keys.json", Tasks(fail)
+        IdentityProvider().properties(file)
+        keys = SigningKeys(file.as_uri(), 10, Clock(), tasks)
+        await keys.start()
+        after = IdentityProvider()
+        after.properties(file)
+        async with asyncio.timeout(10):
+            while keys.find(KEY_ID) != after.public_key:
+                await asyncio.sleep(0.001)
+        await tasks.cancel()
+
+    asyncio.run(story())
+
+
+def test_a_file_without_keys_is_refused(tmp_path: Path) -> None:
+    async def story() -> None:
+        file = tmp_path / "keys.json"
+        file.write_text("{}")
+        with pytest.raises(ValueError, match="has no usable keys"):
+            await SigningKeys(file.as_uri(), 10, Clock(), Tasks(fail)).start()
+
+    asyncio.run(story())

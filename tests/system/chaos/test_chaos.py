@@ -1,0 +1,17 @@
+"""Two kinds of faults for half a minute offset, different ones every day. `make chaos` runs all."""
+
+import datetime
+from pathlib import Path
+
+import pytest
+
+from tests.system.chaos.faults import FAULTS, NEED_PRIVILEGES
+from tests.system.chaos.scenario import run
+
+TODAY = datetime.datetime.now(tz=datetime.UTC).toordinal()
+KINDS = [kind for kind in FAULTS if kind not in NEED_PRIVILEGES]
+
+
+@pytest.mark.parametrize("kind", [KINDS[(2 * TODAY + offset) % len(KINDS)] for offset in range(2)])
+def test_no_record_is_lost_or_duplicated_while_nodes_fail(kind: str, tmp_path: Path) -> None:
+    assert run(kind, 30, TODAY, tmp_path).acknowledged

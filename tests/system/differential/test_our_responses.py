@@ -1,0 +1,35 @@
+"""Ottla returns the same responses as Apache Kafka 4.4.0 for every API and version.
+
+`kafka_responses` has the recorded responses of Apache Kafka. `test_against_kafka` updates them.
+"""
+
+from typing import Any
+
+import pytest
+
+from tests.system.differential.differences import reason
+from tests.system.differential.recording import AFTER_RESTART, SECTIONS, SETTINGS, load, record_responses
+from tests.system.e2e.features import disable_new_groups
+from tests.system.e2e.ottla_node import OttlaNode, both_listeners
+
+
+@pytest.fixture(scope="module")
+def ours(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, Any]]:
+    node = OttlaNode(tmp_path_factory.mktemp("ottla"))
+    settings = [f"{key}={value}" for key, value in SETTINGS.items()]
+    node.overrides = [*settings, *both_listeners(node.port, node.controller_port)]
+    try:
+        return record_responses(node, lambda: disable_new_groups(node.port))
+    finally:
+        node.kill()
+
+
+@pytest.mark.parametrize("section", [*SECTIONS, *AFTER_RESTART])
+def test_responses_are_the_same_as_those_of_kafka(section: str, ours: dict[str, dict[str, Any]]) -> None:
+    theirs = load(section)
+    assert ours[section].keys() == theirs.keys()
+    differing = {label for label in theirs if ours[section][label] != theirs[label]}
+    known = {label for label in theirs if reason(section, label)}
+    for label in sorted(differing - known):
+        assert ours[section][label] == theirs[label], label
+    assert differing == known, "differences.py lists a difference that no longer exists"

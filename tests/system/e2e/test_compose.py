@@ -1,0 +1,85 @@
+"""The services of compose.yaml work, here as processes on this machine."""
+
+import os
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.support.paths import ROOT
+from tests.system.e2e.composed import ComposedCluster, composed, wait_until
+
+BROKERS = ("broker-1", "broker-2", "broker-3")
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ComposedCluster]:
+    with composed(tmp_path_factory.mktemp("composed")) as cluster:
+        yield cluster
+
+
+def tool(name: str, *arguments: str, stdin: str = "") -> str:
+    completed = subprocess.run(
+        [str(ROOT / f"bin/{name}.sh"), *arguments],
+        input=stdin,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        env={"PATH": os.environ["PATH"]},
+    )
+    assert completed.returncode == 0, completed.stdout + completed.stderr
+    return completed.stdout
+
+
+def test_the_commands_of_the_readme_work_with_the_compose_cluster(cluster: ComposedCluster) -> None:
+    bootstrap = ("--bootstrap-server", ",".join(cluster.address(name, 19092) for name in BROKERS))
+    topic = ("--topic", "ejemplo")
+    created = tool(
+        "kafka-topics", *bootstrap, "--create", *topic, "--partitions", "3", "--replication-factor", "2"
+    )
+    tool("kafka-console-producer", *bootstrap, *topic, stdin="uno\ndos\ntres\n")
+    read = tool("kafka-console-consumer", *bootstrap, *topic, "--from-beginning", "--max-messages", "3")
+    assert created == "Created topic ejemplo.\n"
+    assert sorted(read.split()) == ["dos", "tres", "uno"]
+
+
+def test_clients_on_the_host_receive_the_published_ports(cluster: ComposedCluster) -> None:
+    described = tool("kafka-broker-api-versions", "--bootstrap-server", cluster.address("localhost", 29092))
+    assert {line.split(" ")[0] for line in described.splitlines() if "(id: " in line} == {
+        cluster.address("localhost", port) for port in (29092, 39092, 49092)
+    }
+
+
+def test_a_restarted_container_keeps_its_formatted_directory(cluster: ComposedCluster) -> None:
+    cluster.kill("controller-3")
+    cluster.start("controller-3")
+    wait_until(lambda: cluster.log("controller-3").count("Kafka Server started") == 2)
+    assert "already formatted" in cluster.log("controller-3")
+
+
+def test_no_record_is_lost_when_a_controller_and_a_broker_are_killed(cluster: ComposedCluster) -> None:
+    bootstrap = ("--bootstrap-server", ",".join(cluster.address(name, 19092) for name in BROKERS))
+    topic = ("--topic", "pacientes")
+    tool("kafka-topics", *bootstrap, "--create", *topic, "--partitions", "3", "--replication-factor", "2")
+    tool("kafka-console-producer", *bootstrap, *topic, stdin="ana\n")
+    for name in ("controller-1", "broker-1"):
+        cluster.kill(name)
+    tool("kafka-console-producer", *bootstrap, *topic, "--request-timeout-ms", "20000", stdin="luis\n")
+    read = tool("kafka-console-consumer", *bootstrap, *topic, "--from-beginning", "--max-messages", "2")
+    assert sorted(read.split()) == ["ana", "luis"]
+
+
+def test_the_durable_cluster_keeps_its_data_when_its_containers_are_deleted(tmp_path: Path) -> None:
+    with composed(tmp_path, "compose.durable.yaml") as cluster:
+        bootstrap = ("--bootstrap-server", ",".join(cluster.address(name, 19092) for name in BROKERS))
+        topic = ("--topic", "pacientes")
+        tool("kafka-topics", *bootstrap, "--create", *topic)
+        described = tool("kafka-topics", *bootstrap, "--describe", *topic)
+        assert "ReplicationFactor: 3" in described
+        assert "min.insync.replicas=2" in described
+        tool("kafka-console-producer", *bootstrap, *topic, stdin="ana\n")
+        cluster.down()
+        cluster.up()
+        read = tool("kafka-console-consumer", *bootstrap, *topic, "--from-beginning", "--max-messages", "1")
+        assert read.split() == ["ana"]

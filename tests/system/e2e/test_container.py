@@ -1,0 +1,78 @@
+"""The image handles variables and files like the image of Apache Kafka."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from ottla.server.config.support_checks import ignored_keys
+from ottla.server.node.config_files import file_properties
+from tests.support.paths import ROOT
+
+
+def configured(directory: Path, *variables: str, code: int = 0) -> tuple[str, str]:
+    """Configure a container. Returns the output and the properties of its node."""
+    config = directory / "server.properties"
+    completed = subprocess.run(
+        [
+            *(sys.executable, "-m", "ottla", "container", "--only-configure"),
+            *(f"--defaults={ROOT / 'docker/server.properties'}", f"--mounted={directory / 'mounted'}"),
+            *(f"--config={config}", *variables),
+        ],
+        capture_output=True,
+        text=True,
+        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT / "src")},
+    )
+    assert completed.returncode == code, completed.stdout + completed.stderr
+    return completed.stdout, config.read_text() if config.exists() else ""
+
+
+def test_without_variables_a_container_is_a_combined_node(tmp_path: Path) -> None:
+    _, properties = configured(tmp_path)
+    assert "process.roles=broker,controller" in properties
+
+
+def test_variables_are_added_to_the_defaults_if_they_set_no_roles(tmp_path: Path) -> None:
+    _, properties = configured(tmp_path, "KAFKA_LOG_RETENTION_HOURS=24")
+    assert "process.roles=broker,controller" in properties
+    assert "log.retention.hours=24" in properties
+
+
+def test_variables_replace_the_defaults_if_they_set_roles(tmp_path: Path) -> None:
+    _, properties = configured(
+        tmp_path, "KAFKA_PROCESS_ROLES=controller", "KAFKA_NODE_ID=3", "KAFKA_LISTENERS=CONTROLLER://:9093"
+    )
+    assert "advertised.listeners" not in properties
+
+
+def test_variables_override_a_mounted_file(tmp_path: Path) -> None:
+    (tmp_path / "mounted").write_text("process.roles=broker\nnum.partitions=2")
+    _, properties = configured(tmp_path, "KAFKA_NUM_PARTITIONS=5")
+    assert properties.index("num.partitions=2") < properties.index("num.partitions=5")
+
+
+def test_listeners_are_derived_from_advertised_listeners(tmp_path: Path) -> None:
+    _, properties = configured(
+        tmp_path,
+        "KAFKA_PROCESS_ROLES=broker",
+        "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://broker-1:19092,PLAINTEXT_HOST://localhost:29092",
+    )
+    assert "listeners=PLAINTEXT://0.0.0.0:19092,PLAINTEXT_HOST://0.0.0.0:29092" in properties
+
+
+def test_advertised_listeners_of_a_controller_are_rejected_with_the_message_of_kafka(tmp_path: Path) -> None:
+    output, _ = configured(
+        tmp_path, "KAFKA_PROCESS_ROLES=controller", "KAFKA_ADVERTISED_LISTENERS=CONTROLLER://a:1", code=1
+    )
+    assert output.endswith("KAFKA_ADVERTISED_LISTENERS is not supported on a KRaft controller.\n")
+
+
+def test_the_right_name_is_suggested_for_a_misspelt_variable(tmp_path: Path) -> None:
+    output, _ = configured(tmp_path, "KAFKA_CONTROLER_QUORUM_VOTERS=1@a:9093", "KAFKA_LOG4J_OPTS=x")
+    assert "no configuration for KAFKA_CONTROLER_QUORUM_VOTERS" in output
+    assert "Did you mean KAFKA_CONTROLLER_QUORUM_VOTERS?" in output
+    assert output.count("Did you mean") == 1
+
+
+def test_every_default_of_the_image_has_an_effect() -> None:
+    assert not list(ignored_keys(file_properties(str(ROOT / "docker/server.properties"))))

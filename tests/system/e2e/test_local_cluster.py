@@ -1,0 +1,58 @@
+"""`ottla start --nodes` starts a local cluster."""
+
+import os
+import signal
+from pathlib import Path
+
+from confluent_kafka.admin import AdminClient
+
+from tests.system.e2e.served import eventually
+from tests.system.e2e.test_start import refused, started, stop
+
+
+def test_three_nodes_form_a_cluster_and_stop_with_one_ctrl_c(tmp_path: Path) -> None:
+    with started(["cluster", "--nodes", "3", "--port", "0"], tmp_path, until="Ctrl-C") as process:
+        bootstrap = (tmp_path / "out").read_text().split("connect to ")[1].split("\n")[0]
+        assert sorted(AdminClient({"bootstrap.servers": bootstrap}).list_topics(timeout=10).brokers) == [
+            1,
+            2,
+            3,
+        ]
+        pid = tmp_path / "cluster/node-2/pid"
+        os.kill(int(pid.read_text()), signal.SIGKILL)
+        eventually(lambda: not pid.exists())
+        assert stop(process, signal.SIGINT) == 0
+
+
+def test_a_second_ctrl_c_kills_a_node_that_does_not_stop(tmp_path: Path) -> None:
+    with started(["cluster", "--nodes", "2", "--port", "0"], tmp_path, until="Ctrl-C") as process:
+        os.kill(int((tmp_path / "cluster/node-1/pid").read_text()), signal.SIGSTOP)
+        process.send_signal(signal.SIGINT)
+        eventually(lambda: "Stopping" in (tmp_path / "out").read_text())
+        assert stop(process, signal.SIGINT) == 0
+    assert "Node 1 is killed" in (tmp_path / "out").read_text()
+
+
+def test_closing_the_terminal_stops_all_nodes(tmp_path: Path) -> None:
+    with started(["cluster", "--nodes", "2", "--port", "0"], tmp_path, until="Ctrl-C") as process:
+        assert stop(process, signal.SIGHUP) == 0
+        assert not list(tmp_path.glob("cluster/*/pid"))
+
+
+def test_a_cluster_restarts_only_with_the_same_number_of_nodes(tmp_path: Path) -> None:
+    for _ in range(2):
+        with started(["cluster", "--nodes", "2", "--port", "0"], tmp_path, until="Ctrl-C") as process:
+            stop(process, signal.SIGINT)
+    assert "Start it with --nodes 2" in refused(["cluster", "--nodes", "3"], tmp_path)
+
+
+def test_a_single_node_rejects_the_directory_of_a_cluster(tmp_path: Path) -> None:
+    (tmp_path / "data/node-1").mkdir(parents=True)
+    (tmp_path / "data/node-1/server.properties").touch()
+    assert "data holds a cluster. Start it with --nodes" in refused(["--port", "0"], tmp_path)
+
+
+def test_a_cluster_rejects_the_directory_of_a_single_node(tmp_path: Path) -> None:
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data/meta.properties").touch()
+    assert "data holds the data of a single node." in refused(["--nodes", "3", "--port", "0"], tmp_path)

@@ -1,0 +1,51 @@
+"""Consumers fetch from the closest replica (KIP-392)."""
+
+import signal
+from pathlib import Path
+
+from confluent_kafka import Consumer, TopicPartition
+
+from ottla.client import blocking
+from ottla.server.core.replication.config import RACK_AWARE
+from tests.system.e2e.our_cluster import our_cluster
+from tests.system.e2e.replicated import TIMEOUT_S, Replicated
+
+PROPERTIES = {
+    "broker.rack": "room-{id}",
+    "replica.selector.class": RACK_AWARE,
+    "broker.session.timeout.ms": "120000",  # a paused broker stays in the cluster, and keeps its leadership
+}
+
+
+def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
+    with our_cluster(tmp_path, controllers=1, brokers=2, properties=PROPERTIES) as cluster:
+        orders = Replicated(cluster.bootstrap)
+        orders.create(replicas=[1, 2])
+        orders.produce(range(3))
+        near = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "x", "client.rack": "room-2"})
+        near.assign([TopicPartition(orders.topic, orders.index, 0)])
+        assert len(near.consume(3, TIMEOUT_S)) == 3
+        cluster.nodes[1].send(signal.SIGSTOP)
+        near.seek(TopicPartition(orders.topic, orders.index, 0))
+        assert [message.value() for message in near.consume(3, TIMEOUT_S)] == [b"0", b"1", b"2"]
+        cluster.nodes[1].send(signal.SIGCONT)
+        near.close()
+
+
+def test_the_python_client_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
+    with our_cluster(tmp_path, controllers=1, brokers=2, properties=PROPERTIES) as cluster:
+        orders = Replicated(cluster.bootstrap)
+        orders.create(replicas=[1, 2])
+        orders.produce(range(1))
+        with blocking.Consumer(
+            orders.topic,
+            bootstrap_servers=cluster.bootstrap,
+            client_rack="room-2",
+            auto_offset_reset="earliest",
+        ) as near:
+            [record] = near.poll(timeout_ms=TIMEOUT_S * 1000)
+            cluster.nodes[1].send(signal.SIGSTOP)
+            near.seek(near.assignment[0], 0)
+            again = near.poll(timeout_ms=TIMEOUT_S * 1000)
+            cluster.nodes[1].send(signal.SIGCONT)
+        assert again == [record]

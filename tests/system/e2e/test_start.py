@@ -1,0 +1,318 @@
+"""`ottla start`: arguments, files, output, shutdown and error messages."""
+
+import json
+import os
+import re
+import shlex
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from ottla.cli.main import run
+from tests.support.oracle.ports import free_ports
+from tests.support.paths import ROOT
+
+pytestmark = pytest.mark.quick
+
+STARTED = "Kafka Server started"
+
+
+def environment(**more: str) -> dict[str, str]:
+    return {**os.environ, "PYTHONPATH": str(ROOT / "src"), **more}
+
+
+@contextmanager
+def started(
+    arguments: Sequence[str], directory: Path, *, until: str = STARTED, command: str = "start", **more: str
+) -> Iterator["subprocess.Popen[str]"]:
+    """Start a node and wait until its output in `directory`/out contains `until`. Kills it at the end."""
+    output = directory / "out"
+    with output.open("w") as file:
+        process = subprocess.Popen(
+            [sys.executable, "-m", "ottla", command, *arguments],
+            stdout=file,
+            stderr=subprocess.STDOUT,
+            text=True,
+            cwd=directory,
+            env=environment(**more),
+        )
+    try:
+        deadline = time.monotonic() + 30
+        while until not in output.read_text():
+            assert process.poll() is None, output.read_text()
+            assert time.monotonic() < deadline, output.read_text()
+            time.sleep(0.01)
+        yield process
+    finally:
+        process.kill()
+        process.wait()
+
+
+def refused(arguments: Sequence[str], directory: Path, *, command: str = "start", **more: str) -> str:
+    """Run a node that fails to start and return its error, which must be one line."""
+    completed = subprocess.run(
+        [sys.executable, "-m", "ottla", command, *arguments],
+        capture_output=True,
+        text=True,
+        cwd=directory,
+        env=environment(**more),
+        timeout=30,
+    )
+    assert completed.returncode == 1, completed.stdout + completed.stderr
+    assert "Traceback" not in completed.stderr
+    lines = completed.stderr.splitlines()
+    assert len(lines) == 1, completed.stderr
+    return lines[0]
+
+
+def responds(host: str, port: int) -> bool:
+    with socket.create_connection((host, port), timeout=5) as connection:
+        connection.sendall(
+            bytes.fromhex("0000000a00120000000000070000")
+        )  # ApiVersions v0 without a client id
+        return len(connection.recv(8)) == 8
+
+
+def stop(process: "subprocess.Popen[str]", signal_number: signal.Signals = signal.SIGTERM) -> int:
+    process.send_signal(signal_number)
+    return process.wait(20)
+
+
+def properties(directory: Path, **changes: str) -> Path:
+    """Write the properties file of a single node. Its data directory, `directory`/logs, is not formatted."""
+    port, controller_port = free_ports(2)
+    values = {
+        "process.roles": "broker,controller",
+        "node.id": "1",
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port}",
+        "controller.listener.names": "CONTROLLER",
+        "controller.quorum.bootstrap.servers": f"127.0.0.1:{controller_port}",
+        "log.dirs": str(directory / "logs"),
+    }
+    values |= {key.replace("_", "."): value for key, value in changes.items()}
+    path = directory / "server.properties"
+    path.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
+    return path
+
+
+def test_without_arguments_a_node_uses_the_directory_data(tmp_path: Path) -> None:
+    port, _ = free_ports(2)
+    with started(["--port", str(port)], tmp_path) as process:
+        assert (tmp_path / "data/meta.properties").exists()
+        assert responds("127.0.0.1", port)
+        assert stop(process) == 0
+
+
+def test_a_node_listens_only_on_the_ipv4_and_ipv6_loopback_addresses(tmp_path: Path) -> None:
+    with started(["--port", "0"], tmp_path) as process:
+        listening = subprocess.run(
+            ["python3", "-c", LISTENING, str(process.pid)], capture_output=True, text=True, check=True
+        ).stdout.split()
+        assert set(listening) <= {"127.0.0.1", "::1"}
+        assert "127.0.0.1" in listening
+
+
+LISTENING = """
+import os, sys
+inodes = {os.readlink(f"/proc/{sys.argv[1]}/fd/{fd}") for fd in os.listdir(f"/proc/{sys.argv[1]}/fd")}
+for table, loopback in (("tcp", "0100007F"), ("tcp6", "00000000000000000000000001000000")):
+    for line in open(f"/proc/net/{table}").readlines()[1:]:
+        words = line.split()
+        if words[3] == "0A" and f"socket:[{words[9]}]" in inodes:
+            host = words[1].partition(":")[0]
+            print({"0100007F": "127.0.0.1", "00000000000000000000000001000000": "::1"}.get(host, host))
+"""
+
+
+def test_a_restart_reuses_the_formatted_directory(tmp_path: Path) -> None:
+    for _ in range(2):
+        with started(["kept", "--port", "0"], tmp_path) as process:
+            meta = (tmp_path / "kept/meta.properties").read_text()
+            assert stop(process) == 0
+    assert (tmp_path / "kept/meta.properties").read_text() == meta
+
+
+def test_a_temporary_node_deletes_its_directory(tmp_path: Path) -> None:
+    with started(["--temporary", "--port", "0"], tmp_path, TMPDIR=str(tmp_path)) as process:
+        assert list(tmp_path.glob("ottla-*/meta.properties"))
+        assert stop(process) == 0
+    assert not list(tmp_path.glob("ottla-*"))
+
+
+def test_a_temporary_node_that_fails_to_start_deletes_its_directory(tmp_path: Path) -> None:
+    refused(["--temporary", "--override", "num.partitions=0"], tmp_path, TMPDIR=str(tmp_path))
+    assert not list(tmp_path.glob("ottla-*"))
+
+
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGINT])
+def test_a_signal_stops_a_node_cleanly(tmp_path: Path, how: signal.Signals) -> None:
+    with started(["--port", "0"], tmp_path) as process:
+        assert stop(process, how) == 0
+    assert (tmp_path / "data/.kafka_cleanshutdown").exists()
+    assert "shut down completed" in (tmp_path / "out").read_text()
+
+
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGINT])
+def test_a_signal_during_the_start_stops_a_node_cleanly(tmp_path: Path, how: signal.Signals) -> None:
+    arguments = ["--port", "0", "--override", "num.io.threads=3"]
+    with started(arguments, tmp_path, until="Ignored num.io.threads") as process:
+        time.sleep(0.05)
+        code = stop(process, how)
+    assert code in (0, 130, -how)  # an interrupt before the node handles signals ends the Python process
+    assert "Traceback" not in (tmp_path / "out").read_text()
+
+
+def test_log_lines_have_the_format_of_kafka(tmp_path: Path) -> None:
+    with started(["--port", str(free_ports(1)[0])], tmp_path) as process:
+        stop(process)
+    pattern = r"\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\] (INFO|WARN) .* \([\w.]+\)"
+    lines = (tmp_path / "out").read_text().splitlines()
+    assert all(re.fullmatch(pattern, line) for line in lines), lines
+
+
+def test_a_node_prints_the_port_that_it_selected(tmp_path: Path) -> None:
+    with started(["--port", "0"], tmp_path, until="bootstrap.servers="):
+        [address] = re.findall(
+            r"^bootstrap.servers=localhost:(\d+)$", (tmp_path / "out").read_text(), re.MULTILINE
+        )
+    assert int(address) > 0
+
+
+def test_a_node_keeps_running_when_its_output_pipe_is_closed(tmp_path: Path) -> None:
+    (port,) = free_ports(1)
+    command = [sys.executable, "-m", "ottla", "start", "--temporary", "--port", str(port)]
+    reader, writer = os.pipe()
+    os.close(reader)
+    with subprocess.Popen(command, stdout=writer, cwd=tmp_path, env=environment()) as process:
+        os.close(writer)
+        health = [sys.executable, "-m", "ottla", "health", f"localhost:{port}"]
+        deadline = time.monotonic() + 30
+        while subprocess.run(health, env=environment(), capture_output=True).returncode:
+            assert process.poll() is None
+            assert time.monotonic() < deadline
+        process.terminate()
+        assert process.wait(30) == 0
+
+
+def test_a_node_logs_the_lines_that_container_tools_wait_for(tmp_path: Path) -> None:
+    with started(["--port", "0"], tmp_path, until="[KafkaServer id=1] started"):
+        output = (tmp_path / "out").read_text()
+    assert STARTED in output
+    assert "Transitioning from RECOVERY to RUNNING" in output
+
+
+def test_log_lines_are_json_on_request(tmp_path: Path) -> None:
+    with started(["--port", str(free_ports(1)[0]), "--log-format", "json"], tmp_path) as process:
+        stop(process)
+    lines = [json.loads(line) for line in (tmp_path / "out").read_text().splitlines()]
+    assert all({"time", "level", "logger", "message"} <= line.keys() for line in lines)
+
+
+def test_log_levels_are_set_by_the_variables_of_the_kafka_image(tmp_path: Path) -> None:
+    levels = {"KAFKA_LOG4J_ROOT_LOGLEVEL": "ERROR", "KAFKA_LOG4J_LOGGERS": "kafka.server=INFO"}
+    with started(["--port", "0"], tmp_path, **levels) as process:
+        stop(process)
+    assert "kafka.raft" not in (tmp_path / "out").read_text()
+
+
+def test_overrides_and_variables_take_precedence_over_defaults(tmp_path: Path) -> None:
+    port, controller_port = free_ports(2)
+    listeners = f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port}"
+    arguments = ["--env", "--override", "node.id=7"]
+    with started(arguments, tmp_path, KAFKA_LISTENERS=listeners, KAFKA_NODE_ID="5"):
+        assert responds("127.0.0.1", port)
+        assert "node.id=7" in (tmp_path / "data/meta.properties").read_text()
+
+
+def test_a_directory_in_use_is_rejected(tmp_path: Path) -> None:
+    with started(["--port", "0"], tmp_path):
+        error = refused(["--port", "0"], tmp_path)
+    assert f"Failed to acquire lock on file .lock in {tmp_path / 'data'}." in error
+
+
+def test_a_port_in_use_is_rejected(tmp_path: Path) -> None:
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        listener.listen()
+        port = listener.getsockname()[1]
+        error = refused(["--port", str(port)], tmp_path)
+    assert f"Socket server failed to bind to localhost:{port}: Address already in use." in error
+    assert "change listeners (--port)" in error
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error"),
+    [
+        (["--nonsense"], "There is no option --nonsense."),
+        (["--port", "many"], "--port takes a number up to 65535, not 'many'."),
+        (["--port"], "--port needs a value."),
+        (["--nodes", "0"], "--nodes takes a number from 1 to 9, not '0'."),
+        (["one", "two"], "'two' is one argument too many."),
+        (["--temporary", "--dir", "x"], "--temporary takes no directory."),
+        (["--override", "nonsense"], "--override takes key=value, not 'nonsense'"),
+        (["--override", "num.partitions=abc"], "Invalid value abc for configuration num.partitions"),
+        (["--override", "listeners=nowhere"], "listeners"),
+        (["--override", "advertised.listeners=PLAINTEXT://0.0.0.0:9092"], "advertised.listeners cannot use"),
+        (["--override", "authorizer.class.name=x"], "authorizer.class.name can't be x"),
+        (["--override", "process.roles=controller"], "must only contain KRaft controller listeners"),
+        (["--log-format", "xml"], "--log-format takes text or json"),
+        (["nothing.properties"], "Can't read the properties file nothing.properties: No such file"),
+    ],
+)
+def test_an_invalid_argument_is_reported_in_one_line(
+    tmp_path: Path, arguments: list[str], error: str
+) -> None:
+    assert error in refused(["--port", "0", *arguments] if "--port" not in arguments else arguments, tmp_path)
+
+
+def test_a_directory_that_cannot_be_created_is_reported_in_one_line(tmp_path: Path) -> None:
+    (tmp_path / "file").write_text("")
+    assert "Can't make the directory file/data: Not a directory." in refused(["file/data"], tmp_path)
+
+
+def test_a_malformed_property_is_reported_in_one_line(tmp_path: Path) -> None:
+    path = properties(tmp_path)
+    path.write_text(path.read_text() + "broken=\\u12\n")
+    assert "Malformed \\uxxxx encoding." in refused([str(path)], tmp_path)
+
+
+def test_the_error_for_an_invalid_properties_file_names_the_file(tmp_path: Path) -> None:
+    (tmp_path / "notes.txt").write_text("hello world\n")
+    assert refused(["notes.txt"], tmp_path).startswith(
+        "ottla start: notes.txt: Missing required configuration"
+    )
+
+
+def test_directories_of_a_properties_file_are_not_formatted(tmp_path: Path) -> None:
+    path = properties(tmp_path)
+    error = refused([str(path)], tmp_path)
+    assert "meta.properties" in error
+    assert f"Format log.dirs={tmp_path / 'logs'} " in error
+    assert not (tmp_path / "logs").exists()
+    command = shlex.split(error[error.index("storage format") :])
+    assert run(command) == 0, "the suggested command formats the directory"
+    assert (tmp_path / "logs/meta.properties").exists()
+
+
+def test_configurations_without_effect_are_logged_once(tmp_path: Path) -> None:
+    arguments = ["--port", "0", "--override", "num.io.threads=3", "--override", "made.up=1"]
+    with started(arguments, tmp_path):
+        output = (tmp_path / "out").read_text()
+    assert output.count("Ignored num.io.threads: Ottla uses one event loop instead of thread pools") == 1
+    assert output.count("Ignored made.up: Kafka 4.4 knows no such configuration") == 1
+
+
+def test_an_interrupted_log_recovery_is_not_a_clean_shutdown(tmp_path: Path) -> None:
+    with started(["--port", "0"], tmp_path) as process:
+        assert stop(process, signal.SIGKILL) == -signal.SIGKILL
+    with started(["--port", "0"], tmp_path, until="Becoming the active controller") as process:
+        assert stop(process) == 0
+    was_loaded = "The broker has been unfenced" in (tmp_path / "out").read_text()
+    assert (tmp_path / "data/.kafka_cleanshutdown").exists() == was_loaded

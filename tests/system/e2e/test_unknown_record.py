@@ -1,0 +1,46 @@
+"""A node stops with an error if its log has record types of a later version, instead of ignoring them."""
+
+import re
+from pathlib import Path
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records.batch import batches
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from tests.system.e2e.served import eventually, serving
+from tests.system.e2e.test_start import started
+
+GROUP_KEY_OF_TYPE_99 = b"\x00\x63\x00\x02g"
+METADATA_OF_TYPE_99 = b"\x01\x63\x00"
+
+
+def error_of_start(directory: Path) -> str:
+    """Start a node that halts, and return the last line of its output."""
+    arguments = ["--port", "0", "--override", f"log.dirs={directory}"]
+    with started(arguments, directory, until="Halting") as process:
+        assert process.wait(10) == 1
+    return (directory / "out").read_text().splitlines()[-1]
+
+
+def test_a_node_stops_at_a_group_record_of_an_unknown_type(tmp_path: Path) -> None:
+    with serving(tmp_path, f"log.dirs={tmp_path}", "offsets.topic.num.partitions=1") as node:
+        eventually(lambda: node.ask(FindCoordinatorRequest(key="g"), 0).error_code == ErrorCode.NONE)
+    (log,) = tmp_path.glob("__consumer_offsets-0/*.log")
+    unknown = Record(0, 1_700_000_000_000, GROUP_KEY_OF_TYPE_99, b"\x00\x00")
+    log.write_bytes(build_batch([unknown], leader_epoch=0))
+    error = "__consumer_offsets-0 holds records that this version does not know. .* record type 99"
+    assert re.search(error, error_of_start(tmp_path))
+
+
+def test_a_node_stops_at_a_metadata_record_of_an_unknown_type(tmp_path: Path) -> None:
+    with serving(tmp_path, f"log.dirs={tmp_path}"):
+        pass
+    (log,) = tmp_path.glob("__cluster_metadata-0/*.log")
+    stored = log.read_bytes()
+    *_, (_, last) = batches(stored)
+    end = last.last_offset + 1
+    unknown = Record(end, 1_700_000_000_000, None, METADATA_OF_TYPE_99)
+    log.write_bytes(stored + build_batch([unknown], base_offset=end, leader_epoch=last.leader_epoch))
+    error = "__cluster_metadata-0 holds records that this version does not know. .* record type 99"
+    assert re.search(error, error_of_start(tmp_path))

@@ -1,0 +1,60 @@
+"""Send valid and damaged requests of every supported API and version to a node: `make fuzz`."""
+
+import argparse
+import sys
+import time
+
+from tests.system.fuzz.handshakes import HANDSHAKES
+from tests.system.fuzz.run import Report, run
+from tests.system.fuzz.series import Series, all_series
+
+
+def main() -> int:
+    """Run the fuzzer. Returns 1 if it found an error, otherwise 0."""
+    parser = argparse.ArgumentParser(prog="make fuzz", description=__doc__)
+    parser.add_argument("--seconds", type=float, default=0, help="continue with other seeds for this time")
+    parser.add_argument(
+        "--frames", type=int, default=300, help="number of frames per API and version (default: 300)"
+    )
+    parser.add_argument("--seed", type=int, default=int(time.time()))
+    parser.add_argument(
+        "--only", default="", help="select API and version, such as broker:fetch:12:, or a part of it"
+    )
+    parser.add_argument(
+        "--frame", type=int, help="send only this frame and the previous one, as errors may be logged late"
+    )
+    options = parser.parse_args()
+    selected = [series for series in (*all_series(), HANDSHAKES) if options.only in f"{series}:"]
+    numbers = (
+        range(options.frames)
+        if options.frame is None
+        else range(max(0, options.frame - 1), options.frame + 1)
+    )
+    ends, seed, failed = time.monotonic() + options.seconds, options.seed, False
+    while True:
+        report = run(selected, numbers, seed, _show_progress)
+        failed |= _print_report(report, seed)
+        seed += 1
+        if time.monotonic() >= ends:
+            return int(failed)
+
+
+def _show_progress(series: Series, report: Report) -> None:
+    if sys.stderr.isatty():
+        sys.stderr.write(f"\x1b[2K\r  {series}  {report.frames} frames")
+        sys.stderr.flush()
+
+
+def _print_report(report: Report, seed: int) -> bool:
+    """Print the results. Returns whether there are findings."""
+    for series, number, what in report.findings:
+        sys.stdout.write(f"{what}\n  make fuzz ARGS='--seed {seed} --only {series}: --frame {number}'\n\n")
+    sys.stdout.write(
+        f"seed {seed}: {report.frames} frames, {report.decoded_share:.0%} decoded, "
+        f"{len(report.findings)} findings, {report.growth_mib:.1f} MiB more memory\n"
+    )
+    sys.stdout.flush()
+    return bool(report.findings)
+
+
+sys.exit(main())

@@ -1,0 +1,27 @@
+"""The seeds, and one JVM for all of them."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import pytest
+
+from tests.support.oracle.apache_kafka import LATEST
+from tests.support.oracle.kafka_nodes import KafkaNodes
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Continuous integration runs only seed 1."""
+    first, _, last = metafunc.config.getoption("--seeds").partition("-")
+    seeds = range(int(first), int(last or first) + 1)
+    metafunc.parametrize(
+        "seed", [pytest.param(seed, marks=() if seed == 1 else pytest.mark.proof) for seed in seeds]
+    )
+
+
+@pytest.fixture(scope="module")
+def kafka() -> Iterator[KafkaNodes]:
+    with TemporaryDirectory() as directory:
+        nodes = KafkaNodes(Path(directory), LATEST)
+        yield nodes
+        nodes.kill()

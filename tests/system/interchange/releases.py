@@ -1,0 +1,12 @@
+"""The releases of Apache Kafka that share clusters and directories with Ottla."""
+
+import pytest
+
+from tests.support.oracle.apache_kafka import LATEST, OLDEST, PREVIOUS
+
+RELEASES = (
+    LATEST,
+    pytest.param(PREVIOUS, marks=pytest.mark.needs(f"kafka-{PREVIOUS}")),
+    pytest.param(OLDEST, marks=[pytest.mark.needs(f"kafka-{OLDEST}"), pytest.mark.proof]),
+)
+each_release = pytest.mark.parametrize("release", RELEASES)

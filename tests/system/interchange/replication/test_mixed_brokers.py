@@ -1,0 +1,52 @@
+"""Brokers of Ottla and Apache Kafka replicate from each other, with Apache Kafka's controllers."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.system.e2e.our_cluster import our_cluster
+from tests.system.e2e.replicated import Replicated, until
+from tests.system.interchange.killed_leaders import check_killed_leaders
+from tests.system.interchange.releases import each_release
+
+pytestmark = pytest.mark.needs("kafka")
+OURS, APACHE, ANOTHER = 1, 2, 3
+CONTROLLERS = 101, 102, 103
+SHORT_SESSIONS = {"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "500"}
+"""Apache Kafka's controller detects a killed broker only by its session timeout."""
+
+
+@each_release
+def test_brokers_of_both_implementations_lead_and_follow_with_equal_logs(
+    tmp_path: Path, release: str
+) -> None:
+    with our_cluster(
+        tmp_path,
+        controllers=1,
+        brokers=2,
+        apache={APACHE, CONTROLLERS[0]},
+        release=release,
+        properties={"offsets.topic.replication.factor": "2", **SHORT_SESSIONS},
+    ) as cluster:
+        orders = Replicated(cluster.bootstrap)
+        orders.create(replicas=[APACHE, OURS])
+        sent = orders.produce(range(100))
+        for round_ in range(2):
+            leader = orders.leader
+            cluster.nodes[leader].kill()
+            sent += orders.produce(range(100 * (round_ + 1), 100 * (round_ + 2)))
+            cluster.nodes[leader].start(120)
+            until(lambda: orders.isr == [1, 2], "a full ISR")
+        assert orders.consume(300) == sent
+        ours, theirs = cluster.nodes[OURS], cluster.nodes[APACHE]
+        until(lambda: orders.log_of(ours) == orders.log_of(theirs), "equal segments")
+
+
+@pytest.mark.proof
+def test_killing_leaders_of_both_implementations_loses_no_record(tmp_path: Path) -> None:
+    """Run one broker of Ottla with brokers of Apache Kafka, and kill the leaders of both alternately."""
+    apache = {APACHE, ANOTHER, *CONTROLLERS}
+    with our_cluster(tmp_path, controllers=3, brokers=3, apache=apache, properties=SHORT_SESSIONS) as cluster:
+        orders = Replicated(cluster.bootstrap)
+        orders.create(replicas=[APACHE, OURS, ANOTHER], min_insync_replicas="2")
+        check_killed_leaders(orders, cluster)

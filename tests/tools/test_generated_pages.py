@@ -1,0 +1,24 @@
+"""The generated pages of the docs agree with the code."""
+
+import tomllib
+
+import pytest
+from tools.docs.pages import pages
+
+from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
+from ottla.server.config.support import BROKER_SUPPORTED, TOPIC_SUPPORTED
+from tests.support.paths import ROOT
+
+
+@pytest.mark.parametrize("name", ["configuration.md", "apis.md", "commands.md", "python-reference.md"])
+def test_a_page_is_up_to_date(name: str) -> None:
+    path = ROOT / "docs" / name
+    assert path.read_text(encoding="utf-8") == pages()[path], f"docs/{name} is stale: run `make docs`"
+
+
+def test_exactly_the_supported_keys_have_a_description() -> None:
+    described = tomllib.loads((ROOT / "tools/docs/meanings.toml").read_text(encoding="utf-8"))
+    of_topics = {broker for synonyms in TOPIC_SYNONYMS.values() for broker, _ in synonyms}
+    assert set(described["topic"]) == set(TOPIC_SUPPORTED)
+    assert set(described["broker"]) | of_topics >= set(BROKER_SUPPORTED)
+    assert set(described["broker"]) <= set(BROKER_SUPPORTED)
