@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.containers.secrets import SecretMissing, use_secrets
+from ottla.cli.commands.container import CannotSetUp, use_secrets
 
 LISTENER = {"KAFKA_ADVERTISED_LISTENERS": "SSL://broker-1:9092"}
 KEYS = {
@@ -33,12 +33,12 @@ def test_passwords_are_read_from_files(secrets: Path) -> None:
 
 def test_client_certificates_need_a_truststore(secrets: Path) -> None:
     environment = LISTENER | KEYS | {"KAFKA_SSL_CLIENT_AUTH": "required"}
-    with pytest.raises(SecretMissing, match="KAFKA_SSL_TRUSTSTORE_FILENAME environment variable not set"):
+    with pytest.raises(CannotSetUp, match="KAFKA_SSL_TRUSTSTORE_FILENAME environment variable not set"):
         use_secrets(environment, secrets)
 
 
 def test_a_missing_file_is_named(tmp_path: Path) -> None:
-    with pytest.raises(SecretMissing, match="keys file does not exist"):
+    with pytest.raises(CannotSetUp, match="keys file does not exist"):
         use_secrets(LISTENER | KEYS, tmp_path)
 
 

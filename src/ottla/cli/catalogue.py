@@ -1,6 +1,7 @@
 """The commands of `ottla`: one for each file in `commands/`, and one for each folder in `kafka/`."""
 
 import os
+from importlib import import_module
 from typing import Final
 
 _HERE: Final = os.path.dirname(__file__)
@@ -16,6 +17,12 @@ def command_modules() -> dict[str, str]:
         name = folder.replace("_", "-")
         modules[f"{name}-tool" if name in modules else name] = f"ottla.cli.kafka.{folder}.main"
     return dict(sorted(modules.items()))
+
+
+def run_command(name: str, arguments: list[str]) -> int:
+    """Import a command, run it and return its exit code."""
+    code: int = import_module(command_modules()[name]).run(arguments)
+    return code
 
 
 def _entries(folder: str) -> list[str]:

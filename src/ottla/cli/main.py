@@ -2,9 +2,8 @@
 
 import os
 import sys
-from importlib import import_module
 
-from ottla.cli.catalogue import command_modules
+from ottla.cli.catalogue import command_modules, run_command
 
 _ALIASES = {"-h": ["help"], "--help": ["help"], "--version": ["server-start", "--version"]}
 
@@ -25,13 +24,12 @@ def run(arguments: list[str]) -> int:
     """Run `ottla ARGUMENTS` and return the exit code. Raises BrokenPipeError if the output pipe is closed."""
     first, *rest = arguments or ["help"]
     name, *implied = _ALIASES.get(first, [first])
-    module = command_modules().get(name.replace("_", "-"))
-    if module is None:
+    command = name.replace("_", "-")
+    if command not in command_modules():
         sys.stderr.write(f"ottla: There is no command '{name}'. {_advice(name)}\n")
         return 2
     try:
-        code: int = import_module(module).run([*implied, *rest])
-        return code
+        return run_command(command, [*implied, *rest])
     except KeyboardInterrupt:
         return 130
     except ModuleNotFoundError as error:

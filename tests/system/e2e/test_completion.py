@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.completing.candidates import candidates
+from ottla.cli.commands.completion import candidates
 from tests.support.paths import ROOT
 from tests.system.e2e.ottla_node import ottla_node
 from tests.system.e2e.replicated import Replicated

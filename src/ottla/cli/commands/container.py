@@ -4,18 +4,19 @@ import os
 import re
 import subprocess
 import sys
+from collections.abc import Mapping, MutableMapping
 from pathlib import Path
+from typing import NamedTuple
 
-from ottla.cli.containers.secrets import SecretMissing, use_secrets
-from ottla.cli.containers.server_properties import PropertiesFiles, write_server_properties
 from ottla.net.system_entropy import SystemEntropy
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.node.config import node_config
-from ottla.server.node.config_files import file_properties, misspelt_variables
+from ottla.server.node.config_files import environment_lines, file_properties, misspelt_variables
 from ottla.server.node.formatting import format_node
 from ottla.server.node.ottla_command import ottla_command, with_runnable_commands
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
+from ottla.server.node.storage.properties_file import parse_properties
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 
@@ -33,10 +34,20 @@ usage: ottla container [OPTIONS] [VARIABLE=VALUE ...]
 _ONLY_CONFIGURE = "--only-configure"
 _CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_SECRETS = Path("/etc/kafka/secrets")
+"""The folder of the certificates and passwords that variables name, as in Kafka's image."""
 
 
 class CannotSetUp(Exception):
-    """The environment variables are invalid. Messages are those of Kafka's image."""
+    """A variable is invalid, or a file is missing. Messages are those of Kafka's image."""
+
+
+class PropertiesFiles(NamedTuple):
+    """Paths of the default, mounted and resulting properties files."""
+
+    defaults: Path = Path("/etc/kafka/docker/server.properties")
+    mounted: Path = Path("/mnt/shared/config/server.properties")
+    config: Path = Path("/opt/kafka/config/server.properties")
 
 
 def run(arguments: list[str]) -> int:
@@ -103,12 +114,9 @@ def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
         environment["KAFKA_LISTENERS"] = re.sub("://[^:]*:", "://0.0.0.0:", advertised)
     if not os.access(files.config.parent, os.W_OK):
         raise CannotSetUp(f"{files.config.parent}/ file not writable")
+    use_secrets(environment)
     try:
-        use_secrets(environment)
-    except SecretMissing as error:
-        raise CannotSetUp(str(error)) from None
-    try:
-        write_server_properties(files, environment)
+        _write_server_properties(files, environment)
     except (OSError, ValueError) as error:
         raise CannotSetUp(f"error while preparing configs: {error}") from error
 
@@ -141,3 +149,52 @@ def _format(properties: Path, cluster_id: str) -> None:
 def _print_line(line: str) -> None:
     sys.stdout.write(f"{line}\n")
     sys.stdout.flush()
+
+
+def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, str]) -> None:
+    """Write the configuration file. Variables override the mounted file. Raises OSError, ValueError.
+
+    The defaults are used unless `process.roles` is set, which every node needs. A container that sets only
+    KAFKA_LOG_RETENTION_HOURS, for example, therefore has the defaults for all other keys.
+    """
+    mounted = files.mounted.read_bytes() + b"\n" if files.mounted.exists() else b""
+    content = mounted + environment_lines(environment)
+    if "process.roles" not in parse_properties(content):
+        content = files.defaults.read_bytes() + b"\n" + content
+    files.config.write_bytes(content)
+
+
+def use_secrets(environment: MutableMapping[str, str], directory: Path = _SECRETS) -> None:
+    """Set the variables for key stores and passwords, if a listener uses TLS. Raises CannotSetUp.
+
+    Without KAFKA_SSL_KEYSTORE_FILENAME, the other `KAFKA_SSL_*` variables are used as they are.
+    """
+    if "SSL://" not in environment.get("KAFKA_ADVERTISED_LISTENERS", ""):
+        return
+    if not environment.get("KAFKA_SSL_KEYSTORE_FILENAME"):
+        if any(name in environment for name in ("KAFKA_SSL_KEYSTORE_LOCATION", "KAFKA_SSL_KEYSTORE_KEY")):
+            return
+        raise CannotSetUp("KAFKA_SSL_KEYSTORE_FILENAME environment variable not set")
+    _use_store("KEYSTORE", environment, directory)
+    environment["KAFKA_SSL_KEY_PASSWORD"] = _password("KAFKA_SSL_KEY_CREDENTIALS", environment, directory)
+    if environment.get("KAFKA_SSL_CLIENT_AUTH", "none") != "none":
+        _use_store("TRUSTSTORE", environment, directory)
+
+
+def _use_store(store: str, environment: MutableMapping[str, str], directory: Path) -> None:
+    name = f"KAFKA_SSL_{store}"
+    environment[f"{name}_LOCATION"] = str(_existing(f"{name}_FILENAME", environment, directory))
+    environment[f"{name}_PASSWORD"] = _password(f"{name}_CREDENTIALS", environment, directory)
+
+
+def _password(variable: str, environment: MutableMapping[str, str], directory: Path) -> str:
+    return _existing(variable, environment, directory).read_text().rstrip("\n")
+
+
+def _existing(variable: str, environment: MutableMapping[str, str], directory: Path) -> Path:
+    if not environment.get(variable):
+        raise CannotSetUp(f"{variable} environment variable not set")
+    path = directory / environment.pop(variable)
+    if not path.exists():
+        raise CannotSetUp(f"{path} file does not exist")
+    return path

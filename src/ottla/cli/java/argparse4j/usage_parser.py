@@ -9,8 +9,7 @@ from typing import Final, NoReturn
 from ottla.cli.java.argparse4j.grammar import Argument, Command, ExclusiveGroup, Kind, ParsedArguments
 from ottla.cli.java.argparse4j.help_text import error_text
 from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
-from ottla.cli.java.exceptions import Ended, Failure
-from ottla.cli.shared.client_properties import read_properties
+from ottla.cli.java.exceptions import Ended
 
 _OPTION: Final = re.compile(r"^  (?P<name>--[\w.-]+)(?P<value> (?! )\S+)?(?P<more> \[)?", re.MULTILINE)
 _GROUP: Final = re.compile(r"\((--[^)]*)\)")
@@ -37,22 +36,6 @@ class UsageParser:
             raise Ended(1) from None
         except ArgumentFailure as failure:
             self.refuse(str(failure), failure)
-
-    def properties(self, given: ParsedArguments, old: str | None = None) -> dict[str, str]:
-        """Return the properties in the file of `--command-config`, or of the `old` option for it."""
-        path = given.text("command-config")
-        if old is not None and given.has(old):
-            if path is not None:
-                self.refuse(f"Options --{old} and --command-config are mutually exclusive.")
-            sys.stdout.write(
-                f"Option --{old} has been deprecated and will be removed in a future version. "
-                "Use --command-config instead.\n"
-            )
-            path = given.text(old)
-        try:
-            return {} if path is None else read_properties(path)
-        except Failure as failure:
-            self.refuse(str(failure))
 
     def refuse(self, message: str, failure: ArgumentFailure | None = None) -> NoReturn:
         suggestions = () if failure is None else failure.suggestions

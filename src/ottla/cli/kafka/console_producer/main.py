@@ -7,10 +7,11 @@ from functools import partial
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
-from ottla.cli.kafka.console_producer.options import ProducerOptions, is_idempotent
+from ottla.cli.kafka.console_producer.options import ProducerOptions
 from ottla.cli.kafka.console_producer.standard_input import lines
 from ottla.cli.shared.clients import producer
 from ottla.cli.shared.log_line import log
+from ottla.cli.shared.producer_properties import is_idempotent
 from ottla.client import Producer, RecordMetadata
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import ApiError

@@ -6,6 +6,8 @@ import sys
 from pathlib import Path
 from typing import Final
 
+from ottla.cli.catalogue import run_command
+
 _USAGE: Final = "USAGE: kafka-run-class.sh [-daemon] [-name servicename] [-loggc] classname [opts]\n"
 COMMANDS: Final = {
     "AclCommand": "acls",
@@ -62,9 +64,7 @@ def run(arguments: list[str]) -> int:
     if daemon:
         _leave_running([command, *words[1:]], service)
         return 0
-    from ottla.cli.main import run as run_command
-
-    return run_command([command, *words[1:]])
+    return run_command(command, words[1:])
 
 
 def _service_options(arguments: list[str]) -> tuple[bool, str, list[str]]:

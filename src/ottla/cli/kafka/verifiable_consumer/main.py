@@ -7,6 +7,7 @@ from typing import Final
 from ottla.cli.java.argparse4j.grammar import Kind, ParsedArguments
 from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
+from ottla.cli.shared.verifiable import command_config
 from ottla.protocol.config_exception import ConfigException
 
 _KINDS: Final = {
@@ -35,7 +36,7 @@ def run(arguments: list[str]) -> int:
             verbose=given.has("verbose"),
             close_timeout_s=(_CLOSE_TIMEOUT_MS if close_timeout_ms is None else close_timeout_ms) / 1000,
         )
-        properties = described.properties(given, "consumer.config") | _properties(given)
+        properties = command_config(described, given, "consumer.config") | _properties(given)
         asyncio.run(consume(task, properties))
     except Ended as ended:
         return ended.code

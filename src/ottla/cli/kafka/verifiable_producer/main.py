@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from ottla.cli.java.argparse4j.grammar import Kind, ParsedArguments
 from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
+from ottla.cli.shared.verifiable import command_config
 from ottla.protocol.config_exception import ConfigException
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ def run(arguments: list[str]) -> int:
             "bootstrap.servers": given.text("bootstrap-server") or "",
             "acks": acks,
             "retries": "0",
-            **described.properties(given, "producer.config"),
+            **command_config(described, given, "producer.config"),
         }
         asyncio.run(send_numbers(_task(given), properties))
     except Ended as ended:

@@ -7,6 +7,7 @@ from typing import Final
 from ottla.cli.java.argparse4j.grammar import Kind
 from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, stack_trace
+from ottla.cli.shared.verifiable import command_config
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.protocol.config_exception import ConfigException
 
@@ -36,7 +37,7 @@ def run(arguments: list[str]) -> int:
             offset_reset=(given.text("offset-reset-strategy") or "").lower(),
             pattern=pattern,
         )
-        properties = described.properties(given) | {
+        properties = command_config(described, given) | {
             "group.id": given.text("group-id") or "",
             "bootstrap.servers": given.text("bootstrap-server") or "",
         }

@@ -1,4 +1,4 @@
-"""Prints the events of verifiable clients as JSON, one per line."""
+"""What the verifiable clients share: events as lines of JSON, stop signals and `--command-config`."""
 
 import asyncio
 import json
@@ -7,6 +7,10 @@ import sys
 from collections.abc import Awaitable, Iterable
 from typing import TypeVar
 
+from ottla.cli.java.argparse4j.grammar import ParsedArguments
+from ottla.cli.java.argparse4j.usage_parser import UsageParser
+from ottla.cli.java.exceptions import Failure
+from ottla.cli.shared.client_properties import read_properties
 from ottla.protocol.ids import TopicPartition
 from ottla.server.runtime.loop.clock import Clock
 
@@ -46,3 +50,20 @@ async def until_stopped(result: Awaitable[Result], stop: asyncio.Event) -> Resul
 def text(field: bytes | None) -> str | None:
     """Decode the key or value of a record."""
     return None if field is None else field.decode(errors="replace")
+
+
+def command_config(parser: UsageParser, given: ParsedArguments, old: str | None = None) -> dict[str, str]:
+    """Return the properties in the file of `--command-config`, or of the `old` option for it."""
+    path = given.text("command-config")
+    if old is not None and given.has(old):
+        if path is not None:
+            parser.refuse(f"Options --{old} and --command-config are mutually exclusive.")
+        sys.stdout.write(
+            f"Option --{old} has been deprecated and will be removed in a future version. "
+            "Use --command-config instead.\n"
+        )
+        path = given.text(old)
+    try:
+        return {} if path is None else read_properties(path)
+    except Failure as failure:
+        parser.refuse(str(failure))
