@@ -2,8 +2,11 @@
 
 import pytest
 
+from ottla.cli.commands.cluster import as_json, screen
 from ottla.cli.shared.overview.options import UsageError, parse, wants_overview
 from ottla.cli.shared.overview.table import Colour, Paint, size_text, table
+from ottla.server.node.ottla_command import ottla_command
+from tests.overview.states import cluster
 
 
 def test_watch_accepts_an_interval() -> None:
@@ -46,3 +49,18 @@ def test_colours_do_not_affect_column_widths() -> None:
 )
 def test_a_size_has_three_digits_and_a_unit(size: int, text: str) -> None:
     assert size_text(size) == text
+
+
+def test_the_screen_of_a_healthy_cluster_shows_no_problems() -> None:
+    assert "No problems found." in screen(cluster(), Paint(on=False))
+
+
+def test_the_screen_makes_suggested_commands_runnable() -> None:
+    *_, suggestion = screen(cluster(leader=2), Paint(on=False))
+    assert f"To do it now: {ottla_command('leader-election')} --bootstrap-server a:9092" in suggestion
+
+
+def test_the_json_output_has_the_findings() -> None:
+    output = as_json(cluster(leader=None, isr=()))
+    assert output["partitions"]["offline"] == ["orders-0"]
+    assert output["findings"][0]["severity"] == "bad"

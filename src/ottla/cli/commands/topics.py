@@ -1,9 +1,13 @@
 """`ottla topics`: show all topics with their sizes and missing replicas."""
 
-from typing import Final
+from typing import Any, Final
 
 from ottla.cli.shared.overview.command import Overview, show
 from ottla.cli.shared.overview.options import OPTIONS, wants_overview
+from ottla.cli.shared.overview.table import Colour, Paint, number_text, size_text, table
+from ottla.client.cluster import Cluster
+from ottla.overview.topics import PartitionState, TopicsState, create_command, fetch_topics
+from ottla.server.node.ottla_command import ottla_command
 
 HELP: Final = f"""\
 Show all topics, or the partitions of one.
@@ -19,6 +23,85 @@ def run(arguments: list[str]) -> int:
         from ottla.cli.kafka.topics import main as topics_tool
 
         return topics_tool.run(arguments)
-    from ottla.cli.topic_overview import as_json, fetch_state, screen
 
-    return show(Overview("topics", HELP, fetch_state, screen, as_json, named=True), arguments)
+    return show(Overview("topics", HELP, _fetch_state, screen, as_json, named=True), arguments)
+
+
+async def _fetch_state(cluster: Cluster, name: str | None, now_ms: int) -> TopicsState:
+    return await fetch_topics(cluster, name)
+
+
+def screen(state: TopicsState, paint: Paint) -> list[str]:
+    if not state.partitions:
+        command = ottla_command(*create_command(state.bootstrap, "NAME"))
+        return [f"There are no topics yet. To create one: {command}"]
+    return _one(state, paint) if state.is_one else _all(state, paint)
+
+
+def _all(state: TopicsState, paint: Paint) -> list[str]:
+    rows = [
+        (
+            name,
+            len(partitions),
+            max(len(each.described.replicas) for each in partitions),
+            _sum([each.records for each in partitions]),
+            _size(_sum([each.size for each in partitions])),
+            paint(_problems_text(partitions), Colour.RED),
+        )
+        for name, partitions in state.partitions.items()
+    ]
+    return table(("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE", ""), rows)
+
+
+def _problems_text(partitions: list[PartitionState]) -> str:
+    texts = [f"{each.name.partition}: {each.problem}" for each in partitions if each.problem]
+    return ", ".join(texts[:3]) + (f" and {len(texts) - 3} more" if len(texts) > 3 else "")
+
+
+def _one(state: TopicsState, paint: Paint) -> list[str]:
+    [partitions] = state.partitions.values()
+    rows = [
+        (
+            each.name.partition,
+            "none" if each.described.leader is None else each.described.leader,
+            _ids(each.described.replicas),
+            _ids(each.described.isr),
+            number_text(each.start),
+            number_text(each.end),
+            _size(each.size),
+            paint(each.problem, Colour.RED),
+        )
+        for each in partitions
+    ]
+    return table(("PARTITION", "LEADER", "REPLICAS", "ISR", "START OFFSET", "END OFFSET", "SIZE", ""), rows)
+
+
+def as_json(state: TopicsState) -> Any:
+    return {
+        name: [
+            {
+                "partition": each.name.partition,
+                "leader": each.described.leader,
+                "replicas": each.described.replicas,
+                "isr": each.described.isr,
+                "startOffset": each.start,
+                "endOffset": each.end,
+                "size": each.size,
+            }
+            for each in partitions
+        ]
+        for name, partitions in state.partitions.items()
+    }
+
+
+def _sum(amounts: list[int | None]) -> int | None:
+    known = [amount for amount in amounts if amount is not None]
+    return sum(known) if known else None
+
+
+def _size(size: int | None) -> str:
+    return "?" if size is None else size_text(size)
+
+
+def _ids(brokers: tuple[int, ...]) -> str:
+    return ",".join(map(str, brokers))

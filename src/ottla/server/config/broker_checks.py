@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from ottla.protocol.config_exception import ConfigException, RequirementFailed
 from ottla.protocol.ip_addresses import java_text
-from ottla.server.config.addresses import is_host, quorum_voters
+from ottla.protocol.quorum_addresses import is_host, quorum_voters
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.group_checks import check_groups
 from ottla.server.config.listeners import PROTOCOL_MAP, WILDCARD, Listeners, inter_broker_listener

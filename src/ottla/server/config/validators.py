@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ottla.protocol.config_exception import ConfigException, invalid, java_text
 from ottla.protocol.durations import duration_ms
-from ottla.server.config.addresses import quorum_bootstrap_servers, quorum_voters
+from ottla.protocol.quorum_addresses import quorum_bootstrap_servers, quorum_voters
 from ottla.server.config.value_types import Value
 
 _REPLICA: Final = r"([0-9]+:[0-9]+)?"

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
 
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.quorum_addresses import HostPort, quorum_bootstrap_servers, quorum_voters
 from ottla.protocol.security_protocol import SecurityProtocol
-from ottla.server.config.addresses import HostPort, quorum_bootstrap_servers, quorum_voters
 from ottla.server.config.broker_checks import check_values, log_dirs
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import BROKER, OWN_BROKER

@@ -14,14 +14,13 @@ from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.configs import ConfigEntry, describe_configs
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic
+from ottla.client.topic_descriptions import PARTITIONS_PER_RESPONSE, described_topics
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.java_order import hash_order
 from ottla.protocol.uuid import ZERO, uuid_text
 from ottla.protocol.wire.primitives import UnsupportedVersion
-
-_PARTITIONS_PER_ANSWER = 2_000
 
 
 async def describe_topics(cluster: Cluster, options: Options) -> None:
@@ -32,24 +31,6 @@ async def describe_topics(cluster: Cluster, options: Options) -> None:
     report = _Report(options, live, reassignments)
     for topic in described:
         sys.stdout.write(report.topic(topic, configs[topic.name]))
-
-
-async def described_topics(
-    cluster: Cluster, names: Sequence[str], limit: int = _PARTITIONS_PER_ANSWER
-) -> list[DescribedTopic]:
-    """Describe topics with one or several requests."""
-    if not names:
-        return []  # an empty request would return all topics
-    found: dict[str, DescribedTopic] = {}
-    cursor: tuple[str, int] | None = None
-    while True:
-        page = await cluster.call(admin.describe_topics(names, limit, cursor))
-        for topic in page.topics:
-            known = found.setdefault(topic.name, DescribedTopic(topic.name, topic.id, []))
-            known.partitions.extend(topic.partitions)
-        if page.cursor is None:
-            return [found[name] for name in hash_order(names, capacity=len(names))]
-        cursor = page.cursor
 
 
 async def _selected_topics(cluster: Cluster, options: Options) -> list[DescribedTopic]:
@@ -68,7 +49,7 @@ async def _selected_topics(cluster: Cluster, options: Options) -> list[Described
     names = await matching_topics(cluster, options)
     ensure_topic_exists(names, options)
     limit = options.number("partition-size-limit-per-response")
-    return await described_topics(cluster, names, _PARTITIONS_PER_ANSWER if limit is None else limit)
+    return await described_topics(cluster, names, PARTITIONS_PER_RESPONSE if limit is None else limit)
 
 
 async def _configs(cluster: Cluster, topics: list[str]) -> dict[str, list[ConfigEntry]]:

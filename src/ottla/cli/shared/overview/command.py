@@ -15,18 +15,16 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.call import ANYONE
 from ottla.net.channel import Disconnected
+from ottla.overview.findings import NotFound, Suggestion
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.node.ottla_command import ottla_command, with_runnable_commands
+from ottla.server.runtime.loop.clock import Clock
 
 State = TypeVar("State")
 _TIMEOUTS: Final = {"default.api.timeout.ms": "10000", "request.timeout.ms": "5000"}
 _CLEAR: Final = "\x1b[H\x1b[J"
-
-
-class NotFound(Exception):
-    """The topic or group does not exist. The message suggests what to do."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,8 +33,8 @@ class Overview(Generic[State]):
 
     command: str
     help: str
-    fetch_state: Callable[[Cluster, str | None], Awaitable[State]]
-    """Returns the state of all or of the named object. Raises ApiError, CallTimedOut, NotFound."""
+    fetch_state: Callable[[Cluster, str | None, int], Awaitable[State]]
+    """Takes a name or None, and the wall clock time in ms. Raises ApiError, CallTimedOut, NotFound."""
     screen: Callable[[State, Paint], list[str]]
     as_json: Callable[[State], Any]
     named: bool = False
@@ -64,7 +62,7 @@ def show(overview: Overview[State], arguments: list[str]) -> int:
         )
         return 1
     except NotFound as error:
-        sys.stderr.write(f"{error}\n")
+        print(error, "\n".join(map(suggestion_text, error.suggestions)), file=sys.stderr)
         return 1
     except UnreadableFile as error:
         sys.stderr.write(f"ottla {overview.command}: {error.sentence}\n")
@@ -75,6 +73,14 @@ def show(overview: Overview[State], arguments: list[str]) -> int:
     except KeyboardInterrupt:
         return 0 if options.interval_s is not None else 130
     return 0
+
+
+def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
+    """Return a suggestion with its command, in a form that the user can run."""
+    if suggestion is None:
+        return ""
+    text, command = suggestion
+    return f"{text}{separator}{ottla_command(*command)}" if command else text
 
 
 async def _watch(overview: Overview[State], options: OverviewOptions) -> None:
@@ -88,7 +94,7 @@ async def _watch(overview: Overview[State], options: OverviewOptions) -> None:
     try:
         await cluster.channel(ANYONE)  # fails immediately if no broker listens, while a call would retry
         while True:
-            state = await overview.fetch_state(cluster, options.name)
+            state = await overview.fetch_state(cluster, options.name, Clock().now().wall_ms)
             sys.stdout.write(_text(overview, state, options))
             sys.stdout.flush()
             if options.interval_s is None:

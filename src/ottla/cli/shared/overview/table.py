@@ -52,6 +52,11 @@ def _width(cell: str) -> int:
     return len(_COLOURING.sub("", cell))
 
 
+def number_text(number: int | None) -> str:
+    """Format a number, or `?` if it is unknown."""
+    return "?" if number is None else str(number)
+
+
 def size_text(size: int) -> str:
     """Format a number of bytes with a unit and at most three digits."""
     amount, unit = float(size), 0

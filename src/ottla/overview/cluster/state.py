@@ -1,6 +1,6 @@
 """The state of a cluster at one time, and the partitions with problems."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -86,10 +86,3 @@ class ClusterState:
 
     def _partitions_where(self, holds: Callable[[DescribedPartition], bool]) -> list[TopicPartition]:
         return sorted(name for name, each in self.partitions.items() if holds(each))
-
-
-def shown(names: Iterable[TopicPartition], most: int = 5) -> str:
-    """Join names, like `orders-0, orders-1 and 3 more`."""
-    listed = [str(name) for name in names]
-    rest = len(listed) - most
-    return ", ".join(listed) if rest <= 0 else f"{', '.join(listed[:most])} and {rest} more"

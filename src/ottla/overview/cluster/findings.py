@@ -1,35 +1,16 @@
 """Finds the problems of a cluster, and suggests what to do."""
 
-from collections.abc import Iterator
-from enum import IntEnum
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator
 
-from ottla.cli.cluster_overview.state import ClusterState, NodeState, shown
-from ottla.server.node.ottla_command import ottla_command
+from ottla.overview.cluster.state import ClusterState, NodeState
+from ottla.overview.findings import Finding, Severity, Suggestion
+from ottla.protocol.ids import TopicPartition
 
 _METADATA_LATE_MS = 10_000
 
 
-class Severity(IntEnum):
-    """Severity of a problem."""
-
-    BAD = 0
-    """Clients cannot read or write some partitions."""
-    RISKY = 1
-    """After one more failure, clients cannot read or write some partitions."""
-    UNTIDY = 2
-    """Everything works, but not as configured."""
-
-
-class Finding(NamedTuple):
-    """A problem, and a suggestion."""
-
-    severity: Severity
-    what: str
-    help: str = ""
-
-
 def findings(state: ClusterState) -> list[Finding]:
+    """Return the problems of a cluster, the worst first."""
     return sorted(
         (*_nodes(state), *_controllers(state), *_partitions(state)), key=lambda finding: finding.severity
     )
@@ -42,8 +23,10 @@ def _nodes(state: ClusterState) -> Iterator[Finding]:
             yield Finding(
                 Severity.RISKY if lost else Severity.UNTIDY,
                 f"Broker {node.id} ({node.address}) is down, and with it the replicas of {_count(lost)}.",
-                "Start it. If it will never come back: "
-                + ottla_command("cluster", "unregister", *_bootstrap_option(state), "--id", str(node.id)),
+                Suggestion(
+                    "Start it. If it will never come back:",
+                    ("cluster", "unregister", *_bootstrap_option(state), "--id", str(node.id)),
+                ),
             )
         elif node.alive and _is_late(node):
             seconds = (node.caught_up_ms_ago or 0) // 1000
@@ -51,7 +34,7 @@ def _nodes(state: ClusterState) -> Iterator[Finding]:
                 Severity.RISKY,
                 f"Node {node.id} ({node.address}) is {node.metadata_lag} metadata records behind, since "
                 f"{seconds} s.",
-                "It is down, or can't reach the active controller: see its log.",
+                Suggestion("It is down, or can't reach the active controller: see its log."),
             )
 
 
@@ -65,7 +48,7 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
             Severity.BAD,
             "No controller is active. Clients can still read and write, but topics and configurations can't "
             "change, and a partition whose leader fails gets no new leader.",
-            f"Start controllers until more than half of them run.{unreachable}",
+            Suggestion(f"Start controllers until more than half of them run.{unreachable}"),
         )
     elif down:
         majority = len(controllers) // 2 + 1
@@ -74,7 +57,7 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
             Severity.UNTIDY if spare else Severity.RISKY,
             f"Controllers down: {names}. The cluster needs {majority} of its {len(controllers)} controllers: "
             f"{spare or 'no'} more can fail.",
-            "Start the controllers that are down.",
+            Suggestion("Start the controllers that are down."),
         )
 
 
@@ -92,41 +75,55 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
         holders = sorted({broker for name in offline for broker in state.partitions[name].isr})
         yield Finding(
             Severity.BAD,
-            f"Clients can't read or write {shown(offline)}: no leader.",
-            f"Start broker {' or '.join(map(str, holders))}, which has all records. To elect another replica "
-            "and lose the newest records: " + _election_command(state, "unclean"),
+            f"Clients can't read or write {_joined(offline)}: no leader.",
+            Suggestion(
+                f"Start broker {' or '.join(map(str, holders))}, which has all records. To elect another "
+                "replica and lose the newest records:",
+                _election_command(state, "unclean"),
+            ),
         )
     refusing = [name for name in under_min if name not in offline]
     if refusing:
         yield Finding(
             Severity.BAD,
-            f"Producers with acks=all are refused by {shown(refusing)}: fewer replicas in sync than "
+            f"Producers with acks=all are refused by {_joined(refusing)}: fewer replicas in sync than "
             "min.insync.replicas.",
-            "Start the brokers that are down.",
+            Suggestion("Start the brokers that are down."),
         )
     lagging = state.lagging()
     if lagging:
         yield Finding(
             Severity.RISKY,
-            f"Replicas on running brokers don't keep up with {shown(lagging)}.",
-            "They may be catching up after a start: check again later. If not, see the brokers' logs.",
+            f"Replicas on running brokers don't keep up with {_joined(lagging)}.",
+            Suggestion(
+                "They may be catching up after a start: check again later. If not, see the brokers' logs."
+            ),
         )
     elsewhere = state.led_elsewhere()
     if elsewhere:
         yield Finding(
             Severity.UNTIDY,
-            f"The preferred leader does not lead {shown(elsewhere)}.",
-            "The controller corrects this every few minutes. To do it now: "
-            + _election_command(state, "preferred"),
+            f"The preferred leader does not lead {_joined(elsewhere)}.",
+            Suggestion(
+                "The controller corrects this every few minutes. To do it now:",
+                _election_command(state, "preferred"),
+            ),
         )
     if state.moving:
-        yield Finding(Severity.UNTIDY, f"Being moved to other brokers: {shown(sorted(state.moving))}.")
+        yield Finding(Severity.UNTIDY, f"Being moved to other brokers: {_joined(sorted(state.moving))}.")
 
 
-def _election_command(state: ClusterState, kind: str) -> str:
+def _election_command(state: ClusterState, kind: str) -> tuple[str, ...]:
     options = *_bootstrap_option(state), "--election-type", kind, "--all-topic-partitions"
-    return ottla_command("leader-election", *options)
+    return "leader-election", *options
 
 
 def _count(partitions: int) -> str:
     return "1 partition" if partitions == 1 else f"{partitions} partitions"
+
+
+def _joined(names: Iterable[TopicPartition], most: int = 5) -> str:
+    """Join names, like `orders-0, orders-1 and 3 more`."""
+    listed = [str(name) for name in names]
+    rest = len(listed) - most
+    return ", ".join(listed) if rest <= 0 else f"{', '.join(listed[:most])} and {rest} more"

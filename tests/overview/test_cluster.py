@@ -1,28 +1,9 @@
 """Findings in the overview of a cluster."""
 
-from typing import Any
-
-from ottla.cli.cluster_overview.findings import Severity, findings
-from ottla.cli.cluster_overview.screen import as_json, screen
-from ottla.cli.cluster_overview.state import ClusterState, NodeState
-from ottla.cli.shared.overview.table import Paint
-from ottla.client.core.admin.topics import DescribedPartition
-from ottla.protocol.ids import TopicPartition
-
-ORDERS = TopicPartition("orders", 0)
-BROKER, BOTH = ("broker",), ("broker", "controller")
-
-
-def cluster(
-    leader: int | None = 1, isr: tuple[int, ...] = (1, 2), down: int = 0, **facts: Any
-) -> ClusterState:
-    """Return a cluster of two nodes. The broker `down` is not running."""
-    nodes = [
-        NodeState(1, BOTH, "a:9092", leads_quorum=True, metadata_lag=0),
-        NodeState(2, BROKER, "b:9092", alive=down != 2, metadata_lag=0),
-    ]
-    partitions = {ORDERS: DescribedPartition(0, leader, (1, 2), isr, None, None)}
-    return ClusterState("id", "a:9092", nodes, partitions, **facts)
+from ottla.overview.cluster.findings import findings
+from ottla.overview.cluster.state import ClusterState, NodeState
+from ottla.overview.findings import Severity
+from tests.overview.states import ORDERS, cluster
 
 
 def findings_of(state: ClusterState) -> list[str]:
@@ -31,7 +12,6 @@ def findings_of(state: ClusterState) -> list[str]:
 
 def test_a_healthy_cluster_has_no_findings() -> None:
     assert findings_of(cluster()) == []
-    assert "No problems found." in screen(cluster(), Paint(on=False))
 
 
 def test_a_finding_names_a_broker_that_is_down_and_its_replicas() -> None:
@@ -65,14 +45,22 @@ def test_a_finding_names_controllers_that_are_down_and_how_many_more_can_fail() 
 
 def test_a_suggested_command_names_the_cluster() -> None:
     [finding] = findings(cluster(leader=2))
-    assert "leader-election --bootstrap-server a:9092 --election-type preferred" in finding.help
+    assert finding.suggestion is not None
+    assert finding.suggestion.command[:5] == (
+        "leader-election",
+        "--bootstrap-server",
+        "a:9092",
+        "--election-type",
+        "preferred",
+    )
 
 
 def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() -> None:
     worst, *_ = findings(cluster(leader=None, isr=(2,), down=2))
     assert worst.severity is Severity.BAD
     assert worst.what == "Clients can't read or write orders-0: no leader."
-    assert worst.help.startswith("Start broker 2")
+    assert worst.suggestion is not None
+    assert worst.suggestion.text.startswith("Start broker 2")
 
 
 def test_partitions_below_min_insync_replicas_have_their_own_finding() -> None:
@@ -99,9 +87,3 @@ def test_the_lag_of_a_broker_is_the_largest_of_its_replicas() -> None:
 
 def test_a_missing_lag_is_unknown() -> None:
     assert cluster().lag_of(2) is None
-
-
-def test_the_json_output_has_the_findings() -> None:
-    told_ = as_json(cluster(leader=None, isr=()))
-    assert told_["partitions"]["offline"] == ["orders-0"]
-    assert told_["findings"][0]["severity"] == "bad"

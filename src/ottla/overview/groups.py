@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from ottla.cli.shared.overview.command import NotFound
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.groups import GroupListing, GroupType, NotAConsumerGroup
@@ -15,10 +14,9 @@ from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.groups import all_groups, described_group
 from ottla.client.offsets import find_offsets
+from ottla.overview.findings import NotFound, Suggestion
 from ottla.protocol.errors import ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
-from ottla.server.node.ottla_command import ottla_command
-from ottla.server.runtime.loop.clock import Clock
 
 
 class Reader(NamedTuple):
@@ -68,25 +66,24 @@ class GroupProgress(NamedTuple):
         return sum(known) if known else None
 
 
-class Groups(NamedTuple):
-    """All groups, or the one in the command line."""
+class GroupsState(NamedTuple):
+    """All groups, or the requested one."""
 
     groups: list[GroupProgress]
     is_one: bool
     now_ms: int
 
 
-async def fetch_groups(cluster: Cluster, name: str | None) -> Groups:
+async def fetch_groups(cluster: Cluster, name: str | None, now_ms: int) -> GroupsState:
     """Get the state of all groups, or of one. Raises ApiError, CallTimedOut, NotFound."""
     listed = sorted(await all_groups(cluster))
     wanted = [each for each in listed if name in (None, each.id)]
     if name is not None and not wanted:
-        raise NotFound(f"There is no group {name}. To list all: {ottla_command('groups', cluster.address)}")
+        raise NotFound(f"There is no group {name}.", Suggestion("To list all:", ("groups", cluster.address)))
     groups = [await _fetch_group(cluster, each) for each in wanted]
-    now_ms = Clock().now().wall_ms
     if name is not None:
         groups = [await _with_delays(cluster, each, now_ms) for each in groups]
-    return Groups(groups, name is not None, now_ms)
+    return GroupsState(groups, name is not None, now_ms)
 
 
 async def _fetch_group(cluster: Cluster, listing: GroupListing) -> GroupProgress:

@@ -1,18 +1,16 @@
-"""The overview of open transactions."""
+"""The open transactions of a cluster, and the partitions that they block."""
 
-import time
 from typing import Any, NamedTuple
 
-from ottla.cli.shared.overview.table import Colour, Paint, table
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.admin.transactions import describe_transaction
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.offsets import find_offsets
 from ottla.client.transactions import all_transactions, producers_of
+from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.server.node.ottla_command import ottla_command
 
 
 class HeldPartition(NamedTuple):
@@ -44,9 +42,8 @@ class TransactionsState(NamedTuple):
     address: str
 
 
-async def fetch_state(cluster: Cluster, name: str | None) -> TransactionsState:
+async def fetch_transactions(cluster: Cluster, now_ms: int) -> TransactionsState:
     """Find all open transactions, including hanging ones. Raises ApiError, CallTimedOut."""
-    del name
     held = await _held_partitions(cluster)
     transactions: list[OpenTransaction] = []
     for listed in await all_transactions(cluster):
@@ -58,35 +55,51 @@ async def fetch_state(cluster: Cluster, name: str | None) -> TransactionsState:
             raise
         if described.state not in ("Ongoing", "PrepareCommit", "PrepareAbort"):
             continue
-        now_ms = time.time_ns() // 1_000_000
         _, partitions = held.pop(listed.producer_id, (0, ()))
         transactions.append(
             OpenTransaction(
                 listed.transactional_id,
                 listed.producer_id,
                 described.state,
-                now_ms - (described.started_at_ms or now_ms),
+                max(0, now_ms - (described.started_at_ms or now_ms)),
                 described.timeout_ms,
                 tuple(partitions),
             )
         )
     if held:
-        transactions += await _hanging(cluster, held)
+        transactions += await _hanging(cluster, held, now_ms)
     transactions.sort(key=lambda each: -each.duration_ms)
     return TransactionsState(transactions, cluster.address)
 
 
+def findings(state: TransactionsState) -> list[Finding]:
+    """Return a finding if transactions hang. It suggests to abort the oldest."""
+    blocked = [
+        held for each in state.transactions if each.transactional_id is None for held in each.partitions
+    ]
+    if not blocked:
+        return []
+    (topic, partition), start_offset, _ = blocked[0]
+    command = (
+        *("transactions", "--bootstrap-server", state.address, "abort", "--topic", topic),
+        *("--partition", str(partition), "--start-offset", str(start_offset)),
+    )
+    what = "No coordinator knows the transactions without an id, so nothing will end them."
+    return [Finding(Severity.BAD, what, Suggestion("To abort one:", command))]
+
+
 async def _hanging(
-    cluster: Cluster, held: dict[int, tuple[int, list[HeldPartition]]]
+    cluster: Cluster, held: dict[int, tuple[int, list[HeldPartition]]], now_ms: int
 ) -> list[OpenTransaction]:
     """Return the transactions of `held` that are still open, although no coordinator knows them."""
-    now_ms, again = time.time_ns() // 1_000_000, await _held_partitions(cluster)
+    again = await _held_partitions(cluster)
     hanging = []
     for producer_id, (last_ms, partitions) in held.items():
         still_open = {(each.name, each.start_offset) for each in again.get(producer_id, (0, []))[1]}
         left = tuple(each for each in partitions if (each.name, each.start_offset) in still_open)
         if left:
-            hanging.append(OpenTransaction(None, producer_id, "Hanging", now_ms - last_ms, None, left))
+            duration_ms = max(0, now_ms - last_ms)
+            hanging.append(OpenTransaction(None, producer_id, "Hanging", duration_ms, None, left))
     return hanging
 
 
@@ -114,74 +127,3 @@ async def _held_partitions(cluster: Cluster) -> dict[int, tuple[int, list[HeldPa
             partitions.append(HeldPartition(name, start, None if end is None else end - start))
             held[producer.producer.id] = max(last_ms, producer.last_timestamp), partitions
     return held
-
-
-def screen(state: TransactionsState, paint: Paint) -> list[str]:
-    if not state.transactions:
-        return ["No transaction is open."]
-    rows = [
-        (
-            each.transactional_id or paint("(unknown)", Colour.RED),
-            each.state if each.state != "Hanging" else paint(each.state, Colour.RED),
-            _duration(each.duration_ms),
-            None if each.timeout_ms is None else _duration(each.timeout_ms),
-            ", ".join(
-                f"{held.name} from {held.start_offset:,}"
-                + (
-                    ""
-                    if held.records is None
-                    else f" ({held.records:,} record{'s' if held.records != 1 else ''})"
-                )
-                for held in each.partitions
-            ),
-        )
-        for each in state.transactions
-    ]
-    lines = table(("TRANSACTIONAL ID", "STATE", "DURATION", "TIMEOUT", "BLOCKS CONSUMERS OF"), rows)
-    hanging = [each for each in state.transactions if each.transactional_id is None and each.partitions]
-    if hanging:
-        held = hanging[0].partitions[0]
-        command = ottla_command(
-            "transactions",
-            *("--bootstrap-server", state.address, "abort", "--topic", held.name.topic),
-            *("--partition", str(held.name.partition), "--start-offset", str(held.start_offset)),
-        )
-        lines += [
-            "",
-            "No coordinator knows the transactions without an id, so nothing will end them. To abort one:",
-            f"  {command}",
-        ]
-    return lines
-
-
-def as_json(state: TransactionsState) -> Any:
-    return [
-        {
-            "transactionalId": each.transactional_id,
-            "producerId": each.producer_id,
-            "state": each.state,
-            "durationMs": each.duration_ms,
-            "timeoutMs": each.timeout_ms,
-            "partitions": [
-                {
-                    "topic": held.name.topic,
-                    "partition": held.name.partition,
-                    "startOffset": held.start_offset,
-                    "records": held.records,
-                }
-                for held in each.partitions
-            ],
-        }
-        for each in state.transactions
-    ]
-
-
-def _duration(duration_ms: int) -> str:
-    """Return a duration as people write it, such as 1 min 5 s."""
-    seconds = duration_ms // 1_000
-    if seconds < 60:
-        return f"{duration_ms / 1_000:.1f} s"
-    minutes, seconds = divmod(seconds, 60)
-    if minutes < 60:
-        return f"{minutes} min {seconds} s"
-    return f"{minutes // 60} h {minutes % 60} min"

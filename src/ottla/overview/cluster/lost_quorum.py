@@ -3,16 +3,16 @@
 import asyncio
 from collections.abc import Iterable, Sequence
 
-from ottla.cli.cluster_overview.state import NodeState
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.net.channel import Channel, Disconnected
+from ottla.overview.cluster.state import NodeState
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError
-from ottla.server.config.addresses import (
+from ottla.protocol.quorum_addresses import (
     QUORUM_BOOTSTRAP_SERVERS,
     QUORUM_VOTERS,
     HostPort,

@@ -1,11 +1,8 @@
-"""Gets the state of a cluster for the overview."""
+"""Gets the state of a cluster."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
 
-from ottla.cli.cluster_overview.lost_quorum import nodes_without_quorum
-from ottla.cli.cluster_overview.state import ClusterState, NodeState
-from ottla.cli.kafka.topics.describe import described_topics
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.cluster import DescribedCluster, describe_cluster
@@ -14,6 +11,9 @@ from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
 from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.client.core.admin.topics import DescribedPartition, list_topics
+from ottla.client.topic_descriptions import described_topics
+from ottla.overview.cluster.lost_quorum import nodes_without_quorum
+from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -28,7 +28,7 @@ _SILENT_CONTROLLER_MS = 3_000
 Partitions = Mapping[TopicPartition, DescribedPartition]
 
 
-async def fetch_state(cluster: Cluster, wall_ms: int) -> ClusterState:
+async def fetch_cluster(cluster: Cluster, now_ms: int) -> ClusterState:
     """Get the state of the cluster. Raises ApiError, CallTimedOut."""
     described = await cluster.call(describe_cluster(fenced=True))
     try:
@@ -36,7 +36,7 @@ async def fetch_state(cluster: Cluster, wall_ms: int) -> ClusterState:
     except CallTimedOut:
         nodes = await nodes_without_quorum(cluster, described.nodes)
     else:
-        nodes = _nodes(described, quorum, wall_ms)
+        nodes = _nodes(described, quorum, now_ms)
     has_quorum = any(node.leads_quorum for node in nodes)
     down = {node.id for node in nodes if not node.alive}
     names = [topic.name for topic in await cluster.call(list_topics())]
@@ -60,7 +60,7 @@ async def fetch_state(cluster: Cluster, wall_ms: int) -> ClusterState:
     )
 
 
-def _nodes(described: DescribedCluster, quorum: DescribedQuorum, wall_ms: int) -> list[NodeState]:
+def _nodes(described: DescribedCluster, quorum: DescribedQuorum, now_ms: int) -> list[NodeState]:
     followers = {each.replica_id: each for each in (*quorum.voters, *quorum.observers)}
     leader = followers.get(quorum.leader_id)
     brokers = {node.id: node for node in described.nodes}
@@ -80,7 +80,7 @@ def _nodes(described: DescribedCluster, quorum: DescribedQuorum, wall_ms: int) -
                 and not (id_ in controllers and leader and follower and _is_silent(follower, leader)),
                 leads_quorum=id_ == quorum.leader_id,
                 metadata_lag=leader.log_end_offset - follower.log_end_offset if leader and follower else None,
-                caught_up_ms_ago=wall_ms - caught_up_ms if caught_up_ms > 0 else None,
+                caught_up_ms_ago=now_ms - caught_up_ms if caught_up_ms > 0 else None,
             )
         )
     return found

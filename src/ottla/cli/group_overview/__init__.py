@@ -1,1 +1,0 @@
-"""The parts of `ottla groups`, which shows groups of every type."""

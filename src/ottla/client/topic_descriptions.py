@@ -1,0 +1,27 @@
+"""Describes topics whose partitions may not fit into one response (KIP-966)."""
+
+from collections.abc import Sequence
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.topics import DescribedTopic, describe_topics
+from ottla.protocol.java_order import hash_order
+
+PARTITIONS_PER_RESPONSE = 2_000
+
+
+async def described_topics(
+    cluster: Cluster, names: Sequence[str], limit: int = PARTITIONS_PER_RESPONSE
+) -> list[DescribedTopic]:
+    """Describe topics with one or several requests."""
+    if not names:
+        return []  # an empty request would return all topics
+    found: dict[str, DescribedTopic] = {}
+    cursor: tuple[str, int] | None = None
+    while True:
+        page = await cluster.call(describe_topics(names, limit, cursor))
+        for topic in page.topics:
+            known = found.setdefault(topic.name, DescribedTopic(topic.name, topic.id, []))
+            known.partitions.extend(topic.partitions)
+        if page.cursor is None:
+            return [found[name] for name in hash_order(names, capacity=len(names))]
+        cursor = page.cursor

@@ -1,0 +1,1 @@
+"""The nodes and partitions of a cluster, and their problems."""
