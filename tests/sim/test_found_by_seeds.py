@@ -155,7 +155,12 @@ def test_a_request_after_a_timeout_uses_a_new_connection_to_the_controller() -> 
         await machine.start()
         tasks = Tasks(lambda error: None)
         channel = ControllerChannel(
-            "impatient", "CONTROLLER", lambda _: (HOST, CONTROLLER_PORT), machine.running.dialer, tasks
+            "impatient",
+            "CONTROLLER",
+            lambda _: (HOST, CONTROLLER_PORT),
+            machine.running.dialer,
+            tasks,
+            world.entropy,
         )
         await channel.request(DescribeClusterRequest(endpoint_type=2), 5.0)
         world.network.cut([(HOST, "")])

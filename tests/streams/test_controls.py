@@ -11,9 +11,10 @@ import pytest
 from ottla.client import Admin
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.streams.pool import restart_delay_s
+from ottla.streams.pool import ProcessStart
 from tests.client.running import run
 from tests.streams.test_queries import Monitor
+from tests.support.fixed_jitter import FixedJitter
 
 _POOL = """
 import os, signal
@@ -97,13 +98,15 @@ def test_a_pool_waits_longer_before_each_restart_of_a_crashing_process() -> None
         assert pool.stderr is not None
         try:
             for delay_s in (0.1, 0.2, 0.4, 0.8, 1.6):
-                assert pool.stderr.readline() == f"Process 1 was killed. It starts again in {delay_s} s.\n"
-            assert time.monotonic() - began_s >= 1.5
+                message = pool.stderr.readline().removeprefix("Process 1 was killed. It starts again in ")
+                assert float(message.removesuffix(" s.\n")) == pytest.approx(delay_s, rel=0.201)
+            assert time.monotonic() - began_s >= 0.8 * 1.5
         finally:
             pool.terminate()
     assert pool.returncode == 0
 
 
 def test_the_delay_of_restarts_has_a_limit_and_is_reset_when_a_process_has_run_for_a_minute() -> None:
-    assert restart_delay_s(25.6, ran_s=59) == restart_delay_s(30, ran_s=0) == 30
-    assert restart_delay_s(30, ran_s=60) == 0.1
+    start = ProcessStart(at_s=0, failures=9)
+    assert start.restart(59, FixedJitter()) == ProcessStart(at_s=59 + 30, failures=10)
+    assert start.restart(60, FixedJitter()) == ProcessStart(at_s=60.1, failures=1)

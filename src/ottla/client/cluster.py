@@ -24,9 +24,10 @@ from ottla.client.core.coordinators import find_coordinator
 from ottla.client.core.telemetry.metrics import ClientMetrics
 from ottla.client.notices import Notice, TopicErrors, Unreachable
 from ottla.client.ports import current_ports
+from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.client_security import security_of
-from ottla.net.settings import ClientSettings, backoff_ms
+from ottla.net.settings import ClientSettings
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.metadata_response import MetadataResponse
@@ -54,7 +55,8 @@ class Cluster:
         self.bootstrap = [NodeAddress(-1 - at, host, port) for at, (host, port) in enumerate(bootstrap)]
         self.notify = notify
         self.uses_controllers = uses_controllers
-        self._security = security_of(settings, current_ports().entropy)
+        self.entropy = current_ports().entropy
+        self._security = security_of(settings, self.entropy)
         self._channels: dict[tuple[str, int], Channel] = {}
         self._opening: dict[tuple[str, int], asyncio.Lock] = {}
         self._failures: dict[int, int] = {}
@@ -95,6 +97,11 @@ class Cluster:
                 raise each
             results.append(each)
         return results
+
+    async def back_off(self, failures: int) -> None:
+        """Sleep for the retry back-off after this number of consecutive failures."""
+        backoff = Backoff(self.settings.retry_backoff_ms, self.settings.retry_backoff_max_ms)
+        await asyncio.sleep(backoff.delay_s(failures, self.entropy))
 
     async def refresh(
         self, topics: Iterable[str] | None, *, create: bool = False, name: str = "metadata"
@@ -171,9 +178,7 @@ class Cluster:
                     with suppress(Disconnected, RetriableError):
                         await self._find_again(call.to)  # the node may have another address now
             attempt.failed += 1
-            settings = self.settings
-            pause = backoff_ms(settings.retry_backoff_ms, settings.retry_backoff_max_ms, attempt.failed)
-            await asyncio.sleep(pause / 1000)
+            await self.back_off(attempt.failed)
 
     async def _find_again(self, to: Target) -> None:
         if isinstance(to, Coordinator):
@@ -257,8 +262,8 @@ class Cluster:
     async def _connect(self, channel: Channel, node: NodeAddress) -> None:
         settings, failures = self.settings, self._failures.get(node.id, 0)
         if failures:
-            pause = backoff_ms(settings.reconnect_backoff_ms, settings.reconnect_backoff_max_ms, failures)
-            await asyncio.sleep(pause / 1000)
+            backoff = Backoff(settings.reconnect_backoff_ms, settings.reconnect_backoff_max_ms)
+            await asyncio.sleep(backoff.delay_s(failures, self.entropy))
         try:
             await channel.open(settings.socket_connection_setup_timeout_ms / 1000)
         except Disconnected:

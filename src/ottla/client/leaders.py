@@ -9,7 +9,6 @@ from ottla.client.cluster import Cluster
 from ottla.client.core.call import Call, error_code
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.net.channel import Disconnected
-from ottla.net.settings import backoff_ms
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
@@ -84,7 +83,6 @@ async def _call_with_retries(
                 outcome.results[name] = result
                 del pending[name]
 
-    settings = cluster.settings
     while pending:
         view = await cluster.refresh({name.topic for name in pending})
         attempt.tries += 1
@@ -98,8 +96,7 @@ async def _call_with_retries(
                 by_leader.setdefault(view.leader(name), {})[name] = asked
         await asyncio.gather(*(call_leader(create_call(leader, led)) for leader, led in by_leader.items()))
         if pending:
-            pause = backoff_ms(settings.retry_backoff_ms, settings.retry_backoff_max_ms, attempt.tries)
-            await asyncio.sleep(pause / 1000)
+            await cluster.back_off(attempt.tries)
 
 
 def _final_error(name: TopicPartition, view: ClusterView) -> ApiError | None:

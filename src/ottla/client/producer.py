@@ -46,7 +46,7 @@ class Producer:
             if settings.transactional_id is None
             else Transactions(settings.transactional_id, settings.transaction_timeout_ms)
         )
-        self._core = core = ProducerCore(settings, cluster.view, transactions)
+        self._core = core = ProducerCore(settings, cluster.view, cluster.entropy, transactions=transactions)
         self._transactions = None if transactions is None else TransactionCalls(cluster, core, transactions)
         self._deliveries = Deliveries(remembers_failures=transactions is None)
         partitioners = self._partitioners = Partitioners(settings, cluster, core)

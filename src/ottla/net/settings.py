@@ -30,11 +30,11 @@ class ClientSettings:
     default_api_timeout_ms: int = 60_000
     """How long a call may take in total, such as a commit or a method of `Admin`."""
     retry_backoff_ms: int = 100
-    """Pause before the first retry of a request. It doubles with each further retry."""
+    """Pause before the first retry of a request. It doubles with each retry, and varies by up to 20 %."""
     retry_backoff_max_ms: int = 1_000
     """Longest pause between retries."""
     reconnect_backoff_ms: int = 50
-    """Pause after the first failed connection to a broker. It doubles with each further failure."""
+    """Pause after the first failed connection. It doubles with each failure, and varies by up to 20 %."""
     reconnect_backoff_max_ms: int = 1_000
     """Longest pause between attempts to connect."""
     socket_connection_setup_timeout_ms: int = 10_000
@@ -117,11 +117,6 @@ def check_choice(name: str, value: Any, choices: Sequence[Any]) -> None:
     if value not in choices:
         listed = ", ".join(repr(choice) for choice in choices)
         raise ValueError(f"{name} is {value!r}, but must be one of: {listed}")
-
-
-def backoff_ms(first_ms: int, max_ms: int, attempts: int) -> int:
-    """Return the pause after the `attempts`-th failure. It doubles each time, up to `max_ms` (KIP-580)."""
-    return min(max_ms, first_ms << min(attempts - 1, 20))
 
 
 def read_address(name: str, text: str, example: str) -> Address:

@@ -21,3 +21,6 @@ class SystemEntropy:
     def below(self, bound: int) -> int:
         # 128 random bits make the bias of the remainder negligible.
         return int.from_bytes(os.urandom(16), "big") % bound
+
+    def jitter(self) -> float:
+        return self.below(2**53) / 2**52 - 1

@@ -108,3 +108,6 @@ class Entropy(Protocol):
 
     def below(self, bound: int) -> int:
         """Return a number from 0 to `bound` - 1."""
+
+    def jitter(self) -> float:
+        """Return a number from -1 to 1 that varies a delay."""

@@ -9,9 +9,13 @@ from multiprocessing.connection import wait
 from multiprocessing.process import BaseProcess
 from typing import Any, NamedTuple
 
+from ottla.client.ports import current_ports
+from ottla.net.backoff import Backoff
+from ottla.protocol.ports import Entropy
+
 _SIGNAL_CHECK_S = 0.1
 """The longest time until the pool reacts to a signal."""
-_FIRST_DELAY_S, _DELAY_MAX_S = 0.1, 30.0
+_BACKOFF = Backoff(initial_ms=100, max_ms=30_000)
 _HEALTHY_S = 60.0
 """After a process has run this long, its next restart has the shortest delay again."""
 _log = logging.getLogger("ottla.streams")
@@ -21,18 +25,16 @@ class WorkerFailed(Exception):
     """A process of the pool has ended with an error, which it has printed."""
 
 
-def restart_delay_s(last_delay_s: float, ran_s: float) -> float:
-    """Return how long to wait before a process starts again. `last_delay_s` is 0 for its first restart."""
-    if ran_s >= _HEALTHY_S or not last_delay_s:
-        return _FIRST_DELAY_S
-    return min(2 * last_delay_s, _DELAY_MAX_S)
-
-
-class _Start(NamedTuple):
-    """When a process has started or will start next, and the delay before that start."""
+class ProcessStart(NamedTuple):
+    """When a process has started or will start next, and how often it has ended early."""
 
     at_s: float
-    delay_s: float = 0.0
+    failures: int = 0
+
+    def restart(self, now_s: float, entropy: Entropy) -> "ProcessStart":
+        """Return the next start of a process that has ended at `now_s`."""
+        failures = 1 if now_s - self.at_s >= _HEALTHY_S else self.failures + 1
+        return ProcessStart(now_s + _BACKOFF.delay_s(failures, entropy), failures)
 
 
 class Pool:
@@ -43,7 +45,7 @@ class Pool:
         self._work, self._is_stopping = work, False
         self._running: dict[int, BaseProcess] = {}
         self._count = processes
-        self._starts: dict[int, _Start] = {}
+        self._starts: dict[int, ProcessStart] = {}
         self._terminated: set[int] = set()
         """Processes that got SIGTERM and are finishing their transaction. A second one ends them at once."""
 
@@ -75,9 +77,9 @@ class Pool:
 
     def _back_off(self, number: int, reason: str) -> None:
         """Delay the next start, so that a process that crashes at once does not flood the group."""
-        last, now_s = self._starts[number], time.monotonic()
-        delay_s = restart_delay_s(last.delay_s, now_s - last.at_s)
-        self._starts[number] = _Start(now_s + delay_s, delay_s)
+        now_s = time.monotonic()
+        self._starts[number] = self._starts[number].restart(now_s, current_ports().entropy)
+        delay_s = round(self._starts[number].at_s - now_s, 3)
         _log.warning("Process %d %s. It starts again in %g s.", number, reason, delay_s)
 
     def _resize(self, number: int, _frame: object) -> None:
@@ -87,7 +89,7 @@ class Pool:
         """Start the processes that are missing, and terminate those that are no longer wanted."""
         wanted = set() if self._is_stopping else set(range(1, self._count + 1))
         now_s = time.monotonic()
-        self._starts = {number: self._starts.get(number, _Start(now_s)) for number in wanted}
+        self._starts = {number: self._starts.get(number, ProcessStart(now_s)) for number in wanted}
         for number in sorted(wanted - self._running.keys()):
             if self._starts[number].at_s <= now_s:
                 self._start(number)

@@ -15,6 +15,7 @@ from ottla.protocol.wire.messages.produce_response import (
     TopicProduceResponse,
 )
 from tests.client.core.clusters import a_view, topic_id
+from tests.support.fixed_jitter import FixedJitter
 
 T0, T1, T2 = (TopicPartition("t", index) for index in range(3))
 
@@ -45,7 +46,7 @@ class AProducer:
     def __init__(self, *, idempotent: bool = False, linger_ms: int = 5, **settings: Any) -> None:
         self.view = a_view({"t": [1, 1, 2]})
         self.settings = ProducerSettings(enable_idempotence=idempotent, linger_ms=linger_ms, **settings)
-        self.core = ProducerCore(self.settings, self.view)
+        self.core = ProducerCore(self.settings, self.view, FixedJitter())
         self.now_ms = 1_000
         self._tickets = 0
 

@@ -1,11 +1,8 @@
-"""Errors in responses, and pauses between retries."""
+"""Errors in responses."""
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from ottla.client.core.call import RetriableError, error_code, raise_error
-from ottla.net.settings import backoff_ms
 from ottla.protocol.errors import ApiError, ErrorCode
 
 
@@ -27,12 +24,3 @@ def test_a_temporary_error_is_retriable() -> None:
 
 def test_an_unknown_error_code_is_an_unknown_server_error() -> None:
     assert error_code(9999) is ErrorCode.UNKNOWN_SERVER_ERROR
-
-
-def test_pauses_double_with_each_attempt() -> None:
-    assert [backoff_ms(100, 1000, attempts) for attempts in range(1, 6)] == [100, 200, 400, 800, 1000]
-
-
-@given(st.integers(1, 10_000), st.integers(1, 100_000), st.integers(1, 10**9))
-def test_pauses_have_an_upper_limit(first: int, most: int, attempts: int) -> None:
-    assert 0 < backoff_ms(first, most, attempts) <= most

@@ -14,6 +14,7 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle, RegistrationFailed
 from ottla.server.runtime.peers.controller_channel import ControllerChannel, ControllerUnreachable
+from tests.support.fixed_jitter import FixedJitter
 
 DIALER = Dialer({"CONTROLLER": PLAINTEXT})
 
@@ -24,7 +25,9 @@ def fail(error: BaseException) -> None:
 
 def test_without_a_response_the_controller_is_unreachable() -> None:
     async def story(silent: socket.socket) -> None:
-        channel = ControllerChannel("test", "CONTROLLER", lambda _: silent.getsockname(), DIALER, Tasks(fail))
+        channel = ControllerChannel(
+            "test", "CONTROLLER", lambda _: silent.getsockname(), DIALER, Tasks(fail), FixedJitter()
+        )
         begun = time.monotonic()
         with pytest.raises(ControllerUnreachable, match=r"no active controller within 0\.1 s"):
             await channel.request(MetadataRequest(), 0.1)
@@ -37,7 +40,7 @@ def test_without_a_response_the_controller_is_unreachable() -> None:
 
 def test_without_an_active_controller_it_is_unreachable() -> None:
     async def story() -> None:
-        channel = ControllerChannel("test", "CONTROLLER", lambda _: None, DIALER, Tasks(fail))
+        channel = ControllerChannel("test", "CONTROLLER", lambda _: None, DIALER, Tasks(fail), FixedJitter())
         with pytest.raises(ControllerUnreachable):
             await channel.request(MetadataRequest(), 0.01)
 
@@ -48,7 +51,9 @@ def test_a_broker_stops_if_no_controller_registers_it_in_time() -> None:
     async def story() -> None:
         lifecycle = BrokerLifecycle(
             broker_id=1,
-            channel=ControllerChannel("test", "CONTROLLER", lambda _: None, DIALER, Tasks(fail)),
+            channel=ControllerChannel(
+                "test", "CONTROLLER", lambda _: None, DIALER, Tasks(fail), FixedJitter()
+            ),
             registration=BrokerRegistrationRequest,
             metadata_offset=lambda: -1,
             clock=Clock(),

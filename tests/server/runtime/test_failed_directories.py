@@ -12,6 +12,7 @@ from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
 from ottla.server.runtime.peers.controller_channel import ControllerChannel
 from ottla.server.runtime.peers.failed_directories import FailedDirectories
 from tests.server.runtime.test_controller_channel import fail
+from tests.support.fixed_jitter import FixedJitter
 
 DIRECTORY = Uuid(b"d" * 16)
 
@@ -25,7 +26,9 @@ def halts(told: set[Uuid]) -> list[str]:
         deadlines = Deadlines(clock)
         lifecycle = BrokerLifecycle(
             broker_id=1,
-            channel=ControllerChannel("test", "CONTROLLER", lambda _: None, Dialer({}), Tasks(fail)),
+            channel=ControllerChannel(
+                "test", "CONTROLLER", lambda _: None, Dialer({}), Tasks(fail), FixedJitter()
+            ),
             registration=BrokerRegistrationRequest,
             metadata_offset=lambda: -1,
             clock=clock,

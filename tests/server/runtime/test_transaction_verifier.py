@@ -29,6 +29,7 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.peers.transaction_verifier import Errors, TransactionVerifier
+from tests.support.fixed_jitter import FixedJitter
 
 PARTITION = TopicPartition("t", 0)
 ADD, VERIFY = True, False
@@ -89,7 +90,9 @@ def verify(coordinator: RespondingCoordinator, *requests: tuple[Sequence[int], b
         deadlines, tasks = Deadlines(clock), Tasks(results[0].set_exception)
         transactions = Coordinators(transaction_coordinator(config, unused, unused), clock, deadlines)
         transactions.use_image(_IMAGE)
-        verifier = TransactionVerifier(0, transactions, lambda: _IMAGE, coordinator, deadlines, tasks)
+        verifier = TransactionVerifier(
+            0, transactions, lambda: _IMAGE, coordinator, deadlines, tasks, FixedJitter()
+        )
         for result, (partitions, add) in zip(results, requests, strict=True):
             names = [TopicPartition("t", index) for index in partitions]
             refused = verifier.verify("x", ProducerIdAndEpoch(1, 0), names, add=add)

@@ -53,7 +53,8 @@ class Subscription:
         Raises ApiError if a topic does not exist for `default_api_timeout_ms`.
         """
         settings, stale = self._settings, self._fetching.metadata_is_stale
-        pause_ms, loop = settings.retry_backoff_ms, asyncio.get_running_loop()
+        loop = asyncio.get_running_loop()
+        failures = 0
         found_s = loop.time()
         while True:
             stale.clear()
@@ -72,13 +73,13 @@ class Subscription:
                     f"[{', '.join(missing)}]. Create them, or correct their names.",
                 )
             if not missing:
-                pause_ms = settings.retry_backoff_ms
+                failures = 0
                 with suppress(TimeoutError):
                     async with asyncio.timeout(settings.metadata_max_age_ms / 1000):
                         await stale.wait()
                 found_s = loop.time()
-            await asyncio.sleep(pause_ms / 1000)
-            pause_ms = min(2 * pause_ms, settings.retry_backoff_max_ms)
+            failures += 1
+            await self._cluster.back_off(failures)
 
     async def _refresh(self) -> None:
         if self._pattern is not None:

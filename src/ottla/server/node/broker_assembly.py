@@ -215,7 +215,8 @@ class _Assembly:
             self._broker_channels,
             self._node.deadlines,
             self._tasks,
-            self._create_topic,
+            entropy=self._platform.entropy,
+            create_topic=self._create_topic,
         )
 
     @cached_property
@@ -284,7 +285,14 @@ class _Assembly:
     @cached_property
     def _directory_assignments(self) -> DirectoryAssignments:
         channel = self._channel("directory-assignments")
-        return DirectoryAssignments(self._id, lambda: self._lifecycle.epoch, self._logs, channel, self._tasks)
+        return DirectoryAssignments(
+            self._id,
+            lambda: self._lifecycle.epoch,
+            self._logs,
+            channel,
+            self._tasks,
+            entropy=self._platform.entropy,
+        )
 
     def _broker(self) -> Broker:
         """Return what request handlers use."""
@@ -321,6 +329,7 @@ class _Assembly:
                 self._broker_channels,
                 self._node.deadlines,
                 self._tasks,
+                entropy=self._platform.entropy,
             ),
             directories=self._logs,
             lost_leaders=lambda: self._fetchers.lost_leaders() if notices_death else frozenset(),
@@ -384,6 +393,7 @@ class _Assembly:
             self._metadata.leader_address,
             self._node.dialer,
             self._tasks,
+            entropy=self._platform.entropy,
         )
 
 

@@ -58,9 +58,12 @@ class ControllerServer:
             metadata.leader_address,
             node.dialer,
             node.tasks,
+            entropy=node.platform.entropy,
         )
         request = _registration(config, node.platform.entropy.uuid())
-        registration = ControllerRegistrationManager(channel, lambda: request, node.tasks)
+        registration = ControllerRegistrationManager(
+            channel, lambda: request, node.tasks, entropy=node.platform.entropy
+        )
         metadata.subscribe(registration.publish)
         if config.values.flag("ottla.dead.process.detection.enable"):
             self._watch_brokers()
@@ -71,7 +74,12 @@ class ControllerServer:
         node, controller, metadata = self._node, self._services.controller, self._metadata
         assert controller is not None, "set when the controller was built"
         watch = BrokerWatch(
-            node.config.node_id, controller.active_controller, node.platform.clock, node.dialer, node.tasks
+            node.config.node_id,
+            controller.active_controller,
+            node.platform.clock,
+            node.dialer,
+            node.tasks,
+            entropy=node.platform.entropy,
         )
         watch.publish(metadata.image, between(EMPTY, metadata.image))
         metadata.subscribe(watch.publish)

@@ -4,10 +4,11 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Final, TypeVar
 
+from ottla.client.ports import current_ports
+from ottla.net.backoff import Backoff
 from ottla.streams.queries.errors import QueryFailed, Unavailable
 
-_FIRST_PAUSE_S: Final = 0.005
-_PAUSE_MAX_S: Final = 0.05
+_BACKOFF: Final = Backoff(initial_ms=5, max_ms=50)
 T = TypeVar("T")
 
 
@@ -18,7 +19,8 @@ async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: 
     tasks need not notify them.
     """
     now_s, reason = asyncio.get_running_loop().time, "No process has responded."
-    began_s, pause_s = now_s(), _FIRST_PAUSE_S
+    began_s = now_s()
+    failures = 0
     try:
         async with asyncio.timeout(timeout_ms / 1000):
             while True:
@@ -28,7 +30,7 @@ async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: 
                     reason = str(error)
                     if retry_ms is not None and now_s() - began_s >= retry_ms / 1000:
                         raise
-                await asyncio.sleep(pause_s)
-                pause_s = min(2 * pause_s, _PAUSE_MAX_S)
+                failures += 1
+                await asyncio.sleep(_BACKOFF.delay_s(failures, current_ports().entropy))
     except TimeoutError:
         raise QueryFailed(f"The query has no result after {timeout_ms / 1000:g} s. {reason}") from None

@@ -55,6 +55,9 @@ class SeededEntropy:
     def uuid(self) -> Uuid:
         return Uuid(b"\x01" + self._random.randbytes(15))
 
+    def jitter(self) -> float:
+        return 0.0
+
     def below(self, bound: int) -> int:
         return self._random.randrange(bound)
 

@@ -26,6 +26,9 @@ class JavaRandom:
     def uuid(self) -> Uuid:
         raise AssertionError("a placement needs no ids")
 
+    def jitter(self) -> float:
+        return 0.0
+
     def below(self, bound: int) -> int:
         bits = self._bits()
         if bound & (bound - 1) == 0:

@@ -160,6 +160,9 @@ class CountingEntropy:
         self._count += 1
         return Uuid(b"\x50" + self._count.to_bytes(15, "big"))
 
+    def jitter(self) -> float:
+        return 0.0
+
     def below(self, bound: int) -> int:
         self._count += 1
         return self._count % bound

@@ -60,6 +60,9 @@ class CountedEntropy:
     def uuid(self) -> Uuid:
         return directory(99)
 
+    def jitter(self) -> float:
+        return 0.0
+
     def below(self, bound: int) -> int:
         return 0
 

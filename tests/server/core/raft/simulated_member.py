@@ -75,6 +75,9 @@ class SeededEntropy:
     def uuid(self) -> Uuid:
         return directory(99)
 
+    def jitter(self) -> float:
+        return 0.0
+
     def below(self, bound: int) -> int:
         return self._random.randrange(bound)
 

@@ -21,6 +21,9 @@ class CountingEntropy:
         self.drawn += 1
         return Uuid(b"\x11" * 15 + bytes([self.drawn]))
 
+    def jitter(self) -> float:
+        return 0.0
+
     def below(self, bound: int) -> int:
         return 0
 

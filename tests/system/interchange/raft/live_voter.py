@@ -66,6 +66,9 @@ class SystemRandom:
     def uuid(self) -> Uuid:
         return DIRECTORY
 
+    def jitter(self) -> float:
+        return 0.0
+
     def below(self, bound: int) -> int:
         return Random().randrange(bound)
 

@@ -15,9 +15,10 @@ from ottla.client.core.producer.batch import Batch, ProducerIdentity
 from ottla.client.core.producer.partition_queue import PartitionQueue
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import Transactions
-from ottla.net.settings import backoff_ms
+from ottla.net.backoff import Backoff
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.ports import Entropy
 from ottla.protocol.records.batch import add_to_sequence
 from ottla.protocol.wire.messages.produce_request import (
     PartitionProduceData,
@@ -77,9 +78,14 @@ class ProducerCore:
     """Batches that are being collected or sent. All `now_ms` are monotonic times."""
 
     def __init__(
-        self, settings: ProducerSettings, view: ClusterView, transactions: Transactions | None = None
+        self,
+        settings: ProducerSettings,
+        view: ClusterView,
+        entropy: Entropy,
+        transactions: Transactions | None = None,
     ) -> None:
         self._settings, self._view, self._transactions = settings, view, transactions
+        self._entropy = entropy
         self._all_queues: dict[TopicPartition, PartitionQueue] = {}
         self._queues: dict[TopicPartition, PartitionQueue] = {}
         """Queues that have batches."""
@@ -314,8 +320,8 @@ class ProducerCore:
             if lost:
                 self._retire(batch.identity)
                 batch.identity = None
-            pause = backoff_ms(settings.retry_backoff_ms, settings.retry_backoff_max_ms, batch.attempts)
-            batch.not_before_ms = now_ms + pause
+            backoff = Backoff(settings.retry_backoff_ms, settings.retry_backoff_max_ms)
+            batch.not_before_ms = now_ms + backoff.delay_ms(batch.attempts, self._entropy)
             self._queues[batch.partition].in_flight = False
             return []
         return [self._fail(batch, code, code.text if message is None else message)]

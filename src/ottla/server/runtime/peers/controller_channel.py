@@ -2,7 +2,7 @@
 
 Kafka's `NodeToControllerChannelManager`.
 
-If the controller can't be reached or returns NOT_CONTROLLER, the request is retried after 2 ms and then every
+If the controller can't be reached or returns NOT_CONTROLLER, the request is retried with a back-off of 2 to
 50 ms, until it succeeds or times out.
 """
 
@@ -11,10 +11,12 @@ import socket
 from collections.abc import Callable
 from typing import Any
 
+from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.dialer import Dialer
 from ottla.protocol.authorization import Session
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ports import Entropy
 from ottla.protocol.wire.catalogue import response_class
 from ottla.protocol.wire.headers import put_request_header, read_response_header, response_header_version
 from ottla.protocol.wire.message import Message
@@ -22,7 +24,7 @@ from ottla.protocol.wire.primitives import Bytes, Reader
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.tasks import Tasks
 
-_FIRST_RETRY_S, _RETRY_S = 0.002, 0.05
+_BACKOFF = Backoff(initial_ms=2, max_ms=50)
 Address = tuple[str, int]
 
 
@@ -40,10 +42,12 @@ class ControllerChannel:
         find: Callable[[str], Address | None],
         dialer: Dialer,
         tasks: Tasks,
+        entropy: Entropy,
     ) -> None:
         """`find` returns the address of the active controller on `listener`, or None if unknown."""
         self._client_id, self._listener, self._find = client_id, listener, find
         self._dialer, self._tasks = dialer, tasks
+        self._entropy = entropy
         self._channel: Channel | None = None
         self._opening = asyncio.Lock()
         self._last_failure = ""
@@ -51,15 +55,15 @@ class ControllerChannel:
 
     async def request(self, request: Message, timeout_s: float) -> Any:
         """Return the response of the active controller. Raises ControllerUnreachable, UnsupportedVersion."""
-        pause_s = _FIRST_RETRY_S
+        failures = 0
         try:
             async with asyncio.timeout(timeout_s):
                 while True:
                     response = await self._try(request)
                     if response is not None:
                         return response
-                    await asyncio.sleep(pause_s)
-                    pause_s = min(2 * pause_s, _RETRY_S)
+                    failures += 1
+                    await asyncio.sleep(_BACKOFF.delay_s(failures, self._entropy))
         except TimeoutError as error:
             self.close()  # the connection may have broken without a notice
             reason = self._last_failure or f"no active controller within {timeout_s:g} s"

@@ -8,7 +8,9 @@ import asyncio
 import logging
 from collections.abc import Callable
 
+from ottla.net.backoff import Backoff
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ports import Entropy
 from ottla.protocol.wire.messages.controller_registration_request import ControllerRegistrationRequest
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.delta import MetadataDelta
@@ -18,16 +20,21 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 
 _log = logging.getLogger("kafka.server.ControllerRegistrationManager")
 _TIMEOUT_S = 30.0
-_BACKOFF_S, _BACKOFF_MAX_S = 0.1, 120.0
+_BACKOFF = Backoff(initial_ms=100, max_ms=120_000)
 
 
 class ControllerRegistrationManager:
     """Checks each new image, and sends one request at a time."""
 
     def __init__(
-        self, channel: ControllerChannel, request: Callable[[], ControllerRegistrationRequest], tasks: Tasks
+        self,
+        channel: ControllerChannel,
+        request: Callable[[], ControllerRegistrationRequest],
+        tasks: Tasks,
+        entropy: Entropy,
     ) -> None:
         self._channel, self._request, self._tasks = channel, request, tasks
+        self._entropy = entropy
         self._registered = self._sending = False
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
@@ -40,7 +47,7 @@ class ControllerRegistrationManager:
             self._tasks.start(self._register(request))
 
     async def _register(self, request: ControllerRegistrationRequest) -> None:
-        backoff_s = _BACKOFF_S
+        failures = 0
         while not self._registered:
             try:
                 response = await self._channel.request(request, _TIMEOUT_S)
@@ -49,6 +56,6 @@ class ControllerRegistrationManager:
             if response is not None and response.error_code == ErrorCode.NONE:
                 break
             _log.info("Controller %d could not register. Retrying.", request.controller_id)
-            await asyncio.sleep(backoff_s)
-            backoff_s = min(2 * backoff_s, _BACKOFF_MAX_S)
+            failures += 1
+            await asyncio.sleep(_BACKOFF.delay_s(failures, self._entropy))
         self._sending = False

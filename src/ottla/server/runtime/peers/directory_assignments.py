@@ -9,8 +9,10 @@ import logging
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from ottla.net.backoff import Backoff
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import BrokerId, TopicPartition
+from ottla.protocol.ports import Entropy
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.message import Message
 from ottla.server.core.metadata import metadata_version
@@ -24,7 +26,7 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 _log = logging.getLogger("org.apache.kafka.server.AssignmentsManager")
 _MAX_PER_REQUEST = 2_250
 _TIMEOUT_S = 30.0
-_BACKOFF_S, _BACKOFF_MAX_S = 0.1, 10.0
+_BACKOFF = Backoff(initial_ms=100, max_ms=10_000)
 Replica = tuple[Uuid, int]
 """Topic id and index of a partition."""
 
@@ -39,9 +41,11 @@ class DirectoryAssignments:
         directories: LogDirectories,
         channel: ControllerChannel,
         tasks: Tasks,
+        entropy: Entropy,
     ) -> None:
         self._broker, self._broker_epoch, self._directories = broker, broker_epoch, directories
         self._channel, self._tasks = channel, tasks
+        self._entropy = entropy
         self._due: dict[Replica, Uuid] = {}
         self._sending = False
         self._is_supported = False
@@ -75,7 +79,7 @@ class DirectoryAssignments:
 
     async def _send(self) -> None:
         """Send requests until the controller has accepted all assignments that still apply."""
-        backoff_s = _BACKOFF_S
+        failures = 0
         while self._due:
             requested = dict(list(self._due.items())[:_MAX_PER_REQUEST])
             try:
@@ -92,8 +96,8 @@ class DirectoryAssignments:
                     "The controller did not accept the directories of all %d replicas. Retrying.",
                     len(requested),
                 )
-                await asyncio.sleep(backoff_s)
-                backoff_s = min(2 * backoff_s, _BACKOFF_MAX_S)
+                failures += 1
+                await asyncio.sleep(_BACKOFF.delay_s(failures, self._entropy))
         self._sending = False
 
 

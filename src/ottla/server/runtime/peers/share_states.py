@@ -6,8 +6,10 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
+from ottla.net.backoff import Backoff
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ports import Entropy
 from ottla.protocol.wire.messages.delete_share_group_state_request import (
     DeleteShareGroupStateRequest,
     DeleteStateData,
@@ -47,8 +49,7 @@ from ottla.server.runtime.peers.broker_channels import BrokerChannels
 from ottla.server.runtime.peers.outbox import Outbox
 
 _log = logging.getLogger("org.apache.kafka.server.share.persister.PersisterStateManager")
-_FIRST_BACKOFF_MS: Final = 20
-_BACKOFF_MAX_MS: Final = 1_000
+_BACKOFF: Final = Backoff(initial_ms=20, max_ms=1_000)
 _WAIT_MAX_MS: Final = 10_000
 _RETRIABLE: Final = frozenset(
     {
@@ -85,7 +86,7 @@ class _Sent(NamedTuple):
     command: ShareCommand[Any]
     result: Deferred[Any]
     waited_ms: int = 0
-    backoff_ms: int = _FIRST_BACKOFF_MS
+    failures: int = 0
 
 
 class ShareStates:
@@ -99,11 +100,13 @@ class ShareStates:
         channels: BrokerChannels,
         deadlines: Deadlines,
         tasks: Tasks,
+        entropy: Entropy,
         create_topic: Callable[[str], None],
     ) -> None:
         """`coordinators` are those on this broker. `create_topic` creates their internal topic."""
         self._broker_id, self._coordinators, self._image = broker_id, coordinators, image
         self._channels, self._deadlines, self._create_topic = channels, deadlines, create_topic
+        self._entropy = entropy
         self._outbox = Outbox(self._send_all, tasks)
 
     def submit(self, command: ShareCommand[Result]) -> Deferred[Result]:
@@ -132,9 +135,9 @@ class ShareStates:
         if result.error_code not in _RETRIABLE or sent.waited_ms >= _WAIT_MAX_MS:
             sent.result.settle(result)
             return
-        backoff_ms = min(2 * sent.backoff_ms, _BACKOFF_MAX_MS)
-        again = sent._replace(waited_ms=sent.waited_ms + sent.backoff_ms, backoff_ms=backoff_ms)
-        self._deadlines.after(sent.backoff_ms, partial(self._send, again))
+        backoff_ms = _BACKOFF.delay_ms(sent.failures + 1, self._entropy)
+        again = sent._replace(waited_ms=sent.waited_ms + backoff_ms, failures=sent.failures + 1)
+        self._deadlines.after(backoff_ms, partial(self._send, again))
 
     async def _send_all(self, broker_id: int, items: list[_Sent]) -> None:
         """Send one request for each group and type of command."""

@@ -12,9 +12,11 @@ from functools import partial
 from itertools import chain
 from typing import Any, Protocol
 
+from ottla.net.backoff import Backoff
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.ports import Entropy
 from ottla.protocol.topics import TRANSACTION_STATE_TOPIC
 from ottla.protocol.transaction_version import TV_2
 from ottla.protocol.wire.message import Message
@@ -58,7 +60,7 @@ class _Verification:
     """The response of the coordinator."""
     refused: Deferred[Errors] = field(default_factory=Deferred)
     """The result, which is set when earlier requests of the producer have theirs."""
-    backoff_ms: int = _FIRST_BACKOFF_MS
+    failures: int = 0
     waited_ms: int = 0
 
 
@@ -84,10 +86,12 @@ class TransactionVerifier:
         channels: Brokers,
         deadlines: Deadlines,
         tasks: Tasks,
+        entropy: Entropy,
     ) -> None:
         """`transactions` are the coordinators on this broker. Others get requests."""
         self._broker_id, self._transactions, self._image = broker_id, transactions, image
         self._channels, self._deadlines, self._config = channels, deadlines, transactions.config
+        self._entropy = entropy
         self._outbox = Outbox(self._send, tasks)
         self._queues: dict[ProducerIdAndEpoch, _Queue] = {}
 
@@ -138,14 +142,15 @@ class TransactionVerifier:
 
     def _on_errors(self, verification: _Verification, errors: Errors) -> None:
         """Handle the response of the coordinator."""
-        backoff_ms = min(verification.backoff_ms, self._config.add_partitions_to_txn_retry_backoff_ms)
         if (
             verification.add
             and ErrorCode.CONCURRENT_TRANSACTIONS in errors.values()  # until all markers are written
             and verification.waited_ms < self._config.add_partitions_to_txn_retry_backoff_max_ms
         ):
+            verification.failures += 1
+            backoff = Backoff(_FIRST_BACKOFF_MS, self._config.add_partitions_to_txn_retry_backoff_ms)
+            backoff_ms = backoff.delay_ms(verification.failures, self._entropy)
             verification.waited_ms += backoff_ms
-            verification.backoff_ms = backoff_ms * 2
             self._deadlines.after(backoff_ms, partial(self._ask, verification))
             return
         verification.errors = errors

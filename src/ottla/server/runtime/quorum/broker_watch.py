@@ -7,8 +7,10 @@ still alive, its next heartbeat unfences it. Brokers that this node could never 
 import asyncio
 import logging
 
+from ottla.net.backoff import Backoff
 from ottla.net.channel import Disconnected
 from ottla.net.dialer import Dialer
+from ottla.protocol.ports import Entropy
 from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.core.controller.heartbeats import FenceDeadBroker
 from ottla.server.core.metadata.brokers import BrokerRegistration, Endpoint
@@ -21,7 +23,7 @@ from ottla.server.runtime.quorum.active_controller import ActiveController
 _log = logging.getLogger("kafka.controller.QuorumController")
 _CONNECT_S = 1.0
 _RETRY_S = 0.1
-_SEARCH_MAX_S = 60.0
+_SEARCH_BACKOFF = Backoff(initial_ms=100, max_ms=60_000)
 _WITHOUT_TLS = (SecurityProtocol.PLAINTEXT, SecurityProtocol.SASL_PLAINTEXT)
 """Listeners with these protocols respond to ApiVersions before a client authenticates."""
 
@@ -33,10 +35,17 @@ class BrokerWatch:
     """
 
     def __init__(
-        self, node_id: int, controller: ActiveController, clock: Clock, dialer: Dialer, tasks: Tasks
+        self,
+        node_id: int,
+        controller: ActiveController,
+        clock: Clock,
+        dialer: Dialer,
+        tasks: Tasks,
+        entropy: Entropy,
     ) -> None:
         self._controller, self._clock, self._dialer, self._tasks = controller, clock, dialer, tasks
         self._node_id, self._client_id = node_id, f"controller-{node_id}-watch"
+        self._entropy = entropy
         self._watched: dict[int, asyncio.Task[None]] = {}
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
@@ -62,15 +71,15 @@ class BrokerWatch:
 
     async def _find(self, broker: BrokerRegistration) -> Endpoint:
         """Return the first endpoint at which the broker responds."""
-        pause_s = _RETRY_S
+        failures = 0
         while True:
             for endpoint in broker.endpoints:
                 if endpoint.security_protocol in _WITHOUT_TLS and await self._responds(endpoint):
                     where = f"{endpoint.host}:{endpoint.port}"
                     _log.info("Broker %d at epoch %d answers at %s.", broker.id, broker.epoch, where)
                     return endpoint
-            await asyncio.sleep(pause_s)
-            pause_s = min(2 * pause_s, _SEARCH_MAX_S)
+            failures += 1
+            await asyncio.sleep(_SEARCH_BACKOFF.delay_s(failures, self._entropy))
 
     async def _responds(self, endpoint: Endpoint) -> bool:
         """Return whether a Kafka node responds, not only a proxy that accepts connections."""

@@ -7,6 +7,7 @@ restart, it asks again.
 from itertools import chain
 from typing import Final, NamedTuple
 
+from ottla.net.backoff import Backoff
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.topology_description import NodeType
 from ottla.protocol.wire.messages.streams_group_topology_description_update_request import (
@@ -19,8 +20,7 @@ from ottla.server.core.groups.tasks.progress import DescriptionRequest
 from ottla.server.core.groups.types.streams import NO_EPOCH
 from ottla.server.core.state_machine.decision import Refused
 
-_FIRST_BACKOFF_MS: Final = 30_000
-_LONGEST_BACKOFF_MS: Final = 3_600_000
+_BACKOFF: Final = Backoff(initial_ms=30_000, max_ms=3_600_000)
 _BYTES_MAX: Final = 1024 * 1024
 
 
@@ -34,8 +34,9 @@ def request_description(editor: Editor) -> bool:
     is_needed = context.config.group_streams.stores_topology_descriptions and not editor.progress.description
     if not is_needed or (last is not None and context.now.mono_ms < last.until_ms):
         return False
-    backoff_ms = _FIRST_BACKOFF_MS if last is None else min(2 * last.backoff_ms, _LONGEST_BACKOFF_MS)
-    request = DescriptionRequest(context.now.mono_ms + backoff_ms, backoff_ms)
+    attempts = 1 if last is None else last.attempts + 1
+    # No jitter: the heartbeats that carry the requests are already spread over time.
+    request = DescriptionRequest(context.now.mono_ms + _BACKOFF.without_jitter_ms(attempts), attempts)
     editor.progress = editor.progress._replace(description_request=request)
     context.log(
         f"[GroupId {editor.id}] Requested topology description push at topology epoch {topology.epoch}."

@@ -57,7 +57,8 @@ class DescriptionRequest(NamedTuple):
 
     until_ms: int
     """Monotonic time at which another member may be asked."""
-    backoff_ms: int
+    attempts: int
+    """Number of requests so far."""
 
 
 _EMPTY: PersistentMap[str, Any] = PersistentMap()
