@@ -5,7 +5,7 @@ import pytest
 from ottla.cli.commands.cluster import as_json, screen
 from ottla.cli.shared.overview.options import UsageError, parse, wants_overview
 from ottla.cli.shared.overview.table import Colour, Paint, size_text, table
-from ottla.server.node.ottla_command import ottla_command
+from ottla.ottla_command import ottla_command
 from tests.overview.states import cluster
 
 

@@ -49,7 +49,8 @@ def test_describe_prints_the_topology() -> None:
 def test_a_wrong_application_ends_with_a_message_without_traceback(bootstrap: str) -> None:
     done = Program(bootstrap).run("run")
     assert done.returncode == 1
-    assert "are missing. Create them first, such as with kafka-topics.sh --create." in done.stderr
+    assert "are missing. Create them first, such as with " in done.stderr
+    assert "bin/kafka-topics.sh --create." in done.stderr
     assert "Traceback" not in done.stderr
 
 

@@ -5,7 +5,11 @@ from ottla.streams.group.problems import Problem, Status
 
 def test_advice_is_a_sentence_of_its_own() -> None:
     missing = Problem(Status.MISSING_SOURCE_TOPICS, "Source topics lines are missing.")
-    assert str(missing).startswith("Source topics lines are missing. Create them first, such as with")
+    assert missing.text("ottla topics") == (
+        "Source topics lines are missing. Create them first, such as with ottla topics --create."
+    )
     changed = Problem(Status.INCORRECTLY_PARTITIONED_TOPICS, "Existing topic c: expected 1, found 2")
-    assert str(changed).startswith("Existing topic c: expected 1, found 2. Topics that are joined")
-    assert str(changed).endswith("run the command `reset`.")
+    assert changed.text("ottla topics").startswith(
+        "Existing topic c: expected 1, found 2. Topics that are joined"
+    )
+    assert changed.text("ottla topics").endswith("run the command `reset`.")

@@ -33,16 +33,22 @@ def run(arguments: list[str]) -> int:
     except KeyboardInterrupt:
         return 130
     except ModuleNotFoundError as error:
-        sys.stderr.write(
-            f"ottla: The Python package {error.name} is missing. In a checkout, run `make .venv/run`.\n"
-        )
+        sys.stderr.write(f"ottla: The Python package {error.name} is missing. {_install_advice()}\n")
         return 1
 
 
 def _advice(name: str) -> str:
     from difflib import get_close_matches
 
-    from ottla.server.node.ottla_command import ottla_command
+    from ottla.ottla_command import ottla_command
 
     alike = get_close_matches(name, command_modules(), n=1)
     return f"Did you mean {ottla_command(*alike)}?" if alike else f"To list all: {ottla_command('help')}"
+
+
+def _install_advice() -> str:
+    from ottla.ottla_command import is_checkout
+
+    if is_checkout():
+        return "In the checkout, run `make .venv/run`."
+    return "Install Ottla with its dependencies: pip install path/to/ottla"

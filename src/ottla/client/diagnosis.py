@@ -14,6 +14,7 @@ from ottla.client.core.cluster_view import ClusterView, NodeAddress
 from ottla.client.protocol_check import LISTENERS, find_problem
 from ottla.net.client_security import user_of
 from ottla.net.settings import ClientSettings
+from ottla.ottla_command import with_runnable_commands
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -115,7 +116,7 @@ async def explain(settings: ClientSettings) -> str:
         failures = [result async for result in examine(host, port, settings) if not result.well]
         if not failures:
             return f"{host}:{port} can be reached now. Try again."
-        found.append(f"{host}:{port}: {failures[0].what}. {failures[0].advice}")
+        found.append(f"{host}:{port}: {failures[0].what}. {with_runnable_commands(failures[0].advice)}")
     return " ".join(found)
 
 

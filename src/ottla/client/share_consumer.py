@@ -22,6 +22,7 @@ from ottla.client.ports import current_ports
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Key, Topic, UndecodableRecord, Value
 from ottla.net.channel import Disconnected
+from ottla.ottla_command import tool_command
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicIdPartition, TopicPartition
 from ottla.protocol.uuid import uuid_text
@@ -32,7 +33,7 @@ _log = logging.getLogger("ottla.client")
 Topics = str | Topic[Key, Value] | Sequence[str]
 _UNSUPPORTED = (
     "The cluster has no share groups. They need Ottla or Apache Kafka 4.2 or newer, and this feature: "
-    "bin/kafka-features.sh --bootstrap-server {} upgrade --feature share.version=1"
+    "{} upgrade --feature share.version=1"
 )
 _SESSION_LOST = frozenset(
     {
@@ -380,7 +381,8 @@ class ShareConsumer(Generic[Key, Value]):
             await asyncio.sleep(pause_ms / 1000)
 
     def _unsupported(self) -> ApiError:
-        return ApiError(ErrorCode.UNSUPPORTED_VERSION, _UNSUPPORTED.format(self.cluster.address))
+        command = tool_command("features", "--bootstrap-server", self.cluster.address)
+        return ApiError(ErrorCode.UNSUPPORTED_VERSION, _UNSUPPORTED.format(command))
 
     def _on_error(self, error: Exception) -> None:
         self._failure = error

@@ -13,11 +13,11 @@ from tempfile import TemporaryDirectory
 from typing import IO
 
 from ottla.net.system_entropy import SystemEntropy
+from ottla.ottla_command import ottla_command
 from ottla.server.config.definitions import AUTHORIZER, BROKER, OWN_BROKER
 from ottla.server.node.config import NodeConfig, node_config
 from ottla.server.node.config_support import check_node_supported
 from ottla.server.node.node import Node, Platform
-from ottla.server.node.ottla_command import ottla_command
 from ottla.server.node.quick_start import Ports, alone_properties, choose_ports, format_on_first_use
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock

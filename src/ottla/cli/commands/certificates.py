@@ -3,8 +3,8 @@
 import sys
 from typing import Final
 
+from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.server.node.certificate_files import create_certificate, create_client_properties
-from ottla.server.node.ottla_command import ottla_command, with_runnable_commands
 from ottla.server.runtime.loop.clock import Clock
 
 HELP: Final = """\

@@ -18,8 +18,8 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics
 from ottla.client.groups import NodesUnknown, all_groups
+from ottla.ottla_command import launcher, with_runnable_commands
 from ottla.protocol.errors import ApiError
-from ottla.server.node.ottla_command import launcher, with_runnable_commands
 
 HELP: Final = """\
 Print a script for a shell. It completes commands, options, and the names of existing topics and groups, for

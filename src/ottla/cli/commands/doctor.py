@@ -11,8 +11,8 @@ from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.shared.files import UnreadableFile
 from ottla.client.diagnosis import StepResult, check_group, check_topic, examine
 from ottla.net.settings import ClientSettings
+from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
-from ottla.server.node.ottla_command import ottla_command, with_runnable_commands
 
 HELP = """\
 Check each step of a client's connection: name, port, protocol, cluster, and each broker's advertised address.

@@ -5,11 +5,11 @@ import sys
 
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.security import PLAINTEXT, Security
+from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.node.config import node_config
 from ottla.server.node.config_files import file_properties
-from ottla.server.node.ottla_command import ottla_command, with_runnable_commands
 from ottla.server.requests.listener import Listener
 from ottla.server.runtime.loop.clock import Clock
 

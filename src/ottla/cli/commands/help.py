@@ -7,7 +7,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from ottla.cli.catalogue import command_modules
-from ottla.server.node.ottla_command import with_runnable_commands
+from ottla.ottla_command import with_runnable_commands
 
 
 def run(arguments: list[str]) -> int:

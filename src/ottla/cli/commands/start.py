@@ -51,7 +51,7 @@ class StartArguments:
 
 def run(arguments: list[str]) -> int:
     """Return 0 after a clean stop, 1 if the node could not start."""
-    from ottla.server.node.ottla_command import ottla_command, with_runnable_commands
+    from ottla.ottla_command import ottla_command, with_runnable_commands
 
     try:
         given = parse(arguments)
@@ -243,7 +243,7 @@ def _print_welcome(node: "Node") -> None:
 
 def _print_secure_welcome(node: "Node") -> None:
     """Print how to connect to a node that requires a login, and how to add users."""
-    from ottla.server.node.ottla_command import ottla_command
+    from ottla.ottla_command import ottla_command
     from ottla.server.node.secure_start import CLIENT_FILE
 
     _print_welcome(node)

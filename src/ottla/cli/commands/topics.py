@@ -6,8 +6,8 @@ from ottla.cli.shared.overview.command import Overview, show
 from ottla.cli.shared.overview.options import OPTIONS, wants_overview
 from ottla.cli.shared.overview.table import Colour, Paint, number_text, size_text, table
 from ottla.client.cluster import Cluster
+from ottla.ottla_command import ottla_command
 from ottla.overview.topics import PartitionState, TopicsState, create_command, fetch_topics
-from ottla.server.node.ottla_command import ottla_command
 
 HELP: Final = f"""\
 Show all topics, or the partitions of one.

@@ -59,7 +59,7 @@ def advice_if_silent(cluster: Cluster) -> Iterator[None]:
 
     def advise() -> None:
         if not cluster.view.nodes:
-            from ottla.server.node.ottla_command import ottla_command
+            from ottla.ottla_command import ottla_command
 
             command = ottla_command("doctor", cluster.address.partition(",")[0], "--command-config", "FILE")
             text = f"No metadata from {cluster.address} for {_SILENCE_S} s. To find out why: {command}"

@@ -2,12 +2,12 @@
 
 import logging
 
+from ottla.ottla_command import ottla_command
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER, super_users
 from ottla.server.config.support_checks import check_supported, ignored_keys
 from ottla.server.core.replication.config import RACK_AWARE
 from ottla.server.node.config import NodeConfig
-from ottla.server.node.ottla_command import ottla_command
 
 _log = logging.getLogger("kafka.server.KafkaConfig")
 

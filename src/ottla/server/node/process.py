@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from ottla.net.system_entropy import SystemEntropy
+from ottla.ottla_command import ottla_command
 from ottla.protocol.uuid import uuid_text
 from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.readable_log import UNREADABLE
@@ -18,7 +19,6 @@ from ottla.server.core.log.recovery import SegmentOverflow
 from ottla.server.node.config import NodeConfig
 from ottla.server.node.config_support import check_node_supported, warn_about_ignored
 from ottla.server.node.node import Node, Platform
-from ottla.server.node.ottla_command import ottla_command
 from ottla.server.node.ports import PortTaken, check_ports
 from ottla.server.node.stop_signals import on_stop_signal
 from ottla.server.node.storage.directory_locks import DirectoryLocks

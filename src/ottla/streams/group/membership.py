@@ -10,6 +10,7 @@ from ottla.client.core.admin.streams_groups import forget_topology
 from ottla.client.core.call import Coordinator, RetriableError, error_code
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.net.channel import Disconnected
+from ottla.ottla_command import tool_command
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -21,7 +22,7 @@ from ottla.streams.topology import TopologyError
 _LEAVE_TIMEOUT_S = 5
 _UNSUPPORTED = (
     "The cluster has no groups for streams applications. They need Ottla or Apache Kafka 4.2 or newer, and "
-    "this feature: bin/kafka-features.sh --bootstrap-server {} upgrade --feature streams.version=1"
+    "this feature: {} upgrade --feature streams.version=1"
 )
 _OTHER_TOPOLOGY = (
     "Other processes of %s run another version of its steps. This process starts when they have stopped. A "
@@ -227,7 +228,8 @@ class Membership:
             )
 
     def _unsupported(self) -> ApiError:
-        return ApiError(ErrorCode.UNSUPPORTED_VERSION, _UNSUPPORTED.format(self._cluster.address))
+        command = tool_command("features", "--bootstrap-server", self._cluster.address)
+        return ApiError(ErrorCode.UNSUPPORTED_VERSION, _UNSUPPORTED.format(command))
 
     def _check_problems(self) -> None:
         """Log new problems. Raises TopologyError if one has lasted for longer than its timeout."""
@@ -236,6 +238,6 @@ class Membership:
         for problem, since_s in self._problem_since_s.items():
             timeout_ms = PROBLEM_TIMEOUT_MS.get(problem.status)
             if timeout_ms is None and problem not in before:
-                _log.info("%s", problem)
+                _log.info("%s", problem.text(tool_command("topics")))
             if timeout_ms is not None and now_s - since_s >= timeout_ms / 1000:
-                raise TopologyError(str(problem))
+                raise TopologyError(problem.text(tool_command("topics")))

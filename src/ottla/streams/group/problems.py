@@ -28,14 +28,15 @@ class Problem(NamedTuple):
     status: Status
     detail: str
 
-    def __str__(self) -> str:
-        advice = _ADVICE.get(self.status)
-        return self.detail if advice is None else f"{self.detail.removesuffix('.')}. {advice}"
+    def text(self, topics_command: str) -> str:
+        """Return the problem and what to do. `topics_command` starts the tool for topics in a shell."""
+        advice = _ADVICE.get(self.status, "").format(topics_command=topics_command)
+        return f"{self.detail.removesuffix('.')}. {advice}" if advice else self.detail
 
 
 _ADVICE: Final = {
     Status.STALE_TOPOLOGY: "Other members run a newer version of the application.",
-    Status.MISSING_SOURCE_TOPICS: "Create them first, such as with kafka-topics.sh --create.",
+    Status.MISSING_SOURCE_TOPICS: "Create them first, such as with {topics_command} --create.",
     Status.INCORRECTLY_PARTITIONED_TOPICS: (
         "Topics that are joined need the same number of partitions: call `repartition` on one of the streams."
         " The number of an internal topic can't be changed: give its step another name, or stop all processes"

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.server.node.ottla_command import with_runnable_commands
+from ottla.ottla_command import with_runnable_commands
 
 _REFUSAL = """\
 Ottla does not run on a JVM and has no JMX. These commands show what Kafka's beans contain:

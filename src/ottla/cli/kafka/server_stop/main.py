@@ -7,9 +7,9 @@ import subprocess
 import sys
 from typing import NamedTuple
 
+from ottla.ottla_command import with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.node.config_files import file_properties
-from ottla.server.node.ottla_command import with_runnable_commands
 
 HELP = """\
 Stop the nodes on this machine: all of them, or only those that an option selects.

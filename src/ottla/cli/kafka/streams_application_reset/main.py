@@ -7,6 +7,7 @@ from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.ottla_command import tool_command
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -18,7 +19,7 @@ This tool prepares a Kafka Streams application to process its input again:
 * It sets the offsets of the input topics to the start, or where an option says.
 * It deletes the internal topics of the application. Their names begin with the application id.
   To delete only some of them, use --internal-topics.
-* It does not delete output topics. Use kafka-topics.sh for that.
+* It does not delete output topics. Use {topics} for that.
 * It does not delete the local state of the application's instances. Call KafkaStreams#cleanUp(),
   or delete their state.dir. Otherwise the results will be wrong.
 
@@ -30,7 +31,7 @@ def run(arguments: list[str]) -> int:
     try:
         usage = Usage(__file__)
         options = usage.parse_or_end(arguments)
-        usage.help_or_version(options, arguments, _ABOUT)
+        usage.help_or_version(options, arguments, _ABOUT.format(topics=tool_command("topics")))
         for scenario in _SCENARIOS:
             usage.exclude(options, scenario, *(other for other in _SCENARIOS if other != scenario))
         return _reset(options)

@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ottla.net.channel import Channel, Disconnected
+from ottla.ottla_command import ottla_command
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
-from ottla.server.node.ottla_command import ottla_command
 from ottla.server.node.stop_signals import on_stop_signal
 
 _ASK_AGAIN_S = 0.05

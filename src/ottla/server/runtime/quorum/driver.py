@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable
 from typing import Any, Protocol, assert_never
 
+from ottla.ottla_command import with_runnable_commands
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.protocol.wire.message import Message
@@ -200,7 +201,7 @@ class QuorumDriver:
             case DeleteBefore(snapshot, older):
                 log.delete_before(snapshot, older)
             case LogMessage(text, is_error):
-                listener.log_message(text, is_error=is_error)
+                listener.log_message(with_runnable_commands(text), is_error=is_error)
             case BatchesRejected(reason):
                 listener.batches_rejected(reason)
             case ShutdownCompleted(in_order):

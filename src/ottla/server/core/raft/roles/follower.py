@@ -133,5 +133,5 @@ class Follower:
 def _replaced_directory_message(replica: "Replica", former: ReplicaKey) -> str:
     return (
         f"{replica.identity.key} has no vote: the voter of that id is {former}. If its disk was replaced, "
-        "let kafka-metadata-quorum remove-controller forget the old directory, and add-controller this one"
+        "run ottla metadata-quorum with remove-controller for the old directory, then with add-controller"
     )

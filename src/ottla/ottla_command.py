@@ -7,7 +7,7 @@ import sys
 from shutil import which
 from typing import Final
 
-_LAUNCHER: Final = os.path.abspath(f"{__file__}/../../../../../bin/ottla")
+_LAUNCHER: Final = os.path.abspath(f"{__file__}/../../../bin/ottla")
 """The script in a checkout and in the image. An installed package does not have it."""
 _OTTLA: Final = re.compile(r"(?<![\w/-])ottla(?= [\w-])")
 
@@ -15,10 +15,14 @@ _OTTLA: Final = re.compile(r"(?<![\w/-])ottla(?= [\w-])")
 def ottla_command(*words: str) -> str:
     """Return the `ottla` command with these arguments, to be run in the current folder."""
     program, *rest = launcher()
-    if program == _LAUNCHER:
-        relative = os.path.relpath(program)
-        program = min(relative if "/" in relative else f"./{relative}", program, key=len)
-    return shlex.join((program, *rest, *words))
+    return shlex.join((_shortest(program) if program == _LAUNCHER else program, *rest, *words))
+
+
+def tool_command(tool: str, *words: str) -> str:
+    """Return the command of a Kafka tool: `bin/kafka-features.sh` in a checkout, else `ottla features`."""
+    if launcher() != (_LAUNCHER,):
+        return ottla_command(tool, *words)
+    return shlex.join((_shortest(f"{os.path.dirname(_LAUNCHER)}/kafka-{tool}.sh"), *words))
 
 
 def with_runnable_commands(text: str) -> str:
@@ -29,7 +33,18 @@ def with_runnable_commands(text: str) -> str:
 def launcher() -> tuple[str, ...]:
     """Return the words that start `ottla` in any folder: its name if it is on the PATH, else its path."""
     on_path = which("ottla")
-    if not os.path.exists(_LAUNCHER):
+    if not is_checkout():
         return ("ottla",) if on_path is not None else (sys.executable, "-m", "ottla")
     is_found = on_path is not None and os.path.samefile(on_path, _LAUNCHER)
     return ("ottla",) if is_found else (_LAUNCHER,)
+
+
+def is_checkout() -> bool:
+    """Return whether Ottla runs from a checkout or from the image, which have the folder `bin/`."""
+    return os.path.exists(_LAUNCHER)
+
+
+def _shortest(path: str) -> str:
+    """Return the relative path of a script, or its absolute path if that is shorter."""
+    relative = os.path.relpath(path)
+    return min(relative if "/" in relative else f"./{relative}", path, key=len)

@@ -1,0 +1,59 @@
+"""Suggested commands work in a shell."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from ottla.ottla_command import ottla_command, tool_command
+from tests.support.paths import ROOT
+
+
+@pytest.mark.parametrize("folder", ["", "bin", "docs", "src/ottla/cli"])
+def test_a_suggested_command_runs_in_the_current_folder(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(ROOT / folder)
+    done = subprocess.run(ottla_command("help"), shell=True, capture_output=True, text=True)
+    assert "usage: " in done.stdout, done.stderr
+
+
+def test_a_command_on_the_path_is_suggested_by_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PATH", str(ROOT / "bin"), prepend=os.pathsep)
+    assert ottla_command("topics", "two words") == "ottla topics 'two words'"
+
+
+def test_a_checkout_suggests_the_script_of_a_tool(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(ROOT)
+    assert tool_command("features", "describe") == "bin/kafka-features.sh describe"
+
+
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder like that of `pip install`: the package without Kafka's scripts, and the program `ottla`."""
+    folder = tmp_path_factory.mktemp("installed")
+    (folder / "site-packages").mkdir()
+    (folder / "site-packages/ottla").symlink_to(ROOT / "src/ottla")
+    (folder / "scripts").mkdir()
+    (folder / "scripts/ottla").touch(0o755)
+    return folder
+
+
+def output(installed: Path, *arguments: str, path: str = "scripts") -> str:
+    """Run Python without other packages, with the folder `path` of the installation as PATH."""
+    environment = {"PYTHONPATH": str(installed / "site-packages"), "PATH": str(installed / path)}
+    done = subprocess.run(
+        [sys.executable, "-S", *arguments], env=environment, capture_output=True, text=True, timeout=30
+    )
+    return done.stdout + done.stderr
+
+
+def test_an_installed_package_suggests_the_ottla_command_of_a_tool(installed: Path) -> None:
+    code = "from ottla.ottla_command import tool_command; print(tool_command('features', 'describe'))"
+    assert output(installed, "-c", code) == "ottla features describe\n"
+    assert output(installed, "-c", code, path="elsewhere").endswith(" -m ottla features describe\n")
+
+
+def test_an_installed_package_suggests_pip_for_a_missing_dependency(installed: Path) -> None:
+    text = output(installed, "-m", "ottla", "start", "--temporary", "--port", "0")
+    assert text.endswith("pip install path/to/ottla\n")
