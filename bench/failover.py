@@ -15,7 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-from tests.system.e2e.our_cluster import OurCluster, our_cluster, wait_for
+from tests.support.waiting import wait_until
+from tests.system.e2e.our_cluster import OurCluster, our_cluster
 from tests.system.e2e.replicated import Replicated
 
 from bench.pulse import Pulse, changing, producing
@@ -96,7 +97,7 @@ def _pause(cluster: OurCluster, case: Case, topic: str, refresh_ms: int) -> floa
         pulse.wait_for_beat()
         cluster.nodes[victim].kill()
         cluster.start_stopped()
-        wait_for(lambda: partition.isr == [1, 2, 3], 60, "all replicas are in sync")
+        wait_until(lambda: partition.isr, "a full ISR", equals=[1, 2, 3])
     return pulse.longest_pause_since(fault_time)
 
 
@@ -104,10 +105,10 @@ def _led_by(node_id: int, last: Replicated) -> Replicated:
     """Create a topic and return the partition led by this node. Each node leads one of three partitions."""
     last.create()
     partitions = [Replicated(last.bootstrap, last.topic, index) for index in range(3)]
-    return wait_for(
+    return wait_until(
         lambda: next((partition for partition in partitions if _leads(node_id, partition)), None),
-        30,
-        "each node leads",
+        "each node to lead",
+        timeout_s=30,
     )
 
 

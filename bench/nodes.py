@@ -2,13 +2,14 @@
 
 import signal
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Self
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
 
 from bench.client import BlockingClient
@@ -21,6 +22,10 @@ from ottla.protocol.wire.messages.create_topics_request import (
 )
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+
+TIMEOUT_S = 120
+POLL_S = 0.002
+"""Pause between two checks of a condition. Short, because it is part of measured times."""
 
 ROOT = Path(__file__).parent.parent
 _NO_CONFIGS: Mapping[str, str] = {}
@@ -47,13 +52,13 @@ class Nodes:
         for node in self.each:
             node.launch()
         for node in self.each:
-            wait_until(partial(_accepts, node))
+            wait_until(partial(_accepts, node), timeout_s=TIMEOUT_S, interval_s=POLL_S)
 
     def stop(self) -> None:
         """Shut down all nodes cleanly. The timeout is long, as a node may have to close ten thousand logs."""
         for node in self.each:
             node.send(signal.SIGTERM)
-            wait_until(partial(_ended, node), _CLOSING_S)
+            wait_until(partial(_ended, node), timeout_s=_CLOSING_S, interval_s=POLL_S)
         self.kill()
 
     def kill(self) -> None:
@@ -105,7 +110,9 @@ class Nodes:
         """Append one record. Retry until the topic has a leader."""
         frame = produce_frame(topic, size, acks)
         with closing(self.client()) as client:
-            wait_until(lambda: self._was_accepted(client.exchange(frame)))
+            wait_until(
+                lambda: self._was_accepted(client.exchange(frame)), timeout_s=TIMEOUT_S, interval_s=POLL_S
+            )
 
     def commit(self, group: str) -> None:
         """Commit one offset. Retry until the group has a coordinator."""
@@ -115,7 +122,7 @@ class Nodes:
             return not commit_error(client.exchange(commit_frame(group)))
 
         with closing(self.client()) as client:
-            wait_until(committed)
+            wait_until(committed, timeout_s=TIMEOUT_S, interval_s=POLL_S)
 
     def _was_accepted(self, response: bytes) -> bool:
         return not self.knows_topics or not produce_error(response)
@@ -139,16 +146,6 @@ class Nodes:
 
     def _pids(self) -> list[int]:
         return [node.process.pid for node in self.each if node.process is not None]
-
-
-def wait_until(ready: Callable[[], bool], timeout_s: float = 120) -> float:
-    """Poll until `ready` returns true. Returns the elapsed seconds."""
-    began = time.perf_counter()
-    while not ready():
-        if time.perf_counter() - began > timeout_s:
-            raise TimeoutError(f"the condition was not met within {timeout_s:g} s")
-        time.sleep(0.002)
-    return time.perf_counter() - began
 
 
 def _ended(node: OttlaNode) -> bool:

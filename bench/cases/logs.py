@@ -7,12 +7,13 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from tests.support.waiting import wait_until
 
 from bench.cases.case import BOTH, SINGLE, case
 from bench.cases.clients import produce
 from bench.contenders import Contender
 from bench.figures import CPU_PER_MB, CPU_TIME, RESIDENT, RESTART, THROUGHPUT, TIME, Figures
-from bench.nodes import Nodes, wait_until
+from bench.nodes import POLL_S, TIMEOUT_S, Nodes
 
 _KEYS = 1_000
 _SEGMENT_BYTES = 4 << 20
@@ -104,7 +105,7 @@ def _upkeep(contender: Contender, held: dict[str, str], wanted: dict[str, str]) 
 
         def work() -> None:
             _alter(nodes.bootstrap, "worn", wanted)
-            wait_until(lambda: _size(log) < count * 100)
+            wait_until(lambda: _size(log) < count * 100, timeout_s=TIMEOUT_S, interval_s=POLL_S)
 
         figures = _timed(nodes, work)
     megabytes = count / 1e3

@@ -4,6 +4,7 @@ import time
 from contextlib import closing
 from typing import Any, Final
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.features import enable_share_groups
 
 from bench.cases.case import BOTH, case
@@ -11,7 +12,7 @@ from bench.cases.clients import produce, text
 from bench.client import BlockingClient
 from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, Figures
-from bench.nodes import wait_until
+from bench.nodes import POLL_S, TIMEOUT_S
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.incremental_alter_configs_request import (
     AlterableConfig,
@@ -48,7 +49,7 @@ def through_a_group(contender: Contender) -> Figures:
         produce(nodes.bootstrap, topic, count, text(100), batch_num_messages=_AT_ONCE)
         topic_id = _join(client, topic)
         member = _Member(client, topic, topic_id)
-        wait_until(lambda: member.fetch() > 0)
+        wait_until(lambda: member.fetch() > 0, timeout_s=TIMEOUT_S, interval_s=POLL_S)
         fetched, before, began = 0, nodes.cpu_s, time.perf_counter()
         while member.end_offset < count:
             fetched += member.fetch()
@@ -80,7 +81,7 @@ def _join(client: BlockingClient, group: str) -> bytes:
             assigned = response.assignment.topic_partitions
         return bool(assigned)
 
-    wait_until(is_assigned)
+    wait_until(is_assigned, timeout_s=TIMEOUT_S, interval_s=POLL_S)
     return bytes(assigned[0].topic_id)
 
 

@@ -19,7 +19,7 @@ from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.streams import App
 from ottla.testing import broker
 from tests.client.running import run
-from tests.system.e2e.served import eventually
+from tests.support.waiting import wait_until
 
 
 async def retention_ms(admin: Admin, topic: ConfigResource) -> str | None:
@@ -86,16 +86,16 @@ def test_acls_are_created_described_and_deleted() -> None:
         BlockingAdmin(bootstrap_servers=node.bootstrap) as admin,
     ):
         admin.create_acls([of_ana, of_luis])
-        eventually(lambda: sorted(admin.describe_acls(AclFilter())) == [of_ana, of_luis])
+        wait_until(lambda: sorted(admin.describe_acls(AclFilter())), equals=[of_ana, of_luis])
         admin.delete_acls([AclFilter(principal="User:ana")])
-        eventually(lambda: admin.describe_acls(AclFilter()) == [of_luis])
+        wait_until(lambda: admin.describe_acls(AclFilter()), equals=[of_luis])
 
 
 def test_offsets_of_a_share_group_are_altered_and_deleted(ottla_servers: str, topic: str) -> None:
     partition = TopicPartition(topic, 0)
     with BlockingAdmin(bootstrap_servers=ottla_servers) as admin:
         admin.create_topic(topic, 1)
-        eventually(lambda: topic in admin.list_config_resources(ConfigResourceType.TOPIC))
+        wait_until(lambda: topic in admin.list_config_resources(ConfigResourceType.TOPIC))
         admin.alter_share_group_offsets(topic, {partition: 7})
         assert admin.describe_share_group(topic).state is GroupState.EMPTY
         offset = admin.fetch_share_group_offsets(topic)[partition]
@@ -136,7 +136,7 @@ def test_a_static_member_is_removed_from_its_group(ottla_servers: str, topic: st
 def test_a_topic_is_described_by_its_id(ottla_servers: str, topic: str) -> None:
     with BlockingAdmin(bootstrap_servers=ottla_servers) as admin:
         admin.create_topic(topic)
-        eventually(lambda: topic in {each.name for each in admin.list_topics()})
+        wait_until(lambda: topic in {each.name for each in admin.list_topics()})
         ids = [each.id for each in admin.list_topics() if each.name == topic]
         assert [each.name for each in admin.describe_topic_ids(ids)] == [topic]
 

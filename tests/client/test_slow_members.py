@@ -11,7 +11,7 @@ from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
-from tests.system.e2e.replicated import until
+from tests.support.waiting import wait_until
 
 
 def a_member(groups: GroupBroker, topic: str, **more: Any) -> Consumer:
@@ -33,7 +33,7 @@ async def write(groups: GroupBroker, topic: str, value: bytes) -> None:
 
 async def be_replaced(slow: Consumer, groups: GroupBroker, topic: str) -> None:
     """Wait until `slow` has left the group, and another member has committed its record."""
-    await asyncio.to_thread(until, lambda: slow.group_metadata.generation <= 0, "the member to leave")
+    await asyncio.to_thread(wait_until, lambda: slow.group_metadata.generation <= 0, "the member to leave")
     async with a_member(groups, topic) as other:
         await other.poll()
 

@@ -15,7 +15,7 @@ from tests.docs.page_runner import PageRunner
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
-from tests.system.e2e.composed import wait_until
+from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.proof, pytest.mark.needs("docker")]
 
@@ -104,7 +104,7 @@ def composed(tmp_path: Path) -> Iterator[Path]:
 @pytest.mark.needs("docker-compose")
 def test_the_compose_commands_of_the_readme_start_six_healthy_services(composed: Path) -> None:
     run_docker_blocks(blocks(ROOT / "README.md"), PageRunner(composed, timeout_s=600))
-    wait_until(lambda: run("docker-compose", "ps", within=composed).count("(healthy)") == 6)
+    wait_until(lambda: run("docker-compose", "ps", within=composed).count("(healthy)"), equals=6)
 
 
 @pytest.mark.needs("kafka", "mvn")

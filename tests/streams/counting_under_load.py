@@ -18,6 +18,7 @@ from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from tests.streams.counting import counting
+from tests.support.waiting import wait_until_async
 
 _PARTITIONS = 4
 _SEND_INTERVAL_S = _CHECK_INTERVAL_S = 0.05
@@ -81,20 +82,18 @@ class CountingUnderLoad:
             client.cancel()
         await asyncio.gather(*self._clients, return_exceptions=True)
 
-    async def wait_until(self, is_reached: Callable[[], Awaitable[bool]], goal: str) -> None:
+    async def expect(self, is_reached: Callable[[], Awaitable[bool]], goal: str) -> None:
         """Wait for `goal`. Fails immediately if a result is wrong, or a process or a client has failed."""
-        now_s = asyncio.get_running_loop().time
-        deadline_s = now_s() + _STEP_TIMEOUT_S
-        while True:
+
+        async def check() -> bool:
             for client in self._clients:
                 if client.done():
                     client.result()
             for process in self.running:
                 assert process.popen.poll() is None, f"{process.output.stem} has ended before {goal}"
-            if await is_reached():
-                return
-            assert now_s() < deadline_s, f"Waited {_STEP_TIMEOUT_S} s for {goal}"
-            await asyncio.sleep(_CHECK_INTERVAL_S)
+            return await is_reached()
+
+        await wait_until_async(check, goal, timeout_s=_STEP_TIMEOUT_S, interval_s=_CHECK_INTERVAL_S)
 
     async def wait_for_members(self, members: int) -> None:
         """Wait until the group has this number of members, and each of them has tasks."""
@@ -105,7 +104,7 @@ class CountingUnderLoad:
             group = await self.admin.cluster.call(describe_streams_group(self._id))
             return len(group.members) == members and all(each.tasks.active for each in group.members)
 
-        await self.wait_until(has_members, f"a group of {members} with tasks for each member")
+        await self.expect(has_members, f"a group of {members} with tasks for each member")
 
     async def wait_for_progress(self, situation: str) -> None:
         """Wait until each task has committed results of records that are sent after this call."""
@@ -135,7 +134,7 @@ class CountingUnderLoad:
         async def is_counted() -> bool:
             return self._counted >= wanted
 
-        await self.wait_until(is_counted, goal)
+        await self.expect(is_counted, goal)
 
     async def _send(self) -> None:
         async with Producer(bootstrap_servers=self._bootstrap) as producer:

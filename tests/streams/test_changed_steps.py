@@ -10,6 +10,7 @@ from ottla.client.core.admin.streams_groups import forget_topology
 from ottla.streams import App, Table, TimeWindows, TopologyError
 from tests.client.running import run
 from tests.streams.test_running import WordCount
+from tests.support.waiting import wait_until_async
 
 
 def with_lengths(words: WordCount) -> tuple[App, Table[str, int], Table[int, int]]:
@@ -30,8 +31,7 @@ def test_an_added_step_leaves_the_state_of_the_others(bootstrap: str) -> None:
         async with app:
             await words.send("hello")
             assert (await words.results(4))[3:] == [("hello", 2)]
-            while dict(app.query(lengths)) != {5: 1}:
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: dict(app.query(lengths)), equals={5: 1})
             assert dict(app.query(counts)) == {"big": 1, "hello": 2, "world": 1}
 
     run(work)
@@ -52,8 +52,7 @@ def test_changed_steps_wait_until_no_process_has_the_old_ones(
 
         async with words.app()[0]:
             waiting = asyncio.create_task(run_changed())
-            while "run another version of its steps" not in caplog.text:
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: "run another version of its steps" in caplog.text)
             await words.send("hello")
             assert await words.results(1) == [("hello", 1)]
         await waiting
@@ -132,8 +131,7 @@ def test_a_waiting_process_is_refused_if_its_step_does_not_fit_the_state_of_the_
             changed.stream(words.lines).group_by(len, key=int).count(name)
         async with words.app()[0]:
             waiting = asyncio.create_task(changed.__aenter__())
-            while "another version of its steps" not in caplog.text:
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: "another version of its steps" in caplog.text)
             await words.send("hello")
             await words.results(1)
         with pytest.raises(TopologyError, match="The step word-counts does not fit its stored state"):

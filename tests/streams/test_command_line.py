@@ -6,7 +6,6 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 from collections import Counter
 from contextlib import suppress
 from uuid import uuid4
@@ -18,6 +17,7 @@ from ottla.streams import App
 from ottla.testing import broker
 from tests.client.running import run
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
 
 _WORDS = 300
 
@@ -204,9 +204,7 @@ def test_a_running_application_answers_queries_and_is_reset_when_it_has_ended(bo
     run(send)
     process = program.start("run")
     try:
-        deadline = time.monotonic() + 30
-        while program.run("query", "word-counts", "hello").stdout != "2\n":
-            assert time.monotonic() < deadline
+        wait_until(lambda: program.run("query", "word-counts", "hello").stdout, equals="2\n")
         refused = program.run("query", "word-counts", "hello", "--allow-stale", "--partition", "2")
         assert "word-counts has no partition 2. It has 0 to 1." in refused.stderr
         assert "is running. Stop all its processes first." in program.run("reset", "--execute").stderr

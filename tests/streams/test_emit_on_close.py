@@ -1,6 +1,5 @@
 """With `emit="close"`, an aggregation passes on one result for each window."""
 
-import asyncio
 from datetime import timedelta
 from typing import Any
 from uuid import uuid4
@@ -24,6 +23,7 @@ from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.storage import MemoryStorage
 from tests.client.running import run
 from tests.streams.comparison.with_faults import results_with_and_without_faults
+from tests.support.waiting import wait_until_async
 
 PULSES, COUNTS = Topic("pulses", key=str, value=int), Topic("counts", key=str, value=int)
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
@@ -146,8 +146,7 @@ class Monitor:
 
     async def run_until_closed(self, app: App, key: str) -> None:
         async with app:
-            while key not in self.closed:
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: key in self.closed)
 
 
 def test_a_window_that_the_clock_has_closed_stays_closed_after_a_restart(

@@ -132,4 +132,4 @@ async def _wait_for_isr(app: CountingUnderLoad, brokers: set[int]) -> None:
         topics = (await app.admin.cluster.refresh(None)).topics.values()
         return all(set(each.isr) == brokers for topic in topics for each in topic.partitions.values())
 
-    await app.wait_until(has_isr, f"the ISR {brokers} in all partitions")
+    await app.expect(has_isr, f"the ISR {brokers} in all partitions")

@@ -1,6 +1,5 @@
 """An application counts its work, with the names of Kafka Streams."""
 
-import asyncio
 from datetime import timedelta
 from math import isnan
 from time import time
@@ -10,13 +9,9 @@ from ottla.streams import App, Context, MetricName, TimeWindows, Topic, log_and_
 from ottla.streams.sensors import Latency, Sensors
 from tests.client.running import run
 from tests.streams.test_running import WordCount
+from tests.support.waiting import wait_until_async
 
 TASK, UPDATER = "stream-task-metrics", "stream-state-updater-metrics"
-
-
-async def until(app: App, name: MetricName, at_least: float) -> None:
-    while app.metrics().get(name, 0) < at_least:
-        await asyncio.sleep(0.01)
 
 
 def test_records_are_counted_by_thread_task_node_topic_and_store(ottla_servers: str) -> None:
@@ -61,7 +56,9 @@ def test_records_are_dropped_if_they_are_late_lack_a_key_or_fail_and_all_have_an
                 await producer.send(beats, 1, key=key, partition=0, timestamp_ms=now_ms - age_ms)
             await producer.send(id_, b"undecodable", partition=0, timestamp_ms=now_ms)
         async with app:
-            await until(app, MetricName("process-total", TASK, "0_0"), 4)
+            await wait_until_async(
+                lambda: app.metrics().get(MetricName("process-total", TASK, "0_0"), 0) >= 4
+            )
         found = {name.name: value for name, value in app.metrics().items() if name.task_id == "0_0"}
         assert found["dropped-records-total"] == 3
         least_ms, mean_ms, most_ms = (found[f"record-e2e-latency-{each}"] for each in ("min", "avg", "max"))
@@ -106,7 +103,9 @@ def test_calls_of_timers_are_measured(ottla_servers: str) -> None:
         app = App(words.id, bootstrap_servers=ottla_servers)
         app.stream(words.lines).process(Ticking)
         async with app:
-            await until(app, MetricName("punctuate-total", "stream-thread-metrics"), 2)
+            await wait_until_async(
+                lambda: app.metrics().get(MetricName("punctuate-total", "stream-thread-metrics"), 0) >= 2
+            )
         assert app.metrics()[MetricName("punctuate-latency-max", "stream-thread-metrics")] >= 0
 
     run(work)

@@ -11,6 +11,7 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError
 from ottla.streams import App, MetricName, Topic, log_and_continue
 from tests.client.running import run
+from tests.support.waiting import wait_until_async
 
 YEAR_2200_MS = 7_258_118_400_000
 REFUSED = {b"large": "more than 2000 bytes", b"future": "message.timestamp.after.max.ms", b"no key": "no key"}
@@ -121,8 +122,9 @@ def test_a_dead_letter_gets_a_key_if_its_topic_needs_one(ottla_servers: str) -> 
 def test_without_a_handler_a_refused_result_ends_the_application(ottla_servers: str) -> None:
     async def work() -> None:
         async with await prepared_app(ottla_servers, b"large") as app:
-            while app.metrics()[MetricName("alive-stream-threads", "stream-metrics")]:
-                await asyncio.sleep(0.01)
+            await wait_until_async(
+                lambda: not app.metrics()[MetricName("alive-stream-threads", "stream-metrics")]
+            )
 
     with pytest.raises(ApiError, match="larger than"):
         run(work)

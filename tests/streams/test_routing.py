@@ -23,6 +23,7 @@ from ottla.streams.state.task_state import MemoryState
 from tests.client.running import run
 from tests.streams.test_queries import get
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until_async
 
 _PARTITIONS = 4
 _PATIENTS = frozenset({"ana", *"abcdefghij"})
@@ -81,8 +82,10 @@ def test_a_key_is_found_if_its_partition_is_not_that_of_its_hash(ottla_servers: 
         async with AsyncExitStack() as stack:
             for app, _, _ in instances:
                 await stack.enter_async_context(app)
-            while not all(app.query(latest) or app.query(counts) for app, latest, counts in instances):
-                await asyncio.sleep(0.05)
+            await wait_until_async(
+                lambda: all(app.query(latest) or app.query(counts) for app, latest, counts in instances),
+                interval_s=0.05,
+            )
             for app, latest, counts in (*instances, ward.app()):
                 for patient in _PATIENTS:
                     while await app.get(counts, patient) is None:

@@ -15,6 +15,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams import App, Context, Table, TimeWindows, Topic, TopologyError, Windowed, windowed
 from ottla.testing import broker
 from tests.client.running import run
+from tests.support.waiting import wait_until_async
 
 
 class WordCount:
@@ -64,8 +65,7 @@ def test_a_restarted_application_continues_with_its_state(bootstrap: str) -> Non
             assert sorted(await words.results(4)) == [("big", 1), ("hello", 1), ("hello", 2), ("world", 1)]
         app, counts = words.app()
         async with app:
-            while dict(app.query(counts)) != {"big": 1, "hello": 2, "world": 1}:
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: dict(app.query(counts)), equals={"big": 1, "hello": 2, "world": 1})
             await words.send("hello again")
             assert sorted((await words.results(6))[4:]) == [("again", 1), ("hello", 3)]
             assert app.query(counts)["hello"] == 3
@@ -121,8 +121,7 @@ def test_an_application_logs_that_it_waits_for_its_coordinator(caplog: pytest.Lo
             await words.create_input(partitions=1)
             async with words.app()[0]:
                 await asyncio.to_thread(stack.close)
-                while "is not available. Trying again." not in caplog.text:
-                    await asyncio.sleep(0.01)
+                await wait_until_async(lambda: "is not available. Trying again." in caplog.text)
 
     run(work)
 
@@ -136,8 +135,7 @@ def test_two_members_share_the_tasks(bootstrap: str) -> None:
             async with second:
                 await words.send(*"abcdefgh")
                 assert sorted(await words.results(8)) == [(word, 1) for word in "abcdefgh"]
-                while len(first.query(of_first)) + len(second.query(of_second)) < 8:
-                    await asyncio.sleep(0.01)
+                await wait_until_async(lambda: len(first.query(of_first)) + len(second.query(of_second)) >= 8)
                 assert set(first.query(of_first)).isdisjoint(second.query(of_second))
                 assert len(first.query(of_first)) < 8
             await words.send(*"abcdefgh")
@@ -254,8 +252,7 @@ def test_a_global_table_is_complete_before_the_first_record(bootstrap: str) -> N
                     found += [record.value for record in await consumer.poll()]
                 assert found == ["haemoglobin", "sodium", "potassium"]
                 await producer.send(tests, "calcium", key="ca")
-                while "ca" not in app.query(known):
-                    await asyncio.sleep(0.01)
+                await wait_until_async(lambda: "ca" in app.query(known))
 
     run(work)
 
@@ -279,12 +276,10 @@ def test_a_join_by_foreign_key_crosses_partitions(bootstrap: str) -> None:
                 await producer.send(patients, ward, key=patient)
             for ward, floor in (("icu", "3"), ("surgery", "1")):
                 await producer.send(wards, floor, key=ward)
-            while len(app.query(joined)) < len(stays):
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: len(app.query(joined)) >= len(stays))
             assert app.query(joined)["ana"] == "ICU on floor 3"
             await producer.send(wards, "4", key="icu")
-            while app.query(joined)["rosa"] != "ICU on floor 4":
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: app.query(joined)["rosa"], equals="ICU on floor 4")
 
     run(work)
 
@@ -342,8 +337,7 @@ def test_a_standby_takes_over_without_restoring_state(
             async with second:
                 await words.send("hello")
                 await words.results(1)
-                while not await has_copy(admin, words.id):
-                    await asyncio.sleep(0.05)
+                await wait_until_async(lambda: has_copy(admin, words.id), interval_s=0.05)
                 assert "update-total" in {metric.name for metric in first.metrics() | second.metrics()}
                 await first.__aexit__()
                 await words.send("hello")
@@ -500,8 +494,7 @@ def test_an_error_is_logged_when_it_ends_an_application_beside_other_code(
         app.stream(words.lines).map_values(int)
         async with app:
             await words.send("no number")
-            while "processes no more records" not in caplog.text:
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: "processes no more records" in caplog.text)
 
     with pytest.raises(ValueError, match="no number") as raised:
         run(work)

@@ -18,6 +18,7 @@ from ottla.streams.state.disk import DiskState
 from ottla.streams.state_directory import locked_state_directory
 from tests.client.running import run
 from tests.streams.test_running import WordCount
+from tests.support.waiting import wait_until_async
 
 
 def test_programs_without_a_state_dir_get_different_folders_and_find_them_again() -> None:
@@ -58,8 +59,7 @@ def test_a_running_application_deletes_the_state_of_other_tasks(ottla_servers: s
         await words.create_input(partitions=1)
         DiskState(tmp_path / words.id / "1_7", {}).close()
         async with words.app(state_dir=str(tmp_path), state_cleanup_delay_ms=10)[0]:
-            while (tmp_path / words.id / "1_7").exists():
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: not (tmp_path / words.id / "1_7").exists())
 
     run(work)
 

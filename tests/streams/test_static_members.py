@@ -16,6 +16,7 @@ from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from tests.client.running import run
 from tests.streams.counting import counting
+from tests.support.waiting import wait_until_async
 
 _PARTITIONS = 4
 _SESSION_MS = 45_000
@@ -96,8 +97,7 @@ def test_a_second_process_with_the_same_name_waits_for_the_first(
             await admin.create_topic(f"{id_}-in", 1)
         async with first:
             waiting = asyncio.create_task(run_second())
-            while "has the same group_instance_id" not in caplog.text:
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: "has the same group_instance_id" in caplog.text)
             assert not waiting.done()
         await waiting
 

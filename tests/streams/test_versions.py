@@ -18,6 +18,7 @@ from ottla.streams.state.versions import VersionedStore
 from tests.client.running import run
 from tests.streams.test_queries import get
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until_async
 
 HOUR = timedelta(hours=1)
 HISTORY_MS = 100_000
@@ -143,8 +144,7 @@ def test_every_process_returns_earlier_values(bootstrap: str) -> None:
 
         app, wards = create(f"localhost:{port}")
         async with app:
-            while await app.get(wards, "ana") != "east":
-                await asyncio.sleep(0.01)
+            await wait_until_async(lambda: app.get(wards, "ana"), equals="east")
             for each, table in ((app, wards), create(None)):
                 assert await each.get(table, "ana", as_of_ms=20) == "north"
                 assert await each.get(table, "ana", as_of_ms=5) is None

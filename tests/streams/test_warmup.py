@@ -1,6 +1,5 @@
 """A process that joins restores state before it gets the tasks."""
 
-import asyncio
 from uuid import uuid4
 
 import pytest
@@ -11,6 +10,7 @@ from ottla.streams import App, Table, Topic
 from ottla.streams.group.progress_reports import ProgressReports
 from ottla.streams.group.tasks import Progress, TaskId
 from tests.client.running import run
+from tests.support.waiting import wait_until_async
 
 _PARTITIONS = 2
 _TASK = TaskId(0, 0)
@@ -58,8 +58,7 @@ def test_a_task_moves_with_its_state_restored(
 
 
 async def wait_for_keys(app: App, table: Table[str, int], count: int) -> None:
-    while len(dict(app.query(table))) < count:
-        await asyncio.sleep(0.01)
+    await wait_until_async(lambda: len(dict(app.query(table))) >= count)
 
 
 def test_progress_is_reported_once_per_interval_and_when_a_task_has_caught_up() -> None:

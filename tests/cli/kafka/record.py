@@ -6,7 +6,6 @@
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
@@ -28,8 +27,8 @@ from tests.cli.kafka.transcript import (
 from tests.support.oracle.apache_cluster import apache_cluster
 from tests.support.oracle.apache_kafka import apache_kafka, java
 from tests.support.paths import usage_file
+from tests.support.waiting import wait_until
 
-_UNTIL_S = 30
 _NEED_OWN_JVM = frozenset(
     {
         "kafka-cluster",
@@ -111,9 +110,7 @@ class _Recorder:
         if step.kind == "file":
             write_file(step, self.directory, self.variables)
         elif step.kind == "?":
-            deadline = time.monotonic() + _UNTIL_S
-            while step.awaited not in self._output_of(step)[0]:
-                assert time.monotonic() < deadline, step.text
+            wait_until(lambda: step.awaited in self._output_of(step)[0], step.text)
         elif step.kind == "%":
             out, err = output_until_line(step.awaited, self._java(step))
             step.out, step.err = masked(out, self.variables), masked(err, self.variables)

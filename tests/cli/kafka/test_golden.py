@@ -4,7 +4,6 @@
 """
 
 import re
-import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from difflib import unified_diff
@@ -15,11 +14,11 @@ import pytest
 from tests.cli.kafka import our_tools
 from tests.cli.kafka.steps import Node, addresses, change_node, write_file
 from tests.cli.kafka.transcript import DATA, GOLDEN, Output, Step, brokers_of, read_transcript, settings_of
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode, both_listeners
 from tests.system.e2e.our_cluster import our_cluster
 
 _SETTINGS_OF_APACHE_NODE = ("group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3")
-_UNTIL_S = 30
 _FEATURE = re.compile(r"^Feature: (\S+)", re.MULTILINE)
 _UNSUPPORTED = re.compile(r"^\t(\w+\(\d+\)): UNSUPPORTED", re.MULTILINE)
 
@@ -71,9 +70,9 @@ def _differences(step: Step, directory: Path, variables: dict[str, str], stack: 
         stack.callback(process.wait)
         stack.callback(process.kill)
     elif step.kind == "?":
-        deadline = time.monotonic() + _UNTIL_S
-        while step.awaited not in our_tools.output_of(step.words(variables), [], variables).out:
-            assert time.monotonic() < deadline, step.text
+        wait_until(
+            lambda: step.awaited in our_tools.output_of(step.words(variables), [], variables).out, step.text
+        )
     elif step.kind in "$%":
         ours = (
             our_tools.output_of(step.words(variables), step.stdin, variables)

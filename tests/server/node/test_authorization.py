@@ -15,6 +15,7 @@ from ottla.protocol.wire.messages.describe_quorum_request import DescribeQuorumR
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER, super_users
 from ottla.server.node.ports import free_port
 from tests.server.requests.node_in_process import a_frame, a_node, new_node
+from tests.support.waiting import wait_until_async
 
 ALICE = Principal("User", "alice")
 
@@ -70,8 +71,7 @@ async def _without_acls(directory: Path) -> AsyncIterator[tuple[int, int]]:
         }
     )
     start = asyncio.create_task(node.start())
-    while not _accepts(early):
-        await asyncio.sleep(0.001)
+    await wait_until_async(lambda: _accepts(early), interval_s=0.001)
     try:
         yield early, late
     finally:

@@ -33,6 +33,7 @@ from ottla.server.requests.request_metrics import RequestMetrics
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.checkers.whole_node import partitions_of
+from tests.support.waiting import wait_until_async
 
 _SIZE = Struct(">i")
 _FETCH_BYTES_MAX = 1_000_000
@@ -67,8 +68,10 @@ class RunningNode:
         async with self.connection() as client:
             response = await client.ask("create_topics", 7, request)
         assert not response.topics[0].error_code, response
-        while sum(partition.name.topic == name for partition in partitions_of(self.node)) < partitions:
-            await asyncio.sleep(0.001)
+        await wait_until_async(
+            lambda: sum(partition.name.topic == name for partition in partitions_of(self.node)) >= partitions,
+            interval_s=0.001,
+        )
         return bytes(response.topics[0].topic_id)
 
 

@@ -21,6 +21,7 @@ from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKe
 from ottla.server.core.metadata.delta import Change
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from tests.server.requests.node_in_process import Client, RunningNode, a_frame, a_node, decoded
+from tests.support.waiting import wait_until_async
 
 API = "consumer_group_heartbeat"
 DENIAL = Acl(
@@ -146,9 +147,9 @@ def test_a_repeat_is_refused_when_the_protocol_is_disabled() -> None:
             disable = FeatureUpdateKey(feature="group.version", max_version_level=0, upgrade_type=3)
             request = UpdateFeaturesRequest(timeout_ms=10_000, feature_updates=[disable])
             assert not (await other.ask("update_features", 1, request)).error_code
-            assert node.node.services is not None, "the node has started"
-            while node.node.services.image().features.get("group.version"):
-                await asyncio.sleep(0.001)
+            services = node.node.services
+            assert services is not None, "the node has started"
+            await wait_until_async(lambda: not services.image().features.get("group.version"))
             assert (await beat(client, epoch)).error_code == ErrorCode.UNSUPPORTED_VERSION
 
     asyncio.run(run())

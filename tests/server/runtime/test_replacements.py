@@ -8,6 +8,7 @@ import pytest
 
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.disk.replacements import replace_all
+from tests.support.waiting import wait_until_async
 
 
 def _never(path: str, error: OSError) -> None:
@@ -34,8 +35,7 @@ def test_all_replacements_complete_and_the_last_content_of_each_file_is_kept(tmp
         for number in range(300):
             path, data = str(tmp_path / str(number % 100)), str(number).encode()
             disk.replace_later(path, data, partial(note, number))
-        while len(told) < 300:
-            await asyncio.sleep(0.001)
+        await wait_until_async(lambda: len(told) >= 300, interval_s=0.001)
 
     asyncio.run(ask())
     disk.close()
@@ -63,8 +63,7 @@ def test_a_failed_replacement_is_reported(tmp_path: Path) -> None:
 
     async def ask() -> None:
         disk.replace_later(path, b"", told.append)
-        while not told:
-            await asyncio.sleep(0.001)
+        await wait_until_async(lambda: told, interval_s=0.001)
 
     asyncio.run(ask())
     assert isinstance(told[0], FileNotFoundError)

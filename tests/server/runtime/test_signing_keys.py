@@ -9,6 +9,7 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.signing_keys import SigningKeys
 from tests.support.identity_provider import KEY_ID, IdentityProvider
+from tests.support.waiting import wait_until_async
 
 
 def fail(error: BaseException) -> None:
@@ -25,9 +26,7 @@ def test_a_new_key_is_found_when_a_token_needs_it(tmp_path: Path) -> None:
         assert keys.find(KEY_ID) == before.public_key
         after.properties(file, key_id="second")
         assert keys.find("second") is None
-        async with asyncio.timeout(10):
-            while keys.find("second") is None:
-                await asyncio.sleep(0.001)
+        await wait_until_async(lambda: keys.find("second") is not None, timeout_s=10)
         assert keys.find("second") == after.public_key
         await tasks.cancel()
 
@@ -64,9 +63,7 @@ def test_keys_are_fetched_again_after_an_interval(tmp_path: Path) -> None:
         await keys.start()
         after = IdentityProvider()
         after.properties(file)
-        async with asyncio.timeout(10):
-            while keys.find(KEY_ID) != after.public_key:
-                await asyncio.sleep(0.001)
+        await wait_until_async(lambda: keys.find(KEY_ID), equals=after.public_key, timeout_s=10)
         await tasks.cancel()
 
     asyncio.run(story())

@@ -2,7 +2,6 @@
 
 import signal
 import subprocess
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -12,6 +11,7 @@ from typing import Any
 from ottla import KAFKA_VERSION
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_for_output
 
 LATEST = KAFKA_VERSION
 PREVIOUS = "4.3.1"
@@ -158,13 +158,7 @@ class ApacheKafka:
         with self.output.open("ab") as output:
             start = output.tell()
             self.process = subprocess.Popen(command, stdout=output, stderr=output)
-        deadline = time.monotonic() + timeout_s
-        while b"Kafka Server started" not in self.output.read_bytes()[start:]:
-            assert self.process.poll() is None, self.output.read_text()[-3000:]
-            assert time.monotonic() < deadline, (
-                "Apache Kafka did not start: " + self.output.read_text()[-3000:]
-            )
-            time.sleep(0.1)
+        wait_for_output(self.process, self.output, "Kafka Server started", start=start, timeout_s=timeout_s)
 
     def stop(self) -> None:
         self._end(signal.SIGTERM)

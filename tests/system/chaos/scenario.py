@@ -10,10 +10,10 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant, Violation
+from tests.support.waiting import wait_until
 from tests.system.chaos.cluster import ChaosCluster, chaos_cluster
 from tests.system.chaos.faults import FAULTS
 from tests.system.chaos.traffic import Traffic
-from tests.system.e2e.replicated import until
 
 TOPIC, PARTITIONS = "chaos", 3
 
@@ -55,7 +55,7 @@ def _compare_replicas(cluster: ChaosCluster, admin: AdminClient) -> None:
         partitions = admin.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions.values()
         return all(len(partition.isrs) == 3 for partition in partitions)
 
-    until(in_sync, "a full ISR")
+    wait_until(in_sync, "a full ISR")
     for index in range(PARTITIONS):
         logs = {cluster.log_bytes(broker, f"{TOPIC}-{index}") for broker in cluster.proxy_ports}
         if len(logs) != 1:

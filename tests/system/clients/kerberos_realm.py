@@ -2,12 +2,12 @@
 
 import os
 import subprocess
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_for_output
 
 REALM = "HOSPITAL.TEST"
 
@@ -56,11 +56,7 @@ def kerberos_realm(directory: Path) -> Iterator[KerberosRealm]:
         environment = {**os.environ, **realm.environment}
         process = subprocess.Popen(["krb5kdc", "-n", "-r", REALM], env=environment, stdout=file, stderr=file)
     try:
-        deadline = time.monotonic() + 30
-        while b"starting" not in output.read_bytes():
-            assert process.poll() is None, output.read_text()
-            assert time.monotonic() < deadline, output.read_text()
-            time.sleep(0.02)
+        wait_for_output(process, output, "starting")
         yield realm
     finally:
         process.kill()

@@ -11,7 +11,7 @@ import pytest
 from ottla.client.blocking import Admin
 from tests.support.oracle.apache_kafka import run_tool
 from tests.support.secured import Secured, secured_node
-from tests.system.e2e.served import eventually
+from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.needs("openssl")
 
@@ -81,7 +81,7 @@ def test_the_admin_client_creates_renews_and_expires_a_token(node: Secured) -> N
     ) as admin:
         token = admin.create_delegation_token()
         assert repr(token.hmac) not in repr(token)
-        eventually(lambda: token in admin.describe_delegation_tokens())
+        wait_until(lambda: token in admin.describe_delegation_tokens())
         assert token.issue_ms < admin.renew_delegation_token(token.hmac, 600_000) < token.expiry_ms
         admin.expire_delegation_token(token.hmac)
-        eventually(lambda: token.id not in {each.id for each in admin.describe_delegation_tokens()})
+        wait_until(lambda: token.id not in {each.id for each in admin.describe_delegation_tokens()})

@@ -6,8 +6,7 @@ ports and times, are replaced by descriptions.
 
 import re
 import socket
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from copy import copy
 from struct import Struct
 from typing import Any
@@ -30,6 +29,7 @@ from ottla.protocol.wire.messages.list_offsets_request import (
 )
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.primitives import Reader
+from tests.support.waiting import wait_until
 
 _SIZE = Struct(">i")
 _TIME_RANGE = re.compile(r"\[-?\d+, -?\d+\]")
@@ -189,7 +189,7 @@ class Recorder:
             led = [each for each in found.partitions if each.leader_id == 1]
             return not found.error_code and len(led) == partitions and self._is_served(name, partitions)
 
-        eventually(is_led)
+        wait_until(is_led)
 
     def _is_served(self, name: str, partitions: int) -> bool:
         """Return whether the broker serves all partitions. It may not yet lead them when metadata says so."""
@@ -199,7 +199,7 @@ class Recorder:
         return not any(each.error_code for each in response.topics[0].partitions)
 
     def wait_for_no_topic(self, name: str) -> None:
-        eventually(lambda: bool(self._metadata(name).error_code))
+        wait_until(lambda: bool(self._metadata(name).error_code))
 
     def close(self) -> None:
         self._connection.close()
@@ -254,13 +254,6 @@ class Recorder:
     def _name_topic_id(self, value: bytes) -> str:
         names = {topic_id: name for name, topic_id in self.topic_ids.items()}
         return f"the id of {names[value]}" if value in names else value.hex()
-
-
-def eventually(condition: Callable[[], bool], timeout_s: float = 15) -> None:
-    deadline = time.monotonic() + timeout_s
-    while not condition():
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.02)
 
 
 def _order(value: Any) -> str:

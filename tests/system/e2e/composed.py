@@ -5,8 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,6 +15,7 @@ import yaml
 
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 
 _ADDRESS = re.compile(r"(?P<host>[a-z0-9-]*):(?P<port>\d+)")
 
@@ -111,13 +111,6 @@ class ComposedCluster:
 
 def _ports(service: Any) -> list[str]:
     return [found["port"] for found in _ADDRESS.finditer(service["environment"].get("KAFKA_LISTENERS", ""))]
-
-
-def wait_until(holds: Callable[[], bool], timeout_s: float = 60) -> None:
-    deadline = time.monotonic() + timeout_s
-    while not holds():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
 
 
 @contextmanager

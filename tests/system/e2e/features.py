@@ -7,8 +7,8 @@ A new directory of `ottla start` has `share.version` and `streams.version`, so t
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
 from ottla.server.core.metadata.features import SHARE_VERSION, STREAMS_VERSION
+from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
-from tests.system.e2e.served import eventually
 
 _UPGRADE, _DOWNGRADE = 1, 2
 
@@ -40,5 +40,5 @@ def _update(port: int, update: FeatureUpdateKey) -> None:
         connection.send("update_features", 1, request)
         return bool(connection.receive("update_features", 1).error_code == ErrorCode.NONE)
 
-    eventually(is_done)
+    wait_until(is_done)
     connection.close()

@@ -4,7 +4,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -13,8 +12,9 @@ from typing import Any
 
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_for_output
 
-STARTED = b"Kafka Server started"
+STARTED = "Kafka Server started"
 
 
 @dataclass
@@ -69,12 +69,7 @@ class OttlaNode:
 
     def wait_until_started(self, timeout_s: float = 30) -> None:
         assert self.process is not None, "the node was started"
-        deadline = time.monotonic() + timeout_s
-        while STARTED not in self.output_since_start:
-            text = self.output.read_text()[-3000:]
-            assert self.process.poll() is None, f"the node ended: {text}"
-            assert time.monotonic() < deadline, f"the node did not start: {text}"
-            time.sleep(0.02)
+        wait_for_output(self.process, self.output, STARTED, start=self._output_start, timeout_s=timeout_s)
 
     def stop(self) -> None:
         self._end(signal.SIGTERM)

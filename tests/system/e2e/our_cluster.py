@@ -6,20 +6,19 @@ with our_cluster(tmp_path, controllers=1, brokers=2, apache={101, 2}) as cluster
 """
 
 import re
-import time
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass, field
 from io import StringIO
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from ottla.cli.kafka.storage import main as storage
 from tests.support.oracle.apache_kafka import CLUSTER_ID, LATEST, LOG4J, java, run_tool
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
 
-Found = TypeVar("Found")
 START_S = 300
 """Long enough for several JVMs on a busy machine."""
 CLIENTS, CONTROLLER = "PLAINTEXT", "CONTROLLER"
@@ -106,7 +105,9 @@ class OurCluster:
 
     def next_controller(self, epoch: int, timeout_s: float = 30) -> int:
         """Wait for an active controller with a later epoch and return its node id."""
-        return wait_for(lambda: self._controller_after(epoch), timeout_s, "no new active controller")
+        return wait_until(
+            lambda: self._controller_after(epoch), "a new active controller", timeout_s=timeout_s
+        )
 
     def start_stopped(self) -> None:
         """Start all stopped nodes and wait until they have started."""
@@ -155,15 +156,6 @@ def claimed_epochs(outputs: Mapping[int, Path]) -> Iterator[tuple[int, int]]:
     for node_id, output in outputs.items():
         for epoch in re.findall(rb"Becoming the active controller at epoch (\d+)", output.read_bytes()):
             yield int(epoch), node_id
-
-
-def wait_for(find: Callable[[], Found | None], timeout_s: float, otherwise: str) -> Found:
-    """Call `find` until it returns a true value, and return that. Fails with the message `otherwise`."""
-    deadline = time.monotonic() + timeout_s
-    while not (found := find()):
-        assert time.monotonic() < deadline, otherwise
-        time.sleep(0.02)
-    return found
 
 
 def _roles_of(node: OttlaNode) -> str:

@@ -2,7 +2,6 @@
 
 import asyncio
 import subprocess
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -128,10 +127,3 @@ def serving(directory: Path, *overrides: str) -> Iterator[Served]:
     arguments = [argument for override in overrides for argument in ("--override", override)]
     with started(["--port", str(port), *arguments], directory) as process:
         yield Served(port, process)
-
-
-def eventually(holds: Any) -> None:
-    deadline = time.monotonic() + 15
-    while not holds():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)

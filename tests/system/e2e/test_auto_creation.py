@@ -4,8 +4,8 @@ from pathlib import Path
 
 from confluent_kafka import Consumer
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import ottla_node
-from tests.system.e2e.served import eventually
 
 ERROR = (
     b"Auto topic creation failed for __consumer_offsets with error 'INVALID_REPLICATION_FACTOR': "
@@ -17,7 +17,7 @@ def test_a_failed_creation_of_the_offsets_topic_is_logged_once(tmp_path: Path) -
     with ottla_node(tmp_path, overrides=["offsets.topic.replication.factor=3"]) as node:
         consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "g"})
         consumer.subscribe(["t"])
-        eventually(lambda: consumer.poll(0.5) is None and ERROR in node.output_since_start)
+        wait_until(lambda: consumer.poll(0.5) is None and ERROR in node.output_since_start)
         for _ in range(3):
             consumer.poll(0.5)  # requests its coordinator again
         assert node.output_since_start.count(ERROR) == 1

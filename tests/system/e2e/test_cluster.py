@@ -1,7 +1,6 @@
 """Clusters with separate controllers and brokers, and with combined nodes."""
 
 import signal
-import time
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
@@ -9,8 +8,8 @@ from pathlib import Path
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests.system.e2e.our_cluster import our_cluster, wait_for
-from tests.system.e2e.replicated import until
+from tests.support.waiting import wait_until
+from tests.system.e2e.our_cluster import our_cluster
 
 KINDS = {"separate": {"controllers": 3, "brokers": 3}, "combined": {"combined": 3}}
 
@@ -32,7 +31,7 @@ def test_each_broker_returns_itself_as_the_controller_to_clients(tmp_path: Path)
         for node_id, node in cluster.nodes.items():
             if node in cluster.nodes_with("broker"):
                 # A broker returns another one until its metadata contains its own registration.
-                until(partial(_returns_itself, node.bootstrap, node_id), "a broker that returns itself")
+                wait_until(partial(_returns_itself, node.bootstrap, node_id), "a broker that returns itself")
 
 
 def _returns_itself(bootstrap: str, node_id: int) -> bool:
@@ -41,9 +40,10 @@ def _returns_itself(bootstrap: str, node_id: int) -> bool:
 
 def _placement(bootstrap: str) -> Mapping[int, list[int]]:
     """Wait until this broker knows the topic. Returns the replicas of each partition."""
-    admin, deadline = AdminClient({"bootstrap.servers": bootstrap}), time.monotonic() + 10
-    while not (partitions := admin.list_topics("orders", timeout=10).topics["orders"].partitions):
-        assert time.monotonic() < deadline, "the broker does not know the topic"
+    admin = AdminClient({"bootstrap.servers": bootstrap})
+    partitions = wait_until(
+        lambda: admin.list_topics("orders", timeout=10).topics["orders"].partitions, "the topic"
+    )
     return {index: partition.replicas for index, partition in partitions.items()}
 
 
@@ -55,10 +55,10 @@ def test_a_broker_stops_without_a_controller_and_immediately_on_a_second_signal(
         controller.kill()
         other, interrupted = cluster.nodes_with("broker")
         interrupted.send(signal.SIGINT)
-        wait_for(
+        wait_until(
             lambda: b"due to signal SIGINT" in interrupted.output_since_start,
-            10,
-            "the node does not start to shut down",
+            "the shutdown to start",
+            timeout_s=10,
         )
         interrupted.stop()
         assert b"shut down completed" not in interrupted.output_since_start

@@ -5,7 +5,8 @@ from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests.system.e2e.our_cluster import OurCluster, our_cluster, wait_for
+from tests.support.waiting import wait_until
+from tests.system.e2e.our_cluster import OurCluster, our_cluster
 
 
 def create(cluster: OurCluster, *topics: str) -> None:
@@ -49,7 +50,7 @@ def test_a_broker_of_another_cluster_is_rejected(tmp_path: Path) -> None:
         cluster.format(other, "AAAAAAAAQACAAAAAAAAAAA")
         other.launch()
         error = "Unexpected error INCONSISTENT_CLUSTER_ID in FETCH response"
-        wait_for(lambda: error in other.output.read_text(), 30, "the node is not rejected")
+        wait_until(lambda: error in other.output.read_text(), "the rejection of the node", timeout_s=30)
 
 
 def test_replicas_of_a_topic_deleted_while_their_broker_was_down_are_marked_stray(
@@ -59,7 +60,7 @@ def test_replicas_of_a_topic_deleted_while_their_broker_was_down_are_marked_stra
         create(cluster, "kept", "deleted")
         stopped = cluster.nodes[2]
         data = stopped.directory / "data"
-        wait_for(lambda: list(data.glob("deleted-*")), 10, "the broker has no replicas")
+        wait_until(lambda: list(data.glob("deleted-*")), "replicas on the broker", timeout_s=10)
         stopped.stop()
         admin = AdminClient({"bootstrap.servers": cluster.nodes[1].bootstrap})
         admin.delete_topics(["deleted"])["deleted"].result(30)

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.support.paths import ROOT
-from tests.system.e2e.composed import ComposedCluster, composed, wait_until
+from tests.support.waiting import wait_until
+from tests.system.e2e.composed import ComposedCluster, composed
 
 BROKERS = ("broker-1", "broker-2", "broker-3")
 
@@ -54,7 +55,7 @@ def test_clients_on_the_host_receive_the_published_ports(cluster: ComposedCluste
 def test_a_restarted_container_keeps_its_formatted_directory(cluster: ComposedCluster) -> None:
     cluster.kill("controller-3")
     cluster.start("controller-3")
-    wait_until(lambda: cluster.log("controller-3").count("Kafka Server started") == 2)
+    wait_until(lambda: cluster.log("controller-3").count("Kafka Server started"), equals=2)
     assert "already formatted" in cluster.log("controller-3")
 
 

@@ -13,8 +13,9 @@ from ottla.protocol.wire.messages.alter_replica_log_dirs_request import (
 )
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
+from tests.support.waiting import wait_until
 from tests.system.e2e.replicated import TIMEOUT_S, Replicated
-from tests.system.e2e.served import Served, eventually, serving
+from tests.system.e2e.served import Served, serving
 from tests.system.e2e.test_transactions import read
 from tests.system.e2e.traffic import Traffic
 
@@ -56,7 +57,7 @@ def move_to_other_directory(node: Served, topic: str, path: Path) -> None:
     (before,) = log_dirs_of(node, topic)
     after = other(path, before)
     assert move(node, topic, after) is ErrorCode.NONE
-    eventually(lambda: log_dirs_of(node, topic) == {after: False})
+    wait_until(lambda: log_dirs_of(node, topic), equals={after: False})
 
 
 def begin_transaction(node: Served, value: str) -> Producer:
@@ -101,7 +102,7 @@ def test_open_and_aborted_transactions_move_with_their_partition(tmp_path: Path)
         assert node.create("results") is ErrorCode.NONE
         begin_transaction(node, "aborted before").abort_transaction(TIMEOUT_S)
         begin_transaction(node, "committed before").commit_transaction(TIMEOUT_S)
-        eventually(lambda: read(node, "results", 4) == [b"committed before"])
+        wait_until(lambda: read(node, "results", 4), equals=[b"committed before"])
         to_abort = begin_transaction(node, "aborted after")
         to_commit = begin_transaction(node, "committed after")
 
@@ -112,7 +113,7 @@ def test_open_and_aborted_transactions_move_with_their_partition(tmp_path: Path)
         to_abort.abort_transaction(TIMEOUT_S)
         to_commit.commit_transaction(TIMEOUT_S)
         committed = [b"committed after", b"committed before"]
-        eventually(lambda: read(node, "results", 4) == committed)
+        wait_until(lambda: read(node, "results", 4), equals=committed)
     with serving(tmp_path, *overrides(tmp_path)) as node:
         assert read(node, "results", 4) == committed
         assert len(read(node, "results", 4, "read_uncommitted")) == 4
@@ -132,7 +133,7 @@ def test_a_throttled_move_continues_after_a_restart(tmp_path: Path) -> None:
     with serving(tmp_path, *overrides(tmp_path)) as node:
         assert log_dirs_of(node, "big") == {before: False, after: True}
         throttle(node, f"--delete-config {RATE}")
-        eventually(lambda: log_dirs_of(node, "big") == {after: False})
+        wait_until(lambda: log_dirs_of(node, "big"), equals={after: False})
         assert node.fetch("big") == stored
 
 
@@ -146,7 +147,7 @@ def test_deleting_a_topic_cancels_its_move(tmp_path: Path) -> None:
         assert move(node, "big", other(tmp_path, before)) is ErrorCode.NONE
         node.ask(DeleteTopicsRequest(topic_names=["big"], timeout_ms=5_000), 5)
         throttle(node, f"--delete-config {RATE}")
-        eventually(lambda: log_dirs_of(node, "big") == {})
+        wait_until(lambda: log_dirs_of(node, "big"), equals={})
         assert node.create("next") is ErrorCode.NONE
 
 

@@ -6,8 +6,9 @@ from pathlib import Path
 from ottla.cli.kafka.storage import main as storage
 from tests.cli.kafka.our_tools import output_of
 from tests.support.oracle.apache_kafka import CLUSTER_ID
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import CLIENTS, CONTROLLER, wait_for
+from tests.system.e2e.our_cluster import CLIENTS, CONTROLLER
 
 
 def controller(directory: Path, node_id: int, bootstrap_port: int | None, *format_options: str) -> OttlaNode:
@@ -50,7 +51,7 @@ def test_a_controller_joins_and_leaves_a_running_quorum(tmp_path: Path) -> None:
     try:
         first.start()
         second.start()
-        wait_for(lambda: has_caught_up("2"), 30, "the second controller does not catch up")
+        wait_until(lambda: has_caught_up("2"), "the second controller to catch up", timeout_s=30)
         assert statuses() == {"1": "Leader", "2": "Observer"}
         tool("--command-config", str(second.properties), "add-controller")
         assert statuses() == {"1": "Leader", "2": "Follower"}

@@ -13,7 +13,8 @@ import pytest
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
-from tests.system.e2e.served import Served, eventually, serving
+from tests.support.waiting import wait_until
+from tests.system.e2e.served import Served, serving
 from tests.system.e2e.test_start import environment
 
 BIG, LIMIT = 300_000, 200_000
@@ -49,12 +50,12 @@ def test_only_the_partitions_of_a_failed_directory_are_offline_until_a_restart(t
         assert node.produce(lost) == ErrorCode.KAFKA_STORAGE_ERROR
         assert node.produce(kept) == ErrorCode.NONE
         assert directories(node)[two] == (ErrorCode.KAFKA_STORAGE_ERROR, set())
-        eventually(lambda: node.metadata(lost).topics[0].partitions[0].leader_id == -1)
+        wait_until(lambda: node.metadata(lost).topics[0].partitions[0].leader_id, equals=-1)
         partition = node.metadata(lost).topics[0].partitions[0]
         assert (partition.error_code, partition.offline_replicas) == (ErrorCode.LEADER_NOT_AVAILABLE, [1])
         assert node.metadata(kept).topics[0].partitions[0].leader_id == 1
     with serving(tmp_path, *two_directories(tmp_path)) as node:
-        eventually(lambda: node.metadata(lost).topics[0].partitions[0].leader_id == 1)
+        wait_until(lambda: node.metadata(lost).topics[0].partitions[0].leader_id, equals=1)
         assert node.fetch(lost) == stored
         assert node.produce(lost) == ErrorCode.NONE
 

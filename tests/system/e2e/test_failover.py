@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests.system.e2e.our_cluster import OurCluster, our_cluster, wait_for
+from tests.support.waiting import wait_until
+from tests.system.e2e.our_cluster import OurCluster, our_cluster
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +38,7 @@ def create(cluster: OurCluster, topic: str) -> None:
     """Create a topic with six partitions, of which each node leads two."""
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
     admin.create_topics([NewTopic(topic, 6, 3)])[topic].result(30)
-    wait_for(lambda: leaders(cluster, topic) == {1, 2, 3}, 10, "each node leads")
+    wait_until(lambda: leaders(cluster, topic), "each node to lead", equals={1, 2, 3}, timeout_s=10)
 
 
 def knows(cluster: OurCluster, controller: int, broker: int) -> bool:
@@ -80,10 +81,14 @@ def test_partitions_of_a_killed_broker_have_new_leaders_within_three_seconds(
     _, active = cluster.active_controller()
     killed = active if role == "active controller" else active % 3 + 1
     for controller in {1, 2, 3} - {killed}:
-        wait_for(partial(knows, cluster, controller, killed), 30, "a controller does not reach the broker")
+        wait_until(
+            partial(knows, cluster, controller, killed), "a controller to reach the broker", timeout_s=30
+        )
     cluster.nodes[killed].kill()
     start = time.monotonic()
-    wait_for(lambda: leaders(cluster, topic) == {1, 2, 3} - {killed}, 30, "the others lead")
+    wait_until(
+        lambda: leaders(cluster, topic), "the other nodes to lead", equals={1, 2, 3} - {killed}, timeout_s=30
+    )
     assert time.monotonic() - start < 3
 
 
@@ -105,7 +110,7 @@ def test_a_paused_active_controller_resigns_when_it_resumes(
     resignation = (
         f"Renouncing the leadership due to a metadata log event. We were the leader at epoch {epoch}"
     )
-    wait_for(lambda: resignation in paused.output.read_text(), 30, "the old controller does not resign")
+    wait_until(lambda: resignation in paused.output.read_text(), "the old controller to resign", timeout_s=30)
     create(cluster, "after-the-thaw")
     assert cluster.active_controller()[1] == successor
 
@@ -119,8 +124,8 @@ def test_without_detection_a_dead_broker_leads_until_its_session_times_out(tmp_p
     with our_cluster(tmp_path, controllers=1, brokers=2, properties=properties) as cluster:
         admin = AdminClient({"bootstrap.servers": cluster.nodes[1].bootstrap})
         admin.create_topics([NewTopic("orphaned", 2, 2)])["orphaned"].result(30)
-        wait_for(lambda: leaders(cluster, "orphaned") == {1, 2}, 10, "each node leads")
+        wait_until(lambda: leaders(cluster, "orphaned"), "each node to lead", equals={1, 2}, timeout_s=10)
         cluster.nodes[2].kill()
         start = time.monotonic()
-        wait_for(lambda: leaders(cluster, "orphaned") == {1}, 30, "the other leads")
+        wait_until(lambda: leaders(cluster, "orphaned"), "the other node to lead", equals={1}, timeout_s=30)
         assert time.monotonic() - start > 2.4

@@ -21,9 +21,9 @@ from tests.cli.kafka import our_tools
 from tests.support.certificates import create_certificates
 from tests.support.identity_provider import IdentityProvider
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
-from tests.system.e2e.served import eventually
 
 pytestmark = pytest.mark.needs("openssl")
 MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -163,7 +163,7 @@ def test_logs_and_errors_have_no_access_tokens(node: OttlaNode) -> None:
 def test_the_log_has_no_secrets_of_delegation_tokens(node: OttlaNode) -> None:
     with admin_of(node, sasl_mechanism="PLAIN", sasl_username="ana", sasl_password="canary-ana") as owner:
         token = owner.create_delegation_token()
-        eventually(owner.describe_delegation_tokens)
+        wait_until(owner.describe_delegation_tokens)
         password = b64encode(token.hmac).decode()
         login = {"sasl_username": token.id, "sasl_password": password, "sasl_tokenauth": True}
         with admin_of(node, sasl_mechanism="SCRAM-SHA-256", **login) as admin:

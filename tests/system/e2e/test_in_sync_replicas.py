@@ -7,8 +7,9 @@ import pytest
 from confluent_kafka import KafkaError, Message, Producer
 
 from ottla.cli.main import run
+from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import TIMEOUT_S, Replicated, until
+from tests.system.e2e.replicated import TIMEOUT_S, Replicated
 
 LONG_SESSIONS = {
     "replica.lag.time.max.ms": "1500",
@@ -42,10 +43,10 @@ def test_a_paused_follower_leaves_the_isr_until_it_has_caught_up(tmp_path: Path)
         sent = orders.produce(range(5))
         assert orders.isr == [1]
         strict.produce(range(1), acks=1)
-        until(lambda: strict.isr == [1], "a smaller ISR")
+        wait_until(lambda: strict.isr, "a smaller ISR", equals=[1])
         assert produce_error(strict) == KafkaError.NOT_ENOUGH_REPLICAS
         cluster.nodes[2].send(signal.SIGCONT)
-        until(lambda: orders.isr == strict.isr == [1, 2], "full ISRs")
+        wait_until(lambda: orders.isr == strict.isr == [1, 2], "full ISRs")
         assert produce_error(strict) is None
         assert orders.consume(5) == sent
 
@@ -63,11 +64,11 @@ def test_an_out_of_sync_replica_leads_only_with_unclean_leader_election(
         orders.produce([2])
         one.kill()
         two.start()
-        until(lambda: orders.leader == (2 if allowed == "true" else -1), "the election")
+        wait_until(lambda: orders.leader == (2 if allowed == "true" else -1), "the election")
         one.start()
-        until(lambda: orders.isr == [1, 2], "a full ISR")
+        wait_until(lambda: orders.isr, "a full ISR", equals=[1, 2])
         assert len(orders.consume(remaining)) == remaining
-        until(lambda: orders.log_of(one) == orders.log_of(two), "equal logs")
+        wait_until(lambda: orders.log_of(one) == orders.log_of(two), "equal logs")
 
 
 def test_an_eligible_leader_replica_is_elected_when_the_isr_is_empty(
@@ -82,11 +83,11 @@ def test_an_eligible_leader_replica_is_elected_when_the_isr_is_empty(
         sent = orders.produce(range(5))
         two.stop()
         one.kill()
-        until(lambda: orders.leader == -1, "a partition without a leader")
+        wait_until(lambda: orders.leader, "a partition without a leader", equals=-1)
         two.start()
-        until(lambda: orders.leader == 2, "a leader from outside the ISR")
+        wait_until(lambda: orders.leader, "a leader from outside the ISR", equals=2)
         one.start()
-        until(lambda: orders.isr == [1, 2], "a full ISR")
+        wait_until(lambda: orders.isr, "a full ISR", equals=[1, 2])
         assert orders.consume(5) == sent
 
 
@@ -96,6 +97,6 @@ def test_the_preferred_leader_is_elected_again_after_its_restart(tmp_path: Path)
         orders = Replicated(cluster.bootstrap)
         orders.create(replicas=[1, 2])
         cluster.nodes[1].stop()
-        until(lambda: orders.leader == 2, "another leader")
+        wait_until(lambda: orders.leader, "another leader", equals=2)
         cluster.nodes[1].start()
-        until(lambda: orders.leader == 1, "the preferred leader")
+        wait_until(lambda: orders.leader, "the preferred leader", equals=1)

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import time
 from collections.abc import Callable, Iterator
 from http import HTTPStatus
 from pathlib import Path
@@ -13,6 +12,7 @@ import pytest
 from tests.support.oracle.apache_kafka import PREVIOUS, java, run_tool
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
@@ -63,14 +63,22 @@ class Worker:
         settings = {"connector.class": f"{CONNECTORS}.FileStream{kind}Connector", "tasks.max": "1", **config}
         body = json.dumps({"name": name, "config": settings}).encode()
         headers = {"Content-Type": "application/json"}
-        self.until(lambda: _is_created(Request(f"{self._url}/connectors", data=body, headers=headers)))
+        request = Request(f"{self._url}/connectors", data=body, headers=headers)
+        self.expect(lambda: _is_created(request), f"the connector {name}")
 
-    def until(self, condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + 120
-        while not condition():
-            assert self.process.poll() is None, self._output.read_text()[-3_000:]
-            assert time.monotonic() < deadline, self._output.read_text()[-3_000:]
-            time.sleep(0.2)
+    def expect(self, holds: Callable[[], bool], what: str) -> None:
+        """Wait for `what`. Fails immediately if the worker has ended."""
+        wait_until(
+            lambda: holds() or self.process.poll() is not None,
+            what,
+            timeout_s=120,
+            interval_s=0.2,
+            details=self._log,
+        )
+        assert self.process.poll() is None, self._log()
+
+    def _log(self) -> str:
+        return self._output.read_text()[-3_000:]
 
 
 def _is_created(request: Request) -> bool:
@@ -89,7 +97,7 @@ def test_kafka_connect_copies_a_file_through_a_topic(node: OttlaNode, tmp_path: 
     try:
         worker.add("in", "Source", file=str(source), topic="lines", **{"exactly.once.support": "required"})
         worker.add("out", "Sink", file=str(sink), topics="lines")
-        worker.until(lambda: sink.exists() and sink.read_text() == "one\ntwo\n")
+        worker.expect(lambda: sink.exists() and sink.read_text() == "one\ntwo\n", "both lines in the sink")
     finally:
         worker.process.kill()
         worker.process.wait()

@@ -3,7 +3,6 @@
 import asyncio
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
@@ -19,8 +18,8 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, TimeWindows, Topic, Windowed
 from tests.support.oracle.apache_kafka import KAFKA_LIB, run_tool
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
-from tests.system.e2e.our_cluster import wait_for
 
 pytestmark = pytest.mark.needs("kafka")
 SETTINGS = [
@@ -66,7 +65,7 @@ def application(
         subprocess.Popen([*command, *arguments], stdin=subprocess.PIPE, stdout=file, stderr=file) as process,
     ):
         try:
-            wait_for(lambda: b"RUNNING" in output.read_bytes(), 60, "the application did not start")
+            wait_until(lambda: b"RUNNING" in output.read_bytes(), "the application to start")
             yield process
         finally:
             process.kill()
@@ -76,10 +75,12 @@ def expect_counts(node: OttlaNode, expected: dict[bytes, bytes]) -> None:
     """Read the topic of the results until the latest counts are as expected."""
     found: dict[bytes | None, bytes | None] = {}
     with Consumer("counts", bootstrap_servers=node.bootstrap, auto_offset_reset="earliest") as consumer:
-        deadline = time.monotonic() + 60
-        while found != expected:
-            assert time.monotonic() < deadline, found
-            found |= {record.key: record.value for record in consumer.poll(timeout_ms=500)}
+
+        def read_counts() -> object:
+            found.update({record.key: record.value for record in consumer.poll(timeout_ms=500)})
+            return found
+
+        wait_until(read_counts, "the counts", equals=expected)
 
 
 def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, tmp_path: Path) -> None:
@@ -113,11 +114,11 @@ def test_a_process_that_joins_warms_up_a_task_before_it_gets_it(node: OttlaNode,
     with Producer(bootstrap_servers=node.bootstrap) as producer, application(node, tmp_path / "first"):
         producer.send("lines", words)
         expect_counts(node, dict.fromkeys(words.split(), b"1"))
-        wait_for(lambda: not asyncio.run(describe()).members[0].lags, 60, "the state still counts as empty")
+        wait_until(lambda: not asyncio.run(describe()).members[0].lags, "a member without lag")
         asyncio.run(report_offsets_every(3_600_000))  # the coordinator then waits this long for a lag
         with application(node, tmp_path / "second"):
-            wait_for(lambda: asyncio.run(describe()).state is GroupState.STABLE, 60, "the tasks did not move")
-            wait_for(lambda: b"after a warm-up" in node.output.read_bytes(), 60, "no task was warmed up")
+            wait_until(lambda: asyncio.run(describe()).state, "the tasks to move", equals=GroupState.STABLE)
+            wait_until(lambda: b"after a warm-up" in node.output.read_bytes(), "the warm-up of a task")
             producer.send("lines", words)
             expect_counts(node, dict.fromkeys(words.split(), b"2"))
 
@@ -192,10 +193,10 @@ def test_the_tool_prints_the_same_as_that_of_kafka(node: OttlaNode, tmp_path: Pa
         for view in ("--offsets", "--members", "--state"):
             assert_same("--describe", "--group", "words", view, "--verbose")
         topology = "--describe", "--group", "words", "--topology"
-        wait_for(lambda: "(topics: [lines])" in streams_groups(node, *topology), 60, "no description")
+        wait_until(lambda: "(topics: [lines])" in streams_groups(node, *topology), "the description")
         assert_same(*topology)
         assert_same("--delete", "--group", "words")
-    wait_for(lambda: "Empty" in streams_groups(node, "--list", "--state"), 60, "the member is not removed")
+    wait_until(lambda: "Empty" in streams_groups(node, "--list", "--state"), "the removal of the member")
     assert_same("--reset-offsets", "--group", "words", "--all-input-topics", "--to-earliest", "--dry-run")
     assert "Successful" in streams_groups(node, "--delete-offsets", "--group", "words", "--all-input-topics")
     deleted = streams_groups(node, "--delete", "--group", "words", "--delete-all-internal-topics")

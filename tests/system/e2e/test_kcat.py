@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
-from tests.system.e2e.replicated import until
 
 pytestmark = pytest.mark.needs("kcat")
 READ_COMMITTED = ("-X", "isolation.level=read_committed")
@@ -128,7 +128,7 @@ def until_each_reads_one(node: OttlaNode, topics: Sequence[str], outputs: Sequen
         produce_to_each(node, topics)
         return {last for each in outputs for last in each.read_text().split()[-1:]} == set(topics)
 
-    until(each_reads_one, "each member to read one topic")
+    wait_until(each_reads_one, "each member to read one topic")
 
 
 @pytest.mark.parametrize("strategy", ["roundrobin", "cooperative-sticky"])

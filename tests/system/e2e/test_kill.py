@@ -8,8 +8,8 @@ import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import wait_for
 
 
 class Load:
@@ -40,7 +40,7 @@ class Load:
     def await_more(self, records: int) -> None:
         """Wait until `records` more are acknowledged, so that the node is always killed under load."""
         target = len(self.acknowledged) + records
-        wait_for(lambda: len(self.acknowledged) >= target, 60, "no records are acknowledged")
+        wait_until(lambda: len(self.acknowledged) >= target, "more acknowledged records")
 
     def _run(self) -> None:
         number = 0

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from confluent_kafka.admin import AdminClient
 
-from tests.system.e2e.served import eventually
+from tests.support.waiting import wait_until
 from tests.system.e2e.test_start import refused, started, stop
 
 
@@ -20,7 +20,7 @@ def test_three_nodes_form_a_cluster_and_stop_with_one_ctrl_c(tmp_path: Path) -> 
         ]
         pid = tmp_path / "cluster/node-2/pid"
         os.kill(int(pid.read_text()), signal.SIGKILL)
-        eventually(lambda: not pid.exists())
+        wait_until(lambda: not pid.exists())
         assert stop(process, signal.SIGINT) == 0
 
 
@@ -28,7 +28,7 @@ def test_a_second_ctrl_c_kills_a_node_that_does_not_stop(tmp_path: Path) -> None
     with started(["cluster", "--nodes", "2", "--port", "0"], tmp_path, until="Ctrl-C") as process:
         os.kill(int((tmp_path / "cluster/node-1/pid").read_text()), signal.SIGSTOP)
         process.send_signal(signal.SIGINT)
-        eventually(lambda: "Stopping" in (tmp_path / "out").read_text())
+        wait_until(lambda: "Stopping" in (tmp_path / "out").read_text())
         assert stop(process, signal.SIGINT) == 0
     assert "Node 1 is killed" in (tmp_path / "out").read_text()
 

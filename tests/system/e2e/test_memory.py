@@ -9,8 +9,9 @@ from typing import Any
 import pytest
 
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
-from tests.system.e2e.composed import composed, wait_until
+from tests.system.e2e.composed import composed
 from tests.system.e2e.served import Served, serving
 
 MIB = 1024 * 1024

@@ -10,6 +10,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.support.oracle.apache_kafka import PREVIOUS, java
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import ottla_node
 
 pytestmark = [pytest.mark.needs(f"kafka-{PREVIOUS}"), pytest.mark.proof]
@@ -68,10 +69,14 @@ def write(bootstrap: str, values: Iterable[int]) -> None:
 
 
 def until_group_is_at(bootstrap: str, target: TopicPartition) -> None:
-    client, deadline = consumer(bootstrap), time.monotonic() + 120
-    while client.committed([TopicPartition(target.topic, target.partition)], 10)[0].offset != target.offset:
-        assert time.monotonic() < deadline, "the group's offset is not mirrored"
-        time.sleep(0.2)
+    client = consumer(bootstrap)
+    wait_until(
+        lambda: client.committed([TopicPartition(target.topic, target.partition)], 10)[0].offset,
+        "the mirrored offset of the group",
+        equals=target.offset,
+        timeout_s=120,
+        interval_s=0.2,
+    )
     client.close()
 
 

@@ -11,7 +11,8 @@ from confluent_kafka import Consumer, TopicPartition
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.consumer_group_describe_request import ConsumerGroupDescribeRequest
 from tests.support.oracle.apache_kafka import java
-from tests.system.e2e.replicated import TIMEOUT_S, Replicated, until
+from tests.support.waiting import wait_until
+from tests.system.e2e.replicated import TIMEOUT_S, Replicated
 from tests.system.e2e.served import Served, serving
 
 pytestmark = pytest.mark.needs("kafka")
@@ -76,10 +77,12 @@ def committed_offsets(consumer: Consumer, partitions: set[int]) -> list[int]:
 def test_both_share_a_topic_and_librdkafka_continues_where_the_killed_java_consumer_stopped(
     node: Served, java_consumer: subprocess.Popen[str], librdkafka: Consumer
 ) -> None:
-    until(lambda: librdkafka.poll(0) is None and has_two_stable_members(node), "both members to join")
+    wait_until(lambda: librdkafka.poll(0) is None and has_two_stable_members(node), "both members to join")
     produce_to_each_partition(node, first_value=0)
     left_to_java = PARTITIONS - read(librdkafka, 2)
-    until(lambda: committed_offsets(librdkafka, left_to_java) == [1, 1], "the Java consumer to commit")
+    wait_until(
+        lambda: committed_offsets(librdkafka, left_to_java), "the Java consumer to commit", equals=[1, 1]
+    )
 
     java_consumer.kill()
     printed, _ = java_consumer.communicate()

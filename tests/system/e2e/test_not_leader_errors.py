@@ -11,8 +11,9 @@ from ottla.protocol.wire.messages.produce_request import (
     ProduceRequest,
     TopicProduceData,
 )
+from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.e2e.served import Served
 
 
@@ -42,4 +43,4 @@ def test_replica_socket_timeout_ms_limits_how_long_followers_wait_for_the_leader
         timeout_message = (
             f"Error sending fetch request to the leader: No response from 127.0.0.1:{leader.port} within 2 s"
         )
-        until(lambda: timeout_message in follower.output.read_text(), "the timeout of the follower")
+        wait_until(lambda: timeout_message in follower.output.read_text(), "the timeout of the follower")

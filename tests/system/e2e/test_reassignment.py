@@ -7,8 +7,9 @@ from pathlib import Path
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from ottla.cli.main import run
+from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.e2e.traffic import Traffic
 
 
@@ -57,12 +58,13 @@ def test_a_partition_is_reassigned_without_loss_while_a_producer_writes(tmp_path
         with Traffic(orders) as traffic:
             for target in ([2, 3], [3, 1], [1, 2, 3], [2]):
                 mover.move(*target, bytes_per_s=10_000_000)
-                until(partial(is_at, orders, target), f"the move to {target}")
+                wait_until(partial(is_at, orders, target), f"the move to {target}")
         traffic.check()
         folders = [node.directory / "data" / "orders-0" for node in cluster.nodes_with("broker")]
-        until(
-            lambda: [folder.exists() for folder in folders] == [False, True, False],
+        wait_until(
+            lambda: [folder.exists() for folder in folders],
             "the deletion of the old replicas",
+            equals=[False, True, False],
         )
 
 
@@ -80,5 +82,5 @@ def test_cancelling_a_move_to_a_dead_broker_removes_the_throttles_of_the_others(
         assert (orders.replicas, orders.isr) == ([1, 2, 3], [2, 3])
         orders.produce(range(3))
         mover.cancel(1, 2)
-        until(lambda: orders.replicas == [2, 3], "the end of the move")
+        wait_until(lambda: orders.replicas, "the end of the move", equals=[2, 3])
         assert [mover.throttle_of(broker) for broker in (2, 3)] == [None, None]

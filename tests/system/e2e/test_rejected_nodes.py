@@ -10,8 +10,9 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from ottla.cli.kafka.cluster import main as cluster_tool
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import OurCluster, our_cluster, wait_for
+from tests.system.e2e.our_cluster import OurCluster, our_cluster
 
 
 @pytest.fixture(scope="module")
@@ -45,7 +46,7 @@ def copied(cluster: OurCluster, tmp_path: Path) -> Iterator[OttlaNode]:
 
 
 def wait_for_log(node: OttlaNode, text: str) -> None:
-    wait_for(lambda: text.encode() in node.output_since_start, 30, f"the log does not contain: {text}")
+    wait_until(lambda: text.encode() in node.output_since_start, f"{text!r} in the log", timeout_s=30)
 
 
 def create(cluster: OurCluster, topic: str) -> None:
@@ -111,7 +112,9 @@ def test_a_controller_with_an_old_copy_of_its_directory_catches_up_with_a_warnin
     wait_for_log(
         cluster.nodes[active], "lost its disk or was started on an old copy of it. It now copies the log"
     )
-    wait_for(lambda: log_of(restored).startswith(log_of(cluster.nodes[active])[:-500]), 30, "equal logs")
+    wait_until(
+        lambda: log_of(restored).startswith(log_of(cluster.nodes[active])[:-500]), "equal logs", timeout_s=30
+    )
     assert cluster.active_controller() == (epoch, active)
 
 
@@ -123,7 +126,7 @@ def test_an_unregistered_broker_registers_again_after_a_restart(cluster: OurClus
     )
     cluster.nodes[2].kill()
     cluster.start_stopped()
-    wait_for(lambda: alive(cluster) == {1, 2}, 10, "both brokers are not registered")
+    wait_until(lambda: alive(cluster), "both brokers to register", equals={1, 2}, timeout_s=10)
 
 
 def test_a_restarted_broker_without_a_controller_does_not_serve_old_metadata(cluster: OurCluster) -> None:

@@ -3,8 +3,9 @@
 from functools import partial
 from pathlib import Path
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.e2e.traffic import Traffic
 
 
@@ -18,7 +19,7 @@ def test_acknowledged_records_survive_when_the_leader_is_killed(tmp_path: Path) 
         sent += orders.produce(range(100, 200))
         assert orders.leader != leader
         cluster.nodes[leader].start()
-        until(lambda: orders.isr == [1, 2, 3], "a full ISR")
+        wait_until(lambda: orders.isr, "a full ISR", equals=[1, 2, 3])
         assert orders.consume(200) == sent
 
 
@@ -46,8 +47,12 @@ def test_killing_leaders_loses_and_duplicates_no_record(tmp_path: Path) -> None:
             for _ in range(3):
                 leader = orders.leader
                 cluster.nodes[leader].kill()
-                until(partial(_has_other_leader, orders, leader), "another leader")
+                wait_until(partial(_has_other_leader, orders, leader), "another leader")
                 cluster.nodes[leader].start()
-                until(lambda: orders.isr == [1, 2, 3], "a full ISR")
+                wait_until(lambda: orders.isr, "a full ISR", equals=[1, 2, 3])
         traffic.check()
-        until(lambda: len({orders.log_of(node) for node in cluster.nodes_with("broker")}) == 1, "equal logs")
+        wait_until(
+            lambda: len({orders.log_of(node) for node in cluster.nodes_with("broker")}),
+            "equal logs",
+            equals=1,
+        )

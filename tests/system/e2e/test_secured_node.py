@@ -18,9 +18,9 @@ from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthentic
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 from tests.support.certificates import create_certificates
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection, ConnectionClosed
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
-from tests.system.e2e.served import eventually
 
 pytestmark = pytest.mark.needs("openssl")
 DELAY_MS = 200
@@ -201,7 +201,7 @@ def test_the_time_before_a_kerberos_relogin_can_be_changed(node: OttlaNode) -> N
         sasl_password="secret",
     ) as admin:
         admin.alter_configs(broker, {key: "30000"}, [])
-        eventually(
+        wait_until(
             lambda: (
                 (key, "30000")
                 in {(each.name, each.value) for each in admin.describe_configs([broker])[broker]}

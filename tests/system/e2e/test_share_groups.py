@@ -30,10 +30,11 @@ from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinato
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, FetchTopic, ShareFetchRequest
 from tests.support.oracle.apache_kafka import apache_kafka, run_tool
+from tests.support.waiting import wait_until, wait_until_async
 from tests.system.differential.recorder import Connection, Recorder
 from tests.system.e2e.features import enable_share_groups
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.served import eventually, serving
+from tests.system.e2e.served import serving
 
 _SHARE = 2
 
@@ -45,7 +46,7 @@ def test_the_topic_of_the_share_coordinator_has_its_configured_properties(tmp_pa
     )
     with serving(tmp_path, *keys) as node:
         request = FindCoordinatorRequest(key_type=_SHARE, coordinator_keys=[f"g:{uuid_text(ZERO)}:0"])
-        eventually(lambda: node.ask(request, 6).coordinators[0].error_code == ErrorCode.NONE)
+        wait_until(lambda: node.ask(request, 6).coordinators[0].error_code, equals=ErrorCode.NONE)
         assert len(node.metadata("__share_group_state").topics[0].partitions) == 2
         configs = node.configs("__share_group_state")
         assert configs["segment.bytes"] == "2000000"
@@ -231,8 +232,7 @@ def test_consumers_go_on_when_a_broker_dies(tmp_path: Path) -> None:
             for value in values:
                 await producer.send("shifts", value, partition=int(value) % 6)
         consumers = [asyncio.create_task(consume(cluster.bootstrap)) for _ in range(2)]
-        while len(seen) < 50:
-            await asyncio.sleep(0.01)
+        await wait_until_async(lambda: len(seen) >= 50)
         await asyncio.to_thread(cluster.nodes[1].kill)
         async with asyncio.timeout(60):
             await asyncio.gather(*consumers)
@@ -284,7 +284,9 @@ def test_the_lag_is_unknown_if_a_group_has_an_impossible_offset(bootstrap: str) 
     recorder = Recorder(int(bootstrap.partition(":")[2]))
     request = AlterShareGroupOffsetsRequest(group_id="early", topics=[topic])
     recorder.send("find_coordinator", 6, FindCoordinatorRequest(coordinator_keys=["early"]))
-    eventually(lambda: recorder.send("alter_share_group_offsets", 0, request).error_code == ErrorCode.NONE)
+    wait_until(
+        lambda: recorder.send("alter_share_group_offsets", 0, request).error_code, equals=ErrorCode.NONE
+    )
     group = DescribeShareGroupOffsetsRequestGroup(group_id="early", topics=None)
     [described] = recorder.send(
         "describe_share_group_offsets", 1, DescribeShareGroupOffsetsRequest(groups=[group])

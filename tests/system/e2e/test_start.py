@@ -18,6 +18,7 @@ import pytest
 from ottla.cli.main import run
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_for_output, wait_until
 
 pytestmark = pytest.mark.quick
 
@@ -44,11 +45,7 @@ def started(
             env=environment(**more),
         )
     try:
-        deadline = time.monotonic() + 30
-        while until not in output.read_text():
-            assert process.poll() is None, output.read_text()
-            assert time.monotonic() < deadline, output.read_text()
-            time.sleep(0.01)
+        wait_for_output(process, output, until)
         yield process
     finally:
         process.kill()
@@ -193,10 +190,9 @@ def test_a_node_keeps_running_when_its_output_pipe_is_closed(tmp_path: Path) -> 
     with subprocess.Popen(command, stdout=writer, cwd=tmp_path, env=environment()) as process:
         os.close(writer)
         health = [sys.executable, "-m", "ottla", "health", f"localhost:{port}"]
-        deadline = time.monotonic() + 30
-        while subprocess.run(health, env=environment(), capture_output=True).returncode:
-            assert process.poll() is None
-            assert time.monotonic() < deadline
+        wait_until(
+            lambda: subprocess.run(health, env=environment(), capture_output=True).returncode, equals=0
+        )
         process.terminate()
         assert process.wait(30) == 0
 

@@ -14,7 +14,11 @@ from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDi
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
 from tests.server.requests.configs.conversation import BROKER, SET, TOPIC, change
-from tests.system.e2e.served import Served, eventually, serving
+from tests.support.waiting import wait_until
+from tests.system.e2e.served import Served, serving
+
+_SOON_S = 15
+"""Shorter than the defaults of the intervals under test, so that an ignored configuration fails."""
 
 
 def test_auto_create_topics_enable_false_prevents_automatic_creation(tmp_path: Path) -> None:
@@ -80,7 +84,7 @@ def test_retention_checks_delete_old_segments(tmp_path: Path) -> None:
     with serving(tmp_path, *keys) as node:
         node.create("t")
         node.produce("t")
-        eventually(lambda: node.first_offset("t") == 1)
+        wait_until(lambda: node.first_offset("t"), equals=1, timeout_s=_SOON_S)
 
 
 def test_log_segment_delete_delay_ms_delays_the_deletion_of_files(tmp_path: Path) -> None:
@@ -93,8 +97,8 @@ def test_log_segment_delete_delay_ms_delays_the_deletion_of_files(tmp_path: Path
     with serving(tmp_path, *keys) as node:
         node.create("t")
         node.produce("t")
-        eventually(lambda: node.first_offset("t") == 1)
-        eventually(lambda: not list((tmp_path / "data/t-0").glob("*.deleted")))
+        wait_until(lambda: node.first_offset("t"), equals=1, timeout_s=_SOON_S)
+        wait_until(lambda: not list((tmp_path / "data/t-0").glob("*.deleted")), timeout_s=_SOON_S)
 
 
 def test_checkpoints_are_written_at_the_configured_intervals(tmp_path: Path) -> None:
@@ -102,8 +106,14 @@ def test_checkpoints_are_written_at_the_configured_intervals(tmp_path: Path) -> 
     with serving(tmp_path, *keys) as node:
         node.create("t")
         node.produce("t")
-        eventually(lambda: "t 0 1" in _read_if_exists(tmp_path / "data/replication-offset-checkpoint"))
-        eventually(lambda: "t 0 0" in _read_if_exists(tmp_path / "data/recovery-point-offset-checkpoint"))
+        wait_until(
+            lambda: "t 0 1" in _read_if_exists(tmp_path / "data/replication-offset-checkpoint"),
+            timeout_s=_SOON_S,
+        )
+        wait_until(
+            lambda: "t 0 0" in _read_if_exists(tmp_path / "data/recovery-point-offset-checkpoint"),
+            timeout_s=_SOON_S,
+        )
 
 
 def _read_if_exists(path: Path) -> str:
@@ -119,7 +129,10 @@ def test_log_flush_interval_ms_flushes_logs_periodically(tmp_path: Path) -> None
     with serving(tmp_path, *keys) as node:
         node.create("t")
         node.produce("t")
-        eventually(lambda: "t 0 1" in _read_if_exists(tmp_path / "data/recovery-point-offset-checkpoint"))
+        wait_until(
+            lambda: "t 0 1" in _read_if_exists(tmp_path / "data/recovery-point-offset-checkpoint"),
+            timeout_s=_SOON_S,
+        )
 
 
 def test_log_dirs_contain_partitions_and_metadata_log_dir_the_metadata_log(tmp_path: Path) -> None:
@@ -135,7 +148,11 @@ def test_log_dirs_contain_partitions_and_metadata_log_dir_the_metadata_log(tmp_p
 def test_the_offsets_topic_has_its_configured_properties(tmp_path: Path) -> None:
     keys = ("offsets.topic.num.partitions=2", "offsets.topic.segment.bytes=2000000")
     with serving(tmp_path, *keys) as node:
-        eventually(lambda: node.ask(FindCoordinatorRequest(key="g"), 0).error_code == ErrorCode.NONE)
+        wait_until(
+            lambda: node.ask(FindCoordinatorRequest(key="g"), 0).error_code,
+            equals=ErrorCode.NONE,
+            timeout_s=_SOON_S,
+        )
         assert len(node.metadata("__consumer_offsets").topics[0].partitions) == 2
         assert node.configs("__consumer_offsets")["segment.bytes"] == "2000000"
 
@@ -150,7 +167,11 @@ def test_the_offsets_topic_needs_as_many_brokers_as_replicas(tmp_path: Path) -> 
 def test_session_timeouts_of_classic_groups_have_a_minimum_and_a_maximum(tmp_path: Path) -> None:
     keys = ("group.min.session.timeout.ms=5000", "group.max.session.timeout.ms=7000")
     with serving(tmp_path, *keys) as node:
-        eventually(lambda: node.ask(FindCoordinatorRequest(key="g"), 0).error_code == ErrorCode.NONE)
+        wait_until(
+            lambda: node.ask(FindCoordinatorRequest(key="g"), 0).error_code,
+            equals=ErrorCode.NONE,
+            timeout_s=_SOON_S,
+        )
         found = []
         for timeout_ms in (4_999, 7_001):
             request = JoinGroupRequest(
@@ -169,7 +190,7 @@ def test_altered_topic_configurations_apply_immediately(tmp_path: Path) -> None:
         node.create("t")
         assert node.produce("t", 2_000) is ErrorCode.NONE
         node.ask(*change(TOPIC, "t", (SET, "max.message.bytes", "1000")))
-        eventually(lambda: node.produce("t", 2_000) is ErrorCode.MESSAGE_TOO_LARGE)
+        wait_until(lambda: node.produce("t", 2_000), equals=ErrorCode.MESSAGE_TOO_LARGE, timeout_s=_SOON_S)
 
 
 @pytest.mark.parametrize("broker", ["1", ""])
@@ -180,7 +201,7 @@ def test_altered_broker_configurations_apply_immediately_to_topics_without_overr
         node.create("t")
         node.create("own", max_message_bytes="5000")
         node.ask(*change(BROKER, broker, (SET, "message.max.bytes", "1000")))
-        eventually(lambda: node.produce("t", 2_000) is ErrorCode.MESSAGE_TOO_LARGE)
+        wait_until(lambda: node.produce("t", 2_000), equals=ErrorCode.MESSAGE_TOO_LARGE, timeout_s=_SOON_S)
         assert node.produce("own", 2_000) is ErrorCode.NONE
 
 
@@ -188,7 +209,7 @@ def test_altered_broker_configurations_persist_after_a_restart(tmp_path: Path) -
     with serving(tmp_path) as node:
         node.create("t")
         node.ask(*change(BROKER, "", (SET, "message.max.bytes", "1000")))
-        eventually(lambda: node.produce("t", 2_000) is ErrorCode.MESSAGE_TOO_LARGE)
+        wait_until(lambda: node.produce("t", 2_000), equals=ErrorCode.MESSAGE_TOO_LARGE, timeout_s=_SOON_S)
     with serving(tmp_path) as node:
         assert node.produce("t", 2_000) is ErrorCode.MESSAGE_TOO_LARGE
 
@@ -196,7 +217,7 @@ def test_altered_broker_configurations_persist_after_a_restart(tmp_path: Path) -
 def test_the_log_cleaner_checks_for_work_after_its_backoff(tmp_path: Path) -> None:
     with serving(tmp_path, "log.cleaner.backoff.ms=50") as node:
         _fill_a_compacted_topic(node)
-        eventually(lambda: read_header(node.fetch("t")).base_offset > 0)
+        wait_until(lambda: read_header(node.fetch("t")).base_offset > 0, timeout_s=_SOON_S)
 
 
 def test_log_cleaner_enable_false_prevents_compaction(tmp_path: Path) -> None:
@@ -229,6 +250,6 @@ def test_producer_id_expiration_ms_expires_the_state_of_idle_producers(tmp_path:
             assert node.produce("t", producer_id=producer_id, sequence=0) is ErrorCode.NONE
             return is_known(producer_id)
 
-        eventually(is_known_at_first)
+        wait_until(is_known_at_first, timeout_s=_SOON_S)
         idle = next(ids) - 1
-        eventually(lambda: not is_known(idle))
+        wait_until(lambda: not is_known(idle), timeout_s=_SOON_S)

@@ -15,8 +15,12 @@ from ottla.protocol.wire.messages.describe_topic_partitions_request import (
 )
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from tests.server.requests.configs.conversation import BROKER, SET, change
-from tests.system.e2e.served import Served, eventually, serving
+from tests.support.waiting import wait_until
+from tests.system.e2e.served import Served, serving
 from tests.system.e2e.test_start import refused, started, stop
+
+_SOON_S = 15
+"""Shorter than the defaults of the intervals under test, so that an ignored configuration fails."""
 
 
 def test_clients_receive_the_rack_of_a_broker(tmp_path: Path) -> None:
@@ -39,7 +43,7 @@ def test_max_connections_per_ip_closes_additional_connections(tmp_path: Path) ->
             socket.create_connection(("127.0.0.1", node.port), timeout=10) as additional,
         ):
             assert additional.recv(1) == b""
-        eventually(lambda: _is_answered(node))
+        wait_until(lambda: _is_answered(node), timeout_s=_SOON_S)
 
 
 def _is_answered(node: Served) -> bool:
@@ -136,19 +140,19 @@ def test_a_fetch_session_needs_a_slot_in_the_cache(tmp_path: Path, slots: int, i
 def test_a_broker_is_fenced_if_it_sends_no_heartbeat_within_its_session_timeout(tmp_path: Path) -> None:
     keys = ("broker.heartbeat.interval.ms=60000", "broker.session.timeout.ms=300")
     with serving(tmp_path, *keys) as node:
-        eventually(lambda: not node.metadata("t").brokers)
+        wait_until(lambda: not node.metadata("t").brokers, timeout_s=_SOON_S)
 
 
 def test_a_metadata_snapshot_is_written_after_the_configured_number_of_bytes(tmp_path: Path) -> None:
     with serving(tmp_path, "metadata.log.max.record.bytes.between.snapshots=1") as node:
         node.create("t")
-        eventually(lambda: _snapshots(tmp_path))
+        wait_until(lambda: _snapshots(tmp_path), timeout_s=_SOON_S)
 
 
 def test_a_metadata_snapshot_is_written_after_the_configured_interval(tmp_path: Path) -> None:
     with serving(tmp_path, "metadata.log.max.snapshot.interval.ms=100") as node:
         node.create("t")
-        eventually(lambda: _snapshots(tmp_path))
+        wait_until(lambda: _snapshots(tmp_path), timeout_s=_SOON_S)
 
 
 def _snapshots(directory: Path) -> list[str]:

@@ -3,7 +3,6 @@
 import os
 import signal
 import subprocess
-import time
 from pathlib import Path
 
 import pytest
@@ -11,6 +10,7 @@ import pytest
 from ottla.cli.kafka.server_stop.main import RunningNode, properties_of, running_nodes
 from tests.support.oracle.apache_kafka import run_tool
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 from tests.system.e2e.test_start import STARTED, properties, refused, started, stop
 
 CLUSTER_ID = "T0ttlaTestClusterIdAAA"
@@ -73,17 +73,10 @@ def test_a_daemon_runs_until_server_stop_is_called(tmp_path: Path) -> None:
         "kafka-server-start.sh", "-daemon", str(path), directory=tmp_path, LOG_DIR=str(output.parent)
     )
     assert completed.returncode == 0
-    wait_for(STARTED, output)
+    wait_until(lambda: output.exists() and STARTED in output.read_text(), details=output.read_text)
     completed = script("kafka-server-stop.sh", f"--node-id={NODE_ID}", directory=tmp_path)
     assert completed.returncode == 0
-    wait_for("shut down completed", output)
-
-
-def wait_for(text: str, output: Path) -> None:
-    deadline = time.monotonic() + 30
-    while not output.exists() or text not in output.read_text():
-        assert time.monotonic() < deadline, output.read_text()
-        time.sleep(0.02)
+    wait_until(lambda: "shut down completed" in output.read_text(), details=output.read_text)
 
 
 def test_nodes_are_found_among_all_processes() -> None:

@@ -20,7 +20,8 @@ from ottla.protocol.wire.messages.produce_request import (
     ProduceRequest,
     TopicProduceData,
 )
-from tests.system.e2e.served import Served, eventually, serving
+from tests.support.waiting import wait_until
+from tests.system.e2e.served import Served, serving
 
 _TIMEOUT_S = 20
 
@@ -93,7 +94,7 @@ def test_offsets_are_committed_with_the_transaction_or_not_at_all(node: Served) 
     assert node.create("orders", 1) is ErrorCode.NONE
     consumer = Consumer({"bootstrap.servers": f"127.0.0.1:{node.port}", "group.id": "laboratory"})
     consumer.subscribe(["orders"])
-    eventually(lambda: consumer.poll(0.1) is None and consumer.assignment())
+    wait_until(lambda: consumer.poll(0.1) is None and consumer.assignment())
     order = TopicPartition("orders", 0)
     producer = _producer(node, "offsets")
     for offset, commits in ((5, False), (7, True), (9, False)):
@@ -128,7 +129,7 @@ def test_the_transaction_topic_has_its_configured_properties(tmp_path: Path) -> 
     keys = ("transaction.state.log.num.partitions=2", "transaction.state.log.segment.bytes=2000000")
     with serving(tmp_path, *keys) as node:
         request = FindCoordinatorRequest(key="x", key_type=1)
-        eventually(lambda: node.ask(request, 1).error_code == ErrorCode.NONE)
+        wait_until(lambda: node.ask(request, 1).error_code, equals=ErrorCode.NONE)
         assert len(node.metadata("__transaction_state").topics[0].partitions) == 2
         configs = node.configs("__transaction_state")
         assert configs["segment.bytes"] == "2000000"

@@ -8,7 +8,8 @@ from ottla.protocol.records.batch import batches
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
-from tests.system.e2e.served import eventually, serving
+from tests.support.waiting import wait_until
+from tests.system.e2e.served import serving
 from tests.system.e2e.test_start import started
 
 GROUP_KEY_OF_TYPE_99 = b"\x00\x63\x00\x02g"
@@ -25,7 +26,7 @@ def error_of_start(directory: Path) -> str:
 
 def test_a_node_stops_at_a_group_record_of_an_unknown_type(tmp_path: Path) -> None:
     with serving(tmp_path, f"log.dirs={tmp_path}", "offsets.topic.num.partitions=1") as node:
-        eventually(lambda: node.ask(FindCoordinatorRequest(key="g"), 0).error_code == ErrorCode.NONE)
+        wait_until(lambda: node.ask(FindCoordinatorRequest(key="g"), 0).error_code, equals=ErrorCode.NONE)
     (log,) = tmp_path.glob("__consumer_offsets-0/*.log")
     unknown = Record(0, 1_700_000_000_000, GROUP_KEY_OF_TYPE_99, b"\x00\x00")
     log.write_bytes(build_batch([unknown], leader_epoch=0))

@@ -33,8 +33,9 @@ from ottla.protocol.wire.messages.offset_commit_request import (
 )
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
 from ottla.server.core.shares.partition_key import SharePartitionKey
+from tests.support.waiting import wait_until
 from tests.system.differential.batches import batch, patched, sequenced
-from tests.system.differential.recorder import ConnectionClosed, Recorder, eventually
+from tests.system.differential.recorder import ConnectionClosed, Recorder
 from tests.system.differential.sections.requests import append, fetch_partition, fetch_request
 from tests.system.fuzz.watched_node import WatchedNode
 
@@ -106,9 +107,9 @@ class Resources:
             deletion = DeleteTopicsRequest(topics=[DeleteTopicState(name=name)], timeout_ms=10_000)
             self._recorder.send("delete_topics", 6, deletion)
         self._make_topics()
-        eventually(self._ensure_membership)
-        eventually(self._start_transactional_producer)
-        eventually(self._has_share_coordinator)
+        wait_until(self._ensure_membership, timeout_s=15)
+        wait_until(self._start_transactional_producer, timeout_s=15)
+        wait_until(self._has_share_coordinator, timeout_s=15)
 
     def _has_share_coordinator(self) -> bool:
         """Create the topic of the share coordinators, so that no fuzzed request does."""

@@ -2,9 +2,10 @@
 
 from collections import Counter
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
 from tests.system.e2e.our_cluster import OurCluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.e2e.traffic import Traffic
 from tests.system.interchange.quorum.mixed_quorum import controllers, kill_the_leader, let_lead
 
@@ -35,9 +36,9 @@ def _kill_the_leader_of(orders: Replicated, cluster: OurCluster) -> OttlaNode:
     leader = orders.leader
     killed = cluster.nodes[leader]
     killed.kill()
-    until(lambda: orders.leader not in (-1, leader), "another leader")
+    wait_until(lambda: orders.leader not in (-1, leader), "another leader")
     cluster.start_stopped()
-    until(lambda: orders.isr == sorted(orders.replicas), "a full ISR")
+    wait_until(lambda: orders.isr == sorted(orders.replicas), "a full ISR")
     return killed
 
 
@@ -55,4 +56,4 @@ def kill_active_controllers(cluster: OurCluster) -> None:
 def until_logs_are_equal(orders: Replicated, cluster: OurCluster) -> None:
     """Wait until the segments of all replicas are equal."""
     replicas = [cluster.nodes[node_id] for node_id in orders.replicas]
-    until(lambda: len({orders.log_of(node) for node in replicas}) == 1, "equal logs")
+    wait_until(lambda: len({orders.log_of(node) for node in replicas}), "equal logs", equals=1)

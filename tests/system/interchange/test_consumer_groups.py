@@ -10,9 +10,9 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from ottla.protocol.wire.messages.consumer_group_describe_request import ConsumerGroupDescribeRequest
 from tests.support.oracle.apache_kafka import ApacheKafka
+from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Recorder
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import wait_for
 
 pytestmark = pytest.mark.needs("kafka")
 FAST = {"group.consumer.min.heartbeat.interval.ms": "200", "group.consumer.heartbeat.interval.ms": "200"}
@@ -50,14 +50,14 @@ def test_members_keep_their_epochs_and_partitions(kafka: ApacheKafka, tmp_path: 
         group = described(kafka.port)
         return group.group_state == "Stable" and len(group.members) == 2
 
-    wait_for(is_stable, 60, "the group is not stable")
+    wait_until(is_stable, "a stable group")
     before = described(kafka.port)
     kafka.stop()
 
     ours = OttlaNode(tmp_path / "ottla", properties=kafka.configure(), port=kafka.port)
     try:
         ours.start()
-        wait_for(is_stable, 60, "the group is not stable")
+        wait_until(is_stable, "a stable group")
         assert_same(described(kafka.port), before)
         for member in members:
             member.poll(1)
@@ -66,7 +66,7 @@ def test_members_keep_their_epochs_and_partitions(kafka: ApacheKafka, tmp_path: 
         ours.stop()
 
     kafka.start()
-    wait_for(is_stable, 60, "the group is not stable")
+    wait_until(is_stable, "a stable group")
     for member in members:
         member.poll(1)
     assert_same(described(kafka.port), before)

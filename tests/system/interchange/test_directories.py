@@ -14,8 +14,8 @@ from tests.cli.kafka.kafka_tools import LOG4J, kafka_tools
 from tests.cli.kafka.transcript import TOOLS
 from tests.support.oracle.apache_kafka import LATEST, PREVIOUS, ApacheKafka, run_tool
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import wait_for
 
 pytestmark = pytest.mark.needs("kafka")
 NEEDS_PREVIOUS = pytest.mark.needs(f"kafka-{PREVIOUS}")
@@ -107,7 +107,7 @@ def compact_groups(ours: OttlaNode, tool: Tool) -> None:
         log = ours.output.read_text()
         return all(f"cleaned log __consumer_offsets-{index}" in log for index in (1, 2))
 
-    wait_for(both_are_clean, 60, "the logs were not compacted")
+    wait_until(both_are_clean, "compacted logs")
 
 
 def test_a_directory_of_a_killed_kafka_node_moves_to_ottla_and_back(
@@ -126,7 +126,7 @@ def test_a_directory_of_a_killed_kafka_node_moves_to_ottla_and_back(
     )
     try:
         ours.start()
-        wait_for(lambda: kinds_of_groups(tool) == kinds, 30, "some groups are missing")
+        wait_until(lambda: kinds_of_groups(tool), "all groups", equals=kinds, timeout_s=30)
         assert end_offsets(tool) == before
         assert described(tool, "classic-group") == groups["classic-group"]
         assert len(values(tool, "plain", "--max-messages", "100")) == 100
@@ -139,7 +139,7 @@ def test_a_directory_of_a_killed_kafka_node_moves_to_ottla_and_back(
 
     kafka.start()
     assert set(tool("kafka-topics", "--list").split()) >= TOPICS
-    wait_for(lambda: kinds_of_groups(tool) == kinds, 30, "some groups are missing")
+    wait_until(lambda: kinds_of_groups(tool), "all groups", equals=kinds, timeout_s=30)
     assert end_offsets(tool) == before | {"ours:0": 1}
     assert {name: described(tool, name) for name in GROUPS} == groups
     assert "retention.ms=123456789" in tool("kafka-topics", "--describe", "--topic", "plain")

@@ -20,9 +20,10 @@ from ottla.protocol.wire.messages.offset_commit_request import (
 )
 from ottla.protocol.wire.messages.share_group_describe_request import ShareGroupDescribeRequest
 from ottla.protocol.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
+from tests.support.waiting import wait_until
 from tests.system.e2e.features import enable_share_groups, enable_streams_groups
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.moving_tasks import MovingTasks
 from tests.system.interchange.random_directories.broker import Broker
 from tests.system.interchange.random_directories.groups import HEARTBEATS
@@ -70,7 +71,7 @@ def test_groups_move_from_ottla_to_apache_kafka_and_back(cluster: OurCluster) ->
     move_groups(cluster, OURS, APACHE)
     cluster.start_stopped()
     offsets = [Replicated(cluster.bootstrap, "__consumer_offsets", index) for index in range(3)]
-    until(lambda: all(each.isr == [OURS, APACHE] for each in offsets), "a full ISR")
+    wait_until(lambda: all(each.isr == [OURS, APACHE] for each in offsets), "a full ISR")
     move_groups(cluster, APACHE, OURS)
 
 
@@ -85,11 +86,11 @@ def move_groups(cluster: OurCluster, old: int, new: int) -> None:
         moving.beat(broker, is_restored=False)
     cluster.nodes[old].stop()
     with closing(Broker(cluster.nodes[new].port)) as broker:
-        until(lambda: groups.are_served(broker), "the new coordinator")
+        wait_until(lambda: groups.are_served(broker), "the new coordinator")
         assert groups.described(broker) == before
         groups.check_offsets(broker)
         groups.settle(broker)
-        until(lambda: moving.beat(broker, is_restored=True) == [[2, 0, 0]] * 2, "balanced tasks")
+        wait_until(lambda: moving.beat(broker, is_restored=True), "balanced tasks", equals=[[2, 0, 0]] * 2)
 
 
 class Groups:
@@ -101,13 +102,13 @@ class Groups:
         }
         self._members: dict[tuple[str, str], int] = {}
         """Epochs by group and member."""
-        until(lambda: self.are_served(broker), "the coordinator")
+        wait_until(lambda: self.are_served(broker), "the coordinator")
         for name, state in self.states.items():
             self._create(broker, name, state)
         self._committed = {name for name, state in self.states.items() if self._can_commit(name, state)}
         for name in self._committed:
             self._commit(broker, name)
-        until(lambda: self._states(broker) == self.states, "the states of the groups")
+        wait_until(lambda: self._states(broker) == self.states, "the states of the groups")
 
     def are_served(self, broker: Broker) -> bool:
         served = (0, ErrorCode.GROUP_ID_NOT_FOUND)
@@ -136,7 +137,7 @@ class Groups:
                 self._beat(broker, name, member)
             return self._states(broker) == stable
 
-        until(is_settled, "stable groups")
+        wait_until(is_settled, "stable groups")
 
     def _states(self, broker: Broker) -> dict[str, str]:
         return {name: group.group_state for name, group in self.described(broker).items()}

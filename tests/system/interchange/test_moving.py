@@ -8,10 +8,11 @@ from confluent_kafka import Consumer, TopicPartition
 
 from ottla.protocol.ids import TopicPartition as Partition
 from tests.support.repeated import Repeated
+from tests.support.waiting import wait_until
 from tests.system.chaos.traffic import Traffic
 from tests.system.e2e.ottla_node import OttlaNode
 from tests.system.e2e.our_cluster import ApacheNode, OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.killed_leaders import (
     kill_active_controllers,
     kill_leaders_of,
@@ -33,7 +34,7 @@ def test_a_cluster_moves_to_kafka_and_back_without_loss_or_rebalance(tmp_path: P
         with Group(cluster.bootstrap) as group:
             for kind in (ApacheNode, OttlaNode):
                 for node_id in cluster.nodes:
-                    until(lambda: all(each.isr == [1, 2, 3] for each in topics), "a full ISR")
+                    wait_until(lambda: all(each.isr == [1, 2, 3] for each in topics), "a full ISR")
                     replace_node(kind, cluster, node_id)
                     if kind is ApacheNode and node_id == FIRST_BROKER:
                         kill_leaders_of(topics[0], cluster)
@@ -41,7 +42,7 @@ def test_a_cluster_moves_to_kafka_and_back_without_loss_or_rebalance(tmp_path: P
                         kill_active_controllers(cluster)
             traffic.finish()
             ends = {each.partition: end for each, end in traffic.log_ends().items()}
-            until(lambda: group.read == ends, "the end offsets of the group")
+            wait_until(lambda: group.read, "the end offsets of the group", equals=ends)
         assert group.assignments == 1
         for each in topics:
             until_logs_are_equal(each, cluster)

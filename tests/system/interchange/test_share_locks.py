@@ -18,9 +18,10 @@ from ottla.protocol.wire.messages.share_acknowledge_request import (
     ShareAcknowledgeRequest,
 )
 from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, FetchTopic, ShareFetchRequest
+from tests.support.waiting import wait_until
 from tests.system.e2e.features import enable_share_groups
 from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.random_directories.broker import GROUP, Broker
 from tests.system.interchange.random_directories.groups import HEARTBEATS
 
@@ -49,16 +50,16 @@ def test_locks_outlive_the_coordinator(tmp_path: Path, coordinator: int, leader:
         with closing(Broker(cluster.nodes[leader].port)) as broker, closing(Broker(broker.port)) as other:
             broker.alter(GROUP, "g", "share.auto.offset.reset", "earliest")
             with closing(Broker(cluster.nodes[coordinator].port)) as first:
-                until(lambda: is_member(first, "a"), "a member")
+                wait_until(lambda: is_member(first, "a"), "a member")
             a, b = Consumer(broker, "a"), Consumer(other, "b")
-            until(lambda: a.fetch() == [0, 1, 2], "three records")
+            wait_until(a.fetch, "three records", equals=[0, 1, 2])
             a.acknowledge(0, ACCEPT)
             cluster.nodes[coordinator].stop()
-            until(lambda: is_member(broker, "b"), "the new coordinator")
+            wait_until(lambda: is_member(broker, "b"), "the new coordinator")
             assert b.fetch() == []
             a.acknowledge(1, ACCEPT)
             a.acknowledge(2, RELEASE)
-            until(lambda: b.fetch() == [2], "the released record")
+            wait_until(b.fetch, "the released record", equals=[2])
 
 
 def is_member(broker: Broker, member: str) -> bool:

@@ -1,7 +1,6 @@
 """Sends the requests to Apache Kafka over real connections."""
 
 import socket
-import time
 from collections import deque
 from select import select
 from struct import Struct
@@ -16,6 +15,7 @@ from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinato
 from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.primitives import Reader
+from tests.support.waiting import wait_until
 
 _SIZE = Struct(">i")
 _TOPICS = ("t", "u")
@@ -49,16 +49,13 @@ class KafkaBroker:
         return {topic.name: bytes(topic.topic_id) for topic in connection.receive().topics}
 
     def _wait_for_coordinator(self, connection: "KafkaConnection") -> None:
-        deadline = time.monotonic() + 30
-        while True:
+        def errors() -> tuple[int, int]:
             connection.send("find_coordinator", 4, FindCoordinatorRequest(coordinator_keys=["g"]))
             found = connection.receive().coordinators[0].error_code
             connection.send("list_groups", 4, ListGroupsRequest())
-            loading = connection.receive().error_code
-            if not found and not loading:
-                return
-            assert time.monotonic() < deadline, "no coordinator came up"
-            time.sleep(0.1)
+            return found, connection.receive().error_code
+
+        wait_until(errors, "a coordinator", equals=(0, 0), interval_s=0.1)
 
 
 class KafkaConnection:

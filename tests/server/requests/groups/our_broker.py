@@ -33,6 +33,7 @@ from ottla.server.requests.pipeline import RequestPipeline
 from ottla.server.requests.throttling import Throttling
 from ottla.sim.loop import SimLoop
 from tests.server.core.groups.offsets_partition import CoordinatorHost
+from tests.support.waiting import wait_until_async
 
 PORT = 9092
 TOPIC_IDS = {"t": bytes(15) + b"\x71", "u": bytes(15) + b"\x72"}
@@ -108,12 +109,7 @@ class OurConnection:
 
     def receive(self) -> Any:
         api, version, response = self._waiting.popleft()
-
-        async def wait() -> None:
-            while not response:
-                await asyncio.sleep(0.01)
-
-        self._broker.run(asyncio.wait_for(wait(), 30))
+        self._broker.run(wait_until_async(lambda: response, f"the response to {api}"))
         return _decoded(bytes(response[0]), REQUESTS[api].key, version)
 
     def is_silent(self) -> bool:

@@ -15,7 +15,8 @@ from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 from aiokafka.structs import OffsetAndMetadata
 
-from tests.system.clients.python.shared import BIG, CODECS, MANY, START_MS, eventually
+from tests.support.waiting import wait_until_async
+from tests.system.clients.python.shared import BIG, CODECS, MANY, START_MS
 
 BOOTSTRAP = sys.argv[1]
 FIRST, SECOND = TopicPartition("work", 0), TopicPartition("work", 1)
@@ -93,10 +94,15 @@ async def members() -> None:
     async with member("team") as one:
         await read(one, 200)
         async with member("team") as two:
-            await eventually("two share", lambda: len(one.assignment()) == len(two.assignment()) == 2)
+            await wait_until_async(
+                lambda: len(one.assignment()) == len(two.assignment()) == 2, "two members with partitions"
+            )
             async with member("team") as three:
-                await eventually("three share", lambda: all(each.assignment() for each in (one, two, three)))
-        await eventually("one is left with all", lambda: len(one.assignment()) == 4)
+                await wait_until_async(
+                    lambda: all(each.assignment() for each in (one, two, three)),
+                    "three members with partitions",
+                )
+        await wait_until_async(lambda: len(one.assignment()), "one member with all partitions", equals=4)
 
 
 class Rebalances(ConsumerRebalanceListener):  # type: ignore[misc]
@@ -115,10 +121,12 @@ async def static_member_rejoins() -> None:
     one.subscribe(["work"], listener=seen)
     async with one:
         async with member("static", "desk-2") as two:
-            await eventually("two share", lambda: len(one.assignment()) == len(two.assignment()) == 2)
+            await wait_until_async(
+                lambda: len(one.assignment()) == len(two.assignment()) == 2, "two members with partitions"
+            )
             before, had = seen.count, two.assignment()
         async with member("static", "desk-2") as two:
-            await eventually("it is back", two.assignment)
+            await wait_until_async(two.assignment, "the member to return")
             assert (seen.count, two.assignment()) == (before, had)
 
 

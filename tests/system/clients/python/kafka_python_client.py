@@ -1,7 +1,6 @@
 """Test kafka-python with the broker in the first argument. Prints "done" at the end."""
 
 import sys
-import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
@@ -12,6 +11,7 @@ from kafka.admin import ConfigResource, KafkaAdminClient, NewTopic
 from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor
 from kafka.coordinator.assignors.range import RangePartitionAssignor
 
+from tests.support.waiting import wait_until
 from tests.system.clients.python.shared import BIG, CODECS, MANY, START_MS
 
 BOOTSTRAP = sys.argv[1]
@@ -90,13 +90,15 @@ def members(assignor: Any) -> None:
     """Let two members join, then a third, then let all but one leave. All records are consumed."""
     group = f"team-{assignor.name}"
     all_ = [member(group, assignor) for _ in range(2)]
-    eventually("two share", lambda: [len(each.assignment()) for each in all_] == [2, 2], all_)
+    poll_until(
+        lambda: [len(each.assignment()) for each in all_] == [2, 2], "two members with partitions", all_
+    )
     all_.append(member(group, assignor))
-    eventually("three share", lambda: all(each.assignment() for each in all_), all_)
+    poll_until(lambda: all(each.assignment() for each in all_), "three members with partitions", all_)
     for each in all_[1:]:
         each.close()
-    eventually("one is left with all", lambda: len(all_[0].assignment()) == 4, all_[:1])
-    eventually("all is read", lambda: sum(map(all_[0].position, all_[0].assignment())) == 200, all_[:1])
+    poll_until(lambda: len(all_[0].assignment()) == 4, "one member with all partitions", all_[:1])
+    poll_until(lambda: sum(map(all_[0].position, all_[0].assignment())) == 200, "all records", all_[:1])
     all_[0].close()
 
 
@@ -109,7 +111,7 @@ def static_member_rejoins(admin: KafkaAdminClient) -> None:
 
 def generation_of(instance: str) -> int:
     consumer = member("static", RangePartitionAssignor, instance)
-    eventually("it has all", lambda: len(consumer.assignment()) == 4, [consumer])
+    poll_until(lambda: len(consumer.assignment()) == 4, "all partitions", [consumer])
     generation: int = consumer.group_metadata().generation_id
     consumer.close()
     return generation
@@ -127,16 +129,20 @@ def member(group: str, assignor: Any, instance: str | None = None) -> KafkaConsu
     )
 
 
-def eventually(what: str, holds: Callable[[], bool], polled: Sequence[KafkaConsumer]) -> None:
+def poll_until(holds: Callable[[], bool], what: str, polled: Sequence[KafkaConsumer]) -> None:
     """Poll all consumers in parallel until the condition holds, each for longer than a rebalance takes.
 
     kafka-python 3.0 can miss the end of a rebalance between two polls, also with Apache Kafka.
     """
-    deadline = time.monotonic() + 30
-    with ThreadPoolExecutor() as threads:
-        while not holds():
-            assert time.monotonic() < deadline, what
+
+    def check_or_poll() -> bool:
+        if holds():
+            return True
+        with ThreadPoolExecutor() as threads:
             list(threads.map(lambda consumer: consumer.poll(timeout_ms=1_000), polled))
+        return False
+
+    wait_until(check_or_poll, what, interval_s=0)
 
 
 def transactions(admin: KafkaAdminClient) -> None:

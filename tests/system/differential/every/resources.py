@@ -13,8 +13,9 @@ from ottla.protocol.wire.messages.offset_commit_request import (
     OffsetCommitRequestTopic,
 )
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
+from tests.support.waiting import wait_until
 from tests.system.differential.batches import batch
-from tests.system.differential.recorder import Recorder, eventually
+from tests.system.differential.recorder import Recorder
 from tests.system.differential.sections.requests import append
 
 TOPIC = "every"
@@ -79,7 +80,7 @@ class Resources:
             found.append(self.recorder.send(api, version, request))
             return not getattr(found[-1], "error_code", 0)
 
-        eventually(is_answered)
+        wait_until(is_answered)
         return found[-1]
 
 

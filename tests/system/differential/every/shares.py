@@ -51,8 +51,8 @@ from ottla.protocol.wire.messages.write_share_group_state_request import (
     WriteShareGroupStateRequest,
     WriteStateData,
 )
+from tests.support.waiting import wait_until
 from tests.system.differential.every.resources import TOPIC, Examples, Resources
-from tests.system.differential.recorder import eventually
 
 _ACKNOWLEDGED = 2
 
@@ -120,7 +120,7 @@ def _initialized(resources: Resources, name: str) -> str:
         response = resources.recorder.send("initialize_share_group_state", 0, request)
         return not response.results[0].partitions[0].error_code
 
-    eventually(is_initialized)  # the coordinator may still be loading
+    wait_until(is_initialized)  # the coordinator may still be loading
     return group
 
 

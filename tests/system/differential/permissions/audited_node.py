@@ -6,8 +6,9 @@ from functools import partial
 
 from ottla.protocol.wire.messages.create_acls_request import AclCreation, CreateAclsRequest
 from ottla.protocol.wire.messages.describe_quorum_request import DescribeQuorumRequest
+from tests.support.waiting import wait_until
 from tests.system.differential.permissions.clients import ACLS, STRANGER
-from tests.system.differential.recorder import Recorder, eventually
+from tests.system.differential.recorder import Recorder
 
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -59,7 +60,7 @@ def create_acls(recorder: Recorder) -> None:
     assert not any(each.error_code for each in response.results), response
     stranger = recorder.from_address(STRANGER)
     for listener in (stranger, stranger.with_controller()):
-        eventually(partial(_is_refused, listener))
+        wait_until(partial(_is_refused, listener))
         listener.close()
 
 

@@ -21,15 +21,16 @@ from ottla.protocol.wire.messages.list_partition_reassignments_request import (
 )
 from ottla.protocol.wire.messages.unregister_broker_request import UnregisterBrokerRequest
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
+from tests.support.waiting import wait_until
 from tests.system.differential.batches import batch, sequenced
-from tests.system.differential.recorder import Recorder, eventually
+from tests.system.differential.recorder import Recorder
 from tests.system.differential.sections.requests import append
 
 
 def init_producer_id(recorder: Recorder) -> None:
     recorder.mask("producer_id")
     first = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=1_000)
-    eventually(lambda: recorder.send("init_producer_id", 4, first).error_code == 0)
+    wait_until(lambda: recorder.send("init_producer_id", 4, first).error_code, equals=0)
     for version in range(6):
         v = f"v{version}"
 

@@ -26,7 +26,8 @@ from ottla.protocol.wire.messages.streams_group_topology_description_update_requ
     TopologyDescriptionNode,
     TopologyDescriptionSubtopology,
 )
-from tests.system.differential.recorder import Recorder, eventually
+from tests.support.waiting import wait_until
+from tests.system.differential.recorder import Recorder
 from tests.system.e2e.features import enable_streams_groups
 
 _COUNTS = TopicInfo(name="counts", topic_configs=[KeyValue(key="cleanup.policy", value="compact")])
@@ -55,7 +56,7 @@ def _wait_for_coordinators(recorder: Recorder) -> None:
         groups = recorder.send("streams_group_describe", 0, request).groups
         return all(group.error_code == ErrorCode.GROUP_ID_NOT_FOUND for group in groups)
 
-    eventually(are_loaded)
+    wait_until(are_loaded)
 
 
 class _Member:

@@ -8,8 +8,9 @@ import pytest
 
 from tests.cli.kafka.kafka_tools import kafka_tools
 from tests.cli.kafka.transcript import TOOLS
-from tests.system.e2e.our_cluster import START_S, OurCluster, our_cluster, wait_for
-from tests.system.e2e.replicated import Replicated, until
+from tests.support.waiting import wait_until
+from tests.system.e2e.our_cluster import START_S, OurCluster, our_cluster
+from tests.system.e2e.replicated import Replicated
 from tests.system.e2e.traffic import Traffic
 from tests.system.interchange.killed_leaders import check_killed_leaders
 from tests.system.interchange.quorum.mixed_quorum import check_alive
@@ -56,20 +57,24 @@ def test_kafka_tools_create_alter_reassign_elect_and_delete(
     moves.write_text(_moved("orders", [3, 2]))
     tool("kafka-reassign-partitions", "--execute", "--reassignment-json-file", str(moves))
     verify = ("kafka-reassign-partitions", "--verify", "--reassignment-json-file", str(moves))
-    wait_for(lambda: "orders-0 is completed" in tool(*verify), 60, "the partition was not reassigned")
+    wait_until(lambda: "orders-0 is completed" in tool(*verify), "the reassignment")
     assert orders.isr == [2, 3]
 
     cluster.nodes[3].stop()
-    wait_for(lambda: orders.leader == 2, 30, "the other replica does not lead")
+    wait_until(lambda: orders.leader, "the other replica to lead", equals=2, timeout_s=30)
     cluster.start_stopped()
-    wait_for(lambda: orders.isr == [2, 3], 60, "the preferred leader is not in sync")
+    wait_until(lambda: orders.isr, "the preferred leader to join the ISR", equals=[2, 3])
     if orders.leader != 3:
         tool("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
-    wait_for(lambda: orders.leader == 3, 30, "the preferred leader was not elected")
+    wait_until(lambda: orders.leader, "the election of the preferred leader", equals=3, timeout_s=30)
     assert orders.consume(20) == sent
 
     tool("kafka-topics", "--delete", "--topic", "orders")
-    wait_for(lambda: "orders" not in tool("kafka-topics", "--list").split(), 30, "the topic was not deleted")
+    wait_until(
+        lambda: "orders" not in tool("kafka-topics", "--list").split(),
+        "the deletion of the topic",
+        timeout_s=30,
+    )
     check_alive(cluster)
 
 
@@ -80,7 +85,7 @@ def test_a_rolling_restart_loses_no_record(cluster: OurCluster) -> None:
         for node in cluster.nodes.values():
             node.stop()
             node.start(START_S)
-            until(lambda: orders.isr == [1, 2, 3], "a full ISR")
+            wait_until(lambda: orders.isr, "a full ISR", equals=[1, 2, 3])
     traffic.check()
     check_alive(cluster)
 

@@ -142,11 +142,9 @@ class LiveVoter:
             self._execute(effect)
         self._schedule_timer(now)
 
-    async def until(self, condition: Any, timeout_s: float = 30) -> None:
-        deadline = time.monotonic() + timeout_s
-        while not condition():
-            assert time.monotonic() < deadline, (self.core.replica.state, self.asked[-20:])
-            await asyncio.sleep(0.02)
+    def describe(self) -> str:
+        """Return the state and the last requests, for the message of a failure."""
+        return f"{self.core.replica.state}, {self.asked[-20:]}"
 
     def _execute(self, effect: Effect) -> None:  # noqa: C901  one case per effect
         match effect:

@@ -13,6 +13,7 @@ from ottla.server.core.raft.events import Proposed
 from tests.server.core.raft.metadata_batches import metadata_batch
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka, run_tool
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until_async
 from tests.system.interchange.raft.live_voter import DIRECTORY, LiveVoter
 from tests.system.interchange.raft.metadata_files import log_batches
 
@@ -33,9 +34,9 @@ async def _join(directory: Path) -> None:
     try:
         await asyncio.to_thread(theirs.start)
         async with ours:
-            await ours.until(lambda: replica.is_voter)
+            await wait_until_async(lambda: replica.is_voter, details=ours.describe)
             joined_at = replica.voters.last_offset or 0
-            await ours.until(lambda: ours.committed > joined_at + 1)
+            await wait_until_async(lambda: ours.committed > joined_at + 1, details=ours.describe)
             output = await asyncio.to_thread(_describe, theirs)
             assert {line.split()[0]: line.split()[-1] for line in output[1:]} == {
                 "1": "Leader",
@@ -45,9 +46,9 @@ async def _join(directory: Path) -> None:
 
             replica.config = QuorumConfig(fetch_timeout_ms=500)
             await asyncio.to_thread(_remove, theirs)
-            await ours.until(lambda: not replica.is_voter)
+            await wait_until_async(lambda: not replica.is_voter, details=ours.describe)
             removed_at = replica.voters.last_offset or 0
-            await ours.until(lambda: ours.committed > removed_at)
+            await wait_until_async(lambda: ours.committed > removed_at, details=ours.describe)
     finally:
         theirs.kill()
     assert replica.voter_set.ids == [1]
@@ -76,15 +77,15 @@ async def _be_joined(directory: Path) -> None:
     replica = ours.core.replica
     try:
         async with ours:
-            await ours.until(lambda: ours.leads is not None)
+            await wait_until_async(lambda: ours.leads is not None, details=ours.describe)
             starting = asyncio.create_task(asyncio.to_thread(theirs.start))
-            await ours.until(lambda: replica.voter_set.ids == [1, 2])
-            await ours.until(lambda: ours.committed == ours.core.log_end_offset)
+            await wait_until_async(lambda: replica.voter_set.ids, equals=[1, 2], details=ours.describe)
+            await wait_until_async(lambda: ours.committed == ours.core.log_end_offset, details=ours.describe)
             assert "AddRaftVoterRequest" in ours.asked
             level = FeatureLevelRecord(name="metadata.version", feature_level=25)
             batch = metadata_batch([(level, 0)], 1_000)
             ours.step(Proposed(Ticket(1), ours.leads or 0, (batch,)))
-            await ours.until(lambda: ours.committed == ours.core.log_end_offset)
+            await wait_until_async(lambda: ours.committed == ours.core.log_end_offset, details=ours.describe)
             await starting
     finally:
         theirs.kill()

@@ -14,6 +14,7 @@ from ottla.server.core.raft.roles.follower import Follower
 from tests.server.core.raft.metadata_batches import metadata_batch
 from tests.support.oracle.apache_kafka import CLUSTER_ID, LATEST, ApacheKafka
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until_async
 from tests.system.interchange.raft.live_voter import LiveVoter
 from tests.system.interchange.raft.metadata_files import log_batches
 from tests.system.interchange.releases import RELEASES
@@ -58,7 +59,7 @@ async def _both_lead(directory: Path, release: str) -> None:
 
 async def _follow_then_lead(theirs: ApacheKafka, ours: LiveVoter) -> None:
     await asyncio.to_thread(theirs.start)
-    await ours.until(lambda: ours.committed > 10)
+    await wait_until_async(lambda: ours.committed > 10, details=ours.describe)
     assert isinstance(ours.core.replica.state, Follower)
     assert decode_quorum_state(ours.quorum_state).leader_id == 1
 
@@ -66,9 +67,9 @@ async def _follow_then_lead(theirs: ApacheKafka, ours: LiveVoter) -> None:
     await asyncio.to_thread(theirs.stop)
     assert "EndQuorumEpochRequest" in ours.asked
     starting = asyncio.create_task(asyncio.to_thread(theirs.start))
-    await ours.until(lambda: ours.leads is not None)
+    await wait_until_async(lambda: ours.leads is not None, details=ours.describe)
     for ticket in range(3):
         ours.step(Proposed(Ticket(ticket), ours.leads or 0, (metadata_batch([(NoOpRecord(), 0)], 1_000),)))
     end = ours.core.log_end_offset
-    await ours.until(lambda: ours.committed >= end)
+    await wait_until_async(lambda: ours.committed >= end, details=ours.describe)
     await starting

@@ -16,6 +16,7 @@ from ottla.server.core.raft.snapshots import SnapshotReader, snapshot_content, s
 from tests.server.core.raft.metadata_batches import metadata_batch
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka, run_tool
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until_async
 from tests.system.interchange.raft.live_voter import LiveVoter
 from tests.system.interchange.raft.metadata_files import PARTITION, log_batches
 from tests.system.interchange.raft.test_mixed_quorum import controller
@@ -36,7 +37,7 @@ async def _observe(directory: Path) -> None:
     try:
         await asyncio.to_thread(theirs.start)
         async with ours:
-            await ours.until(lambda: ours.snapshots and len(ours.batches) > 3)
+            await wait_until_async(lambda: ours.snapshots and len(ours.batches) > 3, details=ours.describe)
             output = await asyncio.to_thread(_describe, theirs)
     finally:
         theirs.kill()
@@ -66,10 +67,10 @@ async def _lead_with_a_snapshot(directory: Path) -> None:
     try:
         async with ours:
             starting = asyncio.create_task(asyncio.to_thread(theirs.start))
-            await ours.until(lambda: ours.leads is not None)
+            await wait_until_async(lambda: ours.leads is not None, details=ours.describe)
             level = FeatureLevelRecord(name="metadata.version", feature_level=25)
             _propose(ours, [(level, 0)])
-            await ours.until(lambda: ours.committed == ours.core.log_end_offset)
+            await wait_until_async(lambda: ours.committed == ours.core.log_end_offset, details=ours.describe)
             await starting
             theirs.kill()
             # The follower restarts with an empty log, so it needs the snapshot.
@@ -81,10 +82,12 @@ async def _lead_with_a_snapshot(directory: Path) -> None:
             ours.step(SnapshotCreated(snapshot, len(ours.snapshots[snapshot])))
             ours.step(LogCleaned(snapshot))
             starting = asyncio.create_task(asyncio.to_thread(theirs.start))
-            await ours.until(lambda: "FetchSnapshotRequest" in ours.asked)
-            await ours.until(lambda: ours.leads is not None)
+            await wait_until_async(lambda: "FetchSnapshotRequest" in ours.asked, details=ours.describe)
+            await wait_until_async(lambda: ours.leads is not None, details=ours.describe)
             _propose(ours, [(NoOpRecord(), 0)])
-            await ours.until(lambda: ours.committed == ours.core.log_end_offset > snapshot.offset)
+            await wait_until_async(
+                lambda: ours.committed == ours.core.log_end_offset > snapshot.offset, details=ours.describe
+            )
             await starting
     finally:
         theirs.kill()

@@ -27,8 +27,8 @@ from ottla.protocol.wire.messages.list_offsets_request import (
 from ottla.protocol.wire.messages.list_transactions_request import ListTransactionsRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_fetch_request import OffsetFetchRequest, OffsetFetchRequestGroup
+from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
-from tests.system.e2e.our_cluster import wait_for
 
 TOPIC, BROKER, CLIENT_METRICS, GROUP = 2, 4, 16, 32
 """Resource types."""
@@ -98,13 +98,13 @@ class Broker:
 
     def transactional_ids(self, *states: str) -> list[str]:
         """Return the transactional ids in these states, or all. Waits until the broker has loaded them."""
-        wait_for(self._has_loaded_transactions, _LOADING_S, "the transactions are not loaded")
+        wait_until(self._has_loaded_transactions, "the transactions to load", timeout_s=_LOADING_S)
         response = self._list("list_transactions", 1, ListTransactionsRequest(state_filters=list(states)))
         return [each.transactional_id for each in response.transaction_states]
 
     def groups(self) -> Any:
         """Return all groups of a cluster with one broker. Waits until the broker has loaded them."""
-        wait_for(self._has_loaded_groups, _LOADING_S, "the groups are not loaded")
+        wait_until(self._has_loaded_groups, "the groups to load", timeout_s=_LOADING_S)
         return self._list("list_groups", 5, ListGroupsRequest()).groups
 
     def topic_id(self, name: str) -> bytes:
@@ -128,7 +128,7 @@ class Broker:
             assert response.error_code in (ErrorCode.NONE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS), response
             return None if response.error_code else response
 
-        return wait_for(listed, _LOADING_S, f"{api}: the coordinator is still loading")
+        return wait_until(listed, f"the coordinator to answer {api}", timeout_s=_LOADING_S)
 
     def _has_loaded_groups(self) -> bool:
         return all(group.error_code == 0 for group in self.committed(_EVERY_SHARD))

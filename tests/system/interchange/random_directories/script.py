@@ -8,7 +8,7 @@ from uuid import UUID
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 
-from tests.system.e2e.our_cluster import wait_for
+from tests.support.waiting import wait_until
 from tests.system.interchange.random_directories.broker import (
     BROKER,
     CLIENT_METRICS,
@@ -99,7 +99,9 @@ class Script:
             action()
         if self._transactions:
             # Otherwise each recovery would write its own markers, with different timestamps.
-            wait_for(self._broker.has_ended_transactions, _TIMEOUT_S, "transactions do not end")
+            wait_until(
+                self._broker.has_ended_transactions, "the end of all transactions", timeout_s=_TIMEOUT_S
+            )
         for _ in range(10):
             self._write()
 
@@ -165,8 +167,11 @@ class Script:
             self._broker.offsets({(name, partition): at})[name, partition] for at in (EARLIEST, LATEST)
         )
         before = start + int((end - start) * self._random.random())
-        wait_for(
-            lambda: self._broker.delete_records(name, partition, before) == 0, _TIMEOUT_S, "records stay"
+        wait_until(
+            lambda: self._broker.delete_records(name, partition, before),
+            "the deletion of records",
+            equals=0,
+            timeout_s=_TIMEOUT_S,
         )
 
     def _write(self) -> None:
@@ -267,7 +272,7 @@ class Script:
         }
         consumer = Consumer({**self._client, **member})
         consumer.subscribe([topic])
-        wait_for(lambda: consumer.poll(0.1) or consumer.assignment(), _TIMEOUT_S, "nothing is assigned")
+        wait_until(lambda: consumer.poll(0.1) or consumer.assignment(), "an assignment", timeout_s=_TIMEOUT_S)
         consumer.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
         consumer.close()
 

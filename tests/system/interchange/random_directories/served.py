@@ -1,6 +1,6 @@
 """All that a broker serves from its directory as one dictionary, and the differences between two of them."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Message, TopicPartition
@@ -16,7 +16,7 @@ from ottla.protocol.wire.messages.list_config_resources_request import ListConfi
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest
 from ottla.protocol.wire.messages.share_group_describe_request import ShareGroupDescribeRequest
 from ottla.protocol.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
-from tests.system.e2e.our_cluster import wait_for
+from tests.support.waiting import wait_until
 from tests.system.interchange.random_directories.broker import (
     BROKER,
     EARLIEST,
@@ -72,7 +72,8 @@ def served(port: int) -> Served:
         f"topic {topic.name}": (topic.topic_id.hex(), len(topic.partitions)) for topic in metadata.topics
     }
     found |= _configs(broker)
-    _wait_until(
+    # A broker that has started may still load its logs.
+    wait_until(
         lambda: all(error == 0 for error, *_ in broker.offsets(dict.fromkeys(partitions, LATEST)).values())
     )
     found |= _groups(broker) | _transactions(broker)
@@ -125,11 +126,6 @@ def _is_same(kafka: object, ottla: object) -> bool:
 
 def _name(partition: tuple[str, int]) -> str:
     return f"{partition[0]}-{partition[1]}"
-
-
-def _wait_until(is_served: Callable[[], bool]) -> None:
-    """Wait, because a broker that has started may still load its logs."""
-    wait_for(is_served, 30, "not everything is served")
 
 
 def _configs(broker: Broker) -> Served:

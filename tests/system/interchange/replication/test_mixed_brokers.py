@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.killed_leaders import check_killed_leaders
 from tests.system.interchange.releases import each_release
 
@@ -36,10 +37,10 @@ def test_brokers_of_both_implementations_lead_and_follow_with_equal_logs(
             cluster.nodes[leader].kill()
             sent += orders.produce(range(100 * (round_ + 1), 100 * (round_ + 2)))
             cluster.nodes[leader].start(120)
-            until(lambda: orders.isr == [1, 2], "a full ISR")
+            wait_until(lambda: orders.isr, "a full ISR", equals=[1, 2])
         assert orders.consume(300) == sent
         ours, theirs = cluster.nodes[OURS], cluster.nodes[APACHE]
-        until(lambda: orders.log_of(ours) == orders.log_of(theirs), "equal segments")
+        wait_until(lambda: orders.log_of(ours) == orders.log_of(theirs), "equal segments")
 
 
 @pytest.mark.proof

@@ -1,13 +1,12 @@
 """Transactions in every state, with the expected outcome of each."""
 
-import time
 from collections.abc import Iterable
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from ottla.protocol.wire.messages.describe_transactions_request import DescribeTransactionsRequest
-from tests.system.e2e.our_cluster import wait_for
+from tests.support.waiting import wait_until
 from tests.system.interchange.random_directories.broker import TOPIC, Broker
 from tests.system.interchange.transactions.producers import CLIENTS
 from tests.system.interchange.transactions.two_brokers import FIRST, SECOND, TwoBrokers
@@ -126,10 +125,9 @@ class EveryState:
         broker.close()
 
     def _wait_for_states(self, expected: dict[str, str]) -> None:
-        deadline = time.monotonic() + TIMEOUT_S
-        while (states := self._states(expected)) != expected:
-            assert time.monotonic() < deadline, f"{set(states.items()) - set(expected.items())} in {expected}"
-            time.sleep(0.1)
+        wait_until(
+            lambda: self._states(expected), "the states of the transactions", equals=expected, interval_s=0.1
+        )
 
     def _states(self, transactional_ids: Iterable[str]) -> dict[str, str]:
         """Return the states that the coordinator describes."""
@@ -141,11 +139,11 @@ class EveryState:
 
     def _check_offsets(self) -> None:
         """Wait for the offsets, because markers are written after a producer has committed."""
-        wait_for(lambda: self._offsets() == self._committed, TIMEOUT_S, "other offsets are committed")
+        wait_until(lambda: self._offsets() == self._committed, "the committed offsets", timeout_s=TIMEOUT_S)
 
     def _check_records(self, topic: str, expected: list[str]) -> None:
         """Wait for the records. No other may be read."""
-        wait_for(lambda: len(self._read(topic)) >= len(expected), TIMEOUT_S, "records are missing")
+        wait_until(lambda: len(self._read(topic)) >= len(expected), "all records", timeout_s=TIMEOUT_S)
         assert self._read(topic) == sorted(expected), f"{self._read(topic)} instead of {sorted(expected)}"
 
     def _offsets(self) -> dict[str, int]:

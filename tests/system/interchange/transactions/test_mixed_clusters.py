@@ -8,8 +8,9 @@ import pytest
 from confluent_kafka import OFFSET_INVALID, Consumer, ElectionType, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.random_directories.broker import Broker
 from tests.system.interchange.transactions.producers import CLIENTS
 from tests.system.interchange.transactions.writer import PARTITIONS, Writer
@@ -35,7 +36,7 @@ def test_transactions_are_atomic_while_brokers_of_both_systems_are_killed(
             for round_ in range(ROUNDS):
                 kill_and_restore(cluster, (coordinator, other)[round_ % 2])
             assert all(writer.is_running for writer in writers)
-        until(lambda: not open_transactions(cluster), "the end of all transactions")
+        wait_until(lambda: not open_transactions(cluster), "the end of all transactions")
         read = read_committed(cluster.bootstrap)
         for writer in writers:
             writer.close()
@@ -58,14 +59,14 @@ def kill_and_restore(cluster: OurCluster, broker: int) -> None:
     """Kill a broker and wait for the other one to take over. Then restart it and restore its leadership."""
     cluster.nodes[broker].kill()
     orders = Replicated(cluster.bootstrap, "orders")
-    until(lambda: orders.leader not in (-1, broker), "another leader")
+    wait_until(lambda: orders.leader not in (-1, broker), "another leader")
     cluster.start_stopped()
     names = ("orders", "__transaction_state", "__consumer_offsets")
     partitions = [Replicated(cluster.bootstrap, name, index) for name in names for index in range(3)]
-    until(lambda: all(each.isr == [OURS, APACHE] for each in partitions), "a full ISR")
+    wait_until(lambda: all(each.isr == [OURS, APACHE] for each in partitions), "a full ISR")
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
     admin.elect_leaders(ElectionType.PREFERRED).result(TIMEOUT_S)
-    until(lambda: all(each.leader == each.replicas[0] for each in partitions), "the preferred leaders")
+    wait_until(lambda: all(each.leader == each.replicas[0] for each in partitions), "the preferred leaders")
 
 
 def open_transactions(cluster: OurCluster) -> list[str]:

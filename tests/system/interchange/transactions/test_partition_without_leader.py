@@ -11,8 +11,9 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.protocol.ids import TopicPartition
+from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated, until
+from tests.system.e2e.replicated import Replicated
 
 pytestmark = pytest.mark.proof
 TRANSACTIONS, GROUPS, CONTROLLER = 1, 2, 101
@@ -52,6 +53,6 @@ async def abort_without_group_coordinator(cluster: OurCluster) -> None:
         await producer.send_offsets(ConsumerGroupMetadata("billing"), {ORDERS: 1})
         cluster.nodes[GROUPS].kill()
         offsets = Replicated(bootstrap, "__consumer_offsets")
-        await asyncio.to_thread(until, lambda: offsets.leader == -1, "a partition without a leader")
+        await asyncio.to_thread(wait_until, lambda: offsets.leader == -1, "a partition without a leader")
         await producer.abort_transaction()
     await asyncio.to_thread(cluster.start_stopped)
