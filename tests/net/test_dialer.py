@@ -11,8 +11,8 @@ import pytest
 import uvloop
 
 from ottla.net.channel import Channel, Disconnected
+from ottla.net.connection_security import PLAINTEXT
 from ottla.net.dialer import Dialer
-from ottla.net.security import PLAINTEXT
 from ottla.protocol.wire.messages.api_versions_response import ApiVersionsResponse
 
 UNKNOWN_HOST = "no such host"

@@ -5,7 +5,7 @@ import gc
 
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
 

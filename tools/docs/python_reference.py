@@ -17,7 +17,7 @@ from ottla.client.core.call import Call
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.producer.settings import ProducerSettings
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 
 _HEAD: Final = """\
 # Reference of the Python client

@@ -59,7 +59,7 @@ from ottla.client.core.call import Call
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.client.leaders import PartitionResults
 from ottla.client.telemetry import Telemetry
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 from ottla.protocol.acls import Acl, AclFilter, PatternType, PermissionType
 from ottla.protocol.authorization import Operation, Principal, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType

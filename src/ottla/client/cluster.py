@@ -27,7 +27,7 @@ from ottla.client.ports import current_ports
 from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.client_security import security_of
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.metadata_response import MetadataResponse

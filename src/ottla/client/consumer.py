@@ -12,13 +12,13 @@ from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.connecting import connect
 from ottla.client.consuming.dead_letters import DeadLetters
-from ottla.client.consuming.fetching import Fetching
+from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.membership import Membership, RebalanceListener
-from ottla.client.consuming.processing import Handler, Processing
+from ottla.client.consuming.record_processor import Handler, RecordProcessor
 from ottla.client.consuming.record_stream import Positions, RawStream, RecordStream
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.consuming.subscription import Subscription
-from ottla.client.consuming.transactional_processing import TransactionalProcessing
+from ottla.client.consuming.transactional_processor import TransactionalProcessor
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -27,8 +27,8 @@ from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
-from ottla.client.topic import Deserialize, Key, Topic, Value
-from ottla.net.settings import ClientSettings
+from ottla.client.topic import Key, RecordDeserializer, Topic, Value
+from ottla.net.client_settings import ClientSettings
 from ottla.protocol.ids import TopicPartition
 
 Topics = str | Topic[Key, Value] | Sequence[str | Topic[Key, Value]] | re.Pattern[str]
@@ -50,14 +50,14 @@ class Consumer(Generic[Key, Value]):
         typed = _by_name(topics)
         self._fetcher = Fetcher(settings, self.cluster.view)
         self._background = Background(self._on_error)
-        self._fetching = Fetching(self.cluster, settings, self._fetcher, self._background)
+        self._fetch_sender = FetchSender(self.cluster, settings, self._fetcher, self._background)
         deserialize = _deserializer(typed) if any(typed.values()) else None
         self._stream = RecordStream[Key, Value](
-            self._fetcher, deserialize, self._fetching.wake, self.cluster.metrics
+            self._fetcher, deserialize, self._fetch_sender.wake, self.cluster.metrics
         )
-        self._fetching.stream = self._stream
+        self._fetch_sender.stream = self._stream
         names = topics if isinstance(topics, re.Pattern) else typed
-        self._subscription = Subscription(names, self.cluster, settings, self._fetcher, self._fetching)
+        self._subscription = Subscription(names, self.cluster, settings, self._fetcher, self._fetch_sender)
         self._membership: Membership | None = None
         self._telemetry = Telemetry(self.cluster, "consumer", self._member_id)
         self._starting, self._is_started = asyncio.Lock(), False
@@ -79,11 +79,11 @@ class Consumer(Generic[Key, Value]):
         self._is_started, self._stream.failure = True, None
         if self._settings.group_id is not None and self._subscription:
             self._membership = self._subscription.membership = Membership(
-                self.cluster, self._settings, self._fetching, self._stream, self.rebalance_listener
+                self.cluster, self._settings, self._fetch_sender, self._stream, self.rebalance_listener
             )
             self._background.start(self._membership.run())
         self._background.start(self._subscription.run())
-        self._background.start(self._fetching.run())
+        self._background.start(self._fetch_sender.run())
         self._telemetry.start()
 
     async def close(self, *, leave: bool = True) -> None:
@@ -146,7 +146,7 @@ class Consumer(Generic[Key, Value]):
                 names = {each.name for each in fields(ClientSettings)}
                 shared = {name: value for name, value in vars(self._settings).items() if name in names}
                 letters = DeadLetters(dead_letter_topic, await stack.enter_async_context(Producer(**shared)))
-            await Processing(
+            await RecordProcessor(
                 stream,
                 deserialize,
                 handler,
@@ -178,7 +178,7 @@ class Consumer(Generic[Key, Value]):
         membership = self._member()
         membership.commits_automatically = False  # offsets are committed by the transactions alone
         with self._undecoded_until_stopped() as (stream, deserialize):
-            await TransactionalProcessing(
+            await TransactionalProcessor(
                 stream,
                 deserialize,
                 lambda: membership.identity,
@@ -191,7 +191,7 @@ class Consumer(Generic[Key, Value]):
             ).run()
 
     @contextmanager
-    def _undecoded_until_stopped(self) -> Iterator[tuple[RawStream, Deserialize[Key, Value]]]:
+    def _undecoded_until_stopped(self) -> Iterator[tuple[RawStream, RecordDeserializer[Key, Value]]]:
         """Let signals call `stop`, and read records as bytes. Yields them, and the function to decode one."""
         stream = cast(RawStream, self._stream)
         deserialize = self._stream.deserialize
@@ -219,18 +219,18 @@ class Consumer(Generic[Key, Value]):
             raise ValueError("This consumer has topics, so its partitions are assigned automatically.")
         wanted = set(partitions)
         gone = set(self._fetcher.partitions) - wanted
-        self._fetching.remove(gone)
+        self._fetch_sender.remove(gone)
         for partition in gone:
             self._stream.set_position(partition, None)
-        self._fetching.add(wanted - set(self._fetcher.partitions), {})
-        self._fetching.metadata_is_stale.set()
+        self._fetch_sender.add(wanted - set(self._fetcher.partitions), {})
+        self._fetch_sender.metadata_is_stale.set()
 
     def seek(self, partition: TopicPartition, offset: int) -> None:
         """Continue with the record at `offset`. Raises ValueError if `partition` is not assigned."""
         self._check_assigned(partition)
         self._fetcher.seek(partition, offset)
         self._stream.set_position(partition, CommittedOffset(offset))
-        self._fetching.wake()
+        self._fetch_sender.wake()
 
     def seek_to_time(self, partition: TopicPartition, timestamp_ms: int) -> None:
         """Continue with the first record that has this timestamp or a later one.
@@ -240,7 +240,7 @@ class Consumer(Generic[Key, Value]):
         self._check_assigned(partition)
         self._fetcher.seek_to_time(partition, timestamp_ms)
         self._stream.set_position(partition, None)
-        self._fetching.wake()
+        self._fetch_sender.wake()
 
     def _check_assigned(self, partition: TopicPartition) -> None:
         if partition not in self._fetcher.partitions:
@@ -274,7 +274,7 @@ class Consumer(Generic[Key, Value]):
         for partition in partitions:
             self._check_assigned(partition)
             self._fetcher.pause(partition, is_paused=False)
-        self._fetching.wake()
+        self._fetch_sender.wake()
 
     def paused(self) -> set[TopicPartition]:
         """Return the partitions that are paused."""
@@ -310,7 +310,7 @@ class Consumer(Generic[Key, Value]):
     # --- offsets of the group --------------------------------------------------------------------
 
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
-        """Commit these offsets, or those after all records that the application got.
+        """Commit `offsets`. Default: the current position of each assigned partition.
 
         Raises ApiError, CallTimedOut.
         """
@@ -343,7 +343,7 @@ class Consumer(Generic[Key, Value]):
         self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
         await self._background.stop()
         try:
-            await self._fetching.close()
+            await self._fetch_sender.close()
             if self._membership is not None:
                 await self._membership.leave(positions)
             await self._telemetry.close()

@@ -13,7 +13,7 @@ from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.cluster_view import ClusterView, NodeAddress
 from ottla.client.protocol_check import LISTENERS, find_problem
 from ottla.net.client_security import user_of
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 from ottla.ottla_command import with_runnable_commands
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode

@@ -28,7 +28,7 @@ class PartitionResponse(Protocol):
 
 Wanted = TypeVar("Wanted")
 Found = TypeVar("Found", bound=PartitionResponse)
-CreateCall = Callable[[int, Mapping[TopicPartition, Wanted]], Call[dict[TopicPartition, Found]]]
+CallFactory = Callable[[int, Mapping[TopicPartition, Wanted]], Call[dict[TopicPartition, Found]]]
 """Returns the call to a leader, from its node id and its partitions."""
 
 
@@ -48,7 +48,7 @@ class PartitionResults(NamedTuple, Generic[Found]):
 async def call_leaders(
     cluster: Cluster,
     wanted: Mapping[TopicPartition, Wanted],
-    create_call: "CreateCall[Wanted, Found]",
+    create_call: "CallFactory[Wanted, Found]",
     name: str,
     within_ms: int,
 ) -> PartitionResults[Found]:
@@ -67,7 +67,7 @@ async def call_leaders(
 async def _call_with_retries(
     cluster: Cluster,
     pending: dict[TopicPartition, Wanted],
-    create_call: "CreateCall[Wanted, Found]",
+    create_call: "CallFactory[Wanted, Found]",
     outcome: PartitionResults[Found],
     attempt: Attempt,
 ) -> None:

@@ -16,9 +16,9 @@ from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
 from ottla.client.producing.buffer import RecordBuffer
-from ottla.client.producing.deliveries import Deliveries, OnDelivery, RecordMetadata, settle
+from ottla.client.producing.deliveries import Deliveries, DeliveryCallback, RecordMetadata, settle
 from ottla.client.producing.partitioners import Partitioners
-from ottla.client.producing.sending import Sending
+from ottla.client.producing.sender import Sender
 from ottla.client.producing.transactions import TransactionCalls
 from ottla.client.serde import RawBytes
 from ottla.client.telemetry import Telemetry
@@ -50,8 +50,8 @@ class Producer:
         self._transactions = None if transactions is None else TransactionCalls(cluster, core, transactions)
         self._deliveries = Deliveries(remembers_failures=transactions is None)
         partitioners = self._partitioners = Partitioners(settings, cluster, core)
-        self._sending = Sending(settings, cluster, core, partitioners, self._deliveries, self._transactions)
-        self._buffer = RecordBuffer(settings, core, partitioners, self._sending, self._deliveries)
+        self._sender = Sender(settings, cluster, core, partitioners, self._deliveries, self._transactions)
+        self._buffer = RecordBuffer(settings, core, partitioners, self._sender, self._deliveries)
         self._telemetry = Telemetry(cluster, "producer")
         self._starting = asyncio.Lock()
 
@@ -62,12 +62,12 @@ class Producer:
         With `wait=False`, return immediately and connect in the background, for as long as it takes.
         """
         async with self._starting:
-            if self._sending.is_started:
-                self._sending.check_open()
+            if self._sender.is_started:
+                self._sender.check_open()
                 return
             if wait:
                 await connect(self.cluster)
-            self._sending.start()
+            self._sender.start()
             self._telemetry.start()
             if self._transactions is not None:
                 try:
@@ -85,7 +85,7 @@ class Producer:
             await self._abort_if_open()
             await self.flush()
         finally:
-            await self._sending.close()
+            await self._sender.close()
             await self._telemetry.close()
             await self.cluster.close()
 
@@ -143,7 +143,7 @@ class Producer:
             await self._buffer.prepare(name, record_size(key, value, headers))
         batch.tickets.append((batch.count - 1, partial(settle, written)))
         batch.awaited = True
-        self._sending.wake()
+        self._sender.wake()
         return await written
 
     @overload
@@ -156,7 +156,7 @@ class Producer:
         headers: Sequence[Header] = (),
         partition: int | None = None,
         timestamp_ms: int | None = None,
-        on_delivery: OnDelivery | None = None,
+        on_delivery: DeliveryCallback | None = None,
     ) -> None: ...
 
     @overload
@@ -169,7 +169,7 @@ class Producer:
         headers: Sequence[Header] = (),
         partition: int | None = None,
         timestamp_ms: int | None = None,
-        on_delivery: OnDelivery | None = None,
+        on_delivery: DeliveryCallback | None = None,
     ) -> None: ...
 
     async def enqueue(
@@ -181,7 +181,7 @@ class Producer:
         headers: Sequence[Header] = (),
         partition: int | None = None,
         timestamp_ms: int | None = None,
-        on_delivery: OnDelivery | None = None,
+        on_delivery: DeliveryCallback | None = None,
     ) -> None:
         """Add a record to the buffer, and wait if the buffer is full. Raises ApiError.
 
@@ -218,7 +218,7 @@ class Producer:
 
     async def flush(self) -> None:
         """Wait until all records are written. Raises EarlierRecordFailed if one was not."""
-        await self._sending.flush()
+        await self._sender.flush()
         self._deliveries.raise_failure()
 
     async def partitions_for(self, topic: str) -> list[int]:

@@ -90,7 +90,7 @@ class Topic(Generic[Key, Value]):
         )
 
 
-Deserialize = Callable[[RawRecord], ConsumerRecord[Key, Value]]
+RecordDeserializer = Callable[[RawRecord], ConsumerRecord[Key, Value]]
 """Decodes key and value of a record. Raises UndecodableRecord, SchemaMissing."""
 
 
@@ -106,7 +106,9 @@ class SchemaMissing(Exception):
         return await self._topic.look_up_and_deserialize(self._record)
 
 
-async def decode(record: RawRecord, deserialize: Deserialize[Key, Value]) -> ConsumerRecord[Key, Value]:
+async def decode(
+    record: RawRecord, deserialize: RecordDeserializer[Key, Value]
+) -> ConsumerRecord[Key, Value]:
     """Decode a record, and load its schema first if necessary. Raises UndecodableRecord."""
     try:
         return deserialize(record)

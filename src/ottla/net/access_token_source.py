@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from ottla.net.web import fetch
+from ottla.net.http_fetch import fetch
 from ottla.protocol.config_exception import ConfigException
 
 _REFRESH_FACTOR: Final = 0.8

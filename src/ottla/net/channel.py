@@ -1,4 +1,4 @@
-"""A connection to one node."""
+"""A connection to one node over asyncio: connects, logs in, and sends requests."""
 
 import asyncio
 import contextlib
@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from ottla.net.connection import OPENED, REOPEN, LinkConnection
+from ottla.net.connection_security import PLAINTEXT, AuthenticationFailed, Security
 from ottla.net.sasl.client_login import ClientLogin
-from ottla.net.security import PLAINTEXT, AuthenticationFailed, Security
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
@@ -113,7 +113,7 @@ class Channel(asyncio.BufferedProtocol):
             )
 
     async def _authenticate(self, mechanism: ClientLogin) -> None:
-        from ottla.net.sasl_login import authenticate
+        from ottla.net.sasl_handshake import authenticate
 
         lifetime_ms = await authenticate(self, mechanism)
         if lifetime_ms:

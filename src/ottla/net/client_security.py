@@ -1,14 +1,14 @@
-"""Encryption and authentication of clients, from their settings."""
+"""Builds the `Security` of a client, which is its TLS context and SASL mechanism, from its settings."""
 
 import ssl
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from ottla.net.client_settings import ClientSettings
+from ottla.net.connection_security import Security
 from ottla.net.sasl.client_login import ClientLogin
 from ottla.net.sasl.oauth_bearer import OauthBearer
 from ottla.net.sasl.with_password import login_with_password
-from ottla.net.security import Security
-from ottla.net.settings import ClientSettings
 from ottla.protocol.ports import Entropy
 
 if TYPE_CHECKING:

@@ -45,11 +45,11 @@ class _Sent(NamedTuple):
     raw: bool
 
 
-class _Opening:
+class _OpeningToken:
     """The token of the first ApiVersions request."""
 
 
-_OPENING = _Opening()
+_OPENING = _OpeningToken()
 
 
 class LinkConnection:

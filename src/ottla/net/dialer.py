@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable, Mapping
 
 from ottla.net.channel import Channel, Disconnected, Unreachable
-from ottla.net.security import PLAINTEXT, AuthenticationFailed, Security
+from ottla.net.connection_security import PLAINTEXT, AuthenticationFailed, Security
 
 _log = logging.getLogger("org.apache.kafka.clients.NetworkClient")
 

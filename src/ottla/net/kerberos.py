@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from ottla.net.security import AuthenticationFailed
+from ottla.net.connection_security import AuthenticationFailed
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.security_protocol import GSSAPI_NO_PROTECTION
 

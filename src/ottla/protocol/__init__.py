@@ -1,1 +1,1 @@
-"""Kafka's vocabulary: ids, error codes, messages (`wire/`) and record batches (`records/`)."""
+"""What clients and nodes share: ids, error codes, messages (`wire/`) and record batches (`records/`)."""

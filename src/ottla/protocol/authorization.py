@@ -79,7 +79,7 @@ class Session(NamedTuple):
     """Whether the client logged in with a delegation token. It may not create further tokens."""
 
 
-Authorize = Callable[[Operation, Resource], bool]
+PermissionCheck = Callable[[Operation, Resource], bool]
 """Returns whether a client may perform an operation on a resource."""
 
 

@@ -13,10 +13,10 @@ from typing import Any
 from ottla.client.serde import Serde, nullable
 from ottla.streams.change_serde import ChangeSerde
 from ottla.streams.processors import aggregating, sliding, stateless, windowing
-from ottla.streams.processors.aggregating import Aggregation, Combine
-from ottla.streams.processors.emitting import Emit, Emitter, FinalEmitter, StartEmitter
+from ottla.streams.processors.aggregating import Aggregation, Aggregator
+from ottla.streams.processors.emitting import Emit, Emitter, EmitterFactory, FinalEmitter
 from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
-from ottla.streams.state.key_value import Log
+from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.sessions import SessionStore
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
@@ -24,7 +24,7 @@ from ottla.streams.state.windows import WindowStore
 from ottla.streams.steps import Step
 from ottla.streams.table_steps import latest_values_store
 from ottla.streams.table_values import StoredValues
-from ottla.streams.topology import Processor, Source, Start, Store, TopologyError
+from ottla.streams.topology import Processor, ProcessorFactory, Source, Store, TopologyError
 from ottla.streams.types import Format, require_serde
 from ottla.streams.windows import SessionWindows, SlidingWindows, TimeWindows, Windows, milliseconds
 
@@ -51,12 +51,12 @@ def aggregate(
 
 
 def aggregate_cogrouped(
-    parts: Sequence[tuple[Step, Combine]],
+    parts: Sequence[tuple[Step, Aggregator]],
     windows: Windows | None,
     name: str,
     initial: Callable[[], Any],
     value: Format,
-    merge: Combine | None = None,
+    merge: Aggregator | None = None,
     ttl: timedelta | None = None,
 ) -> AggregatedTable:
     """Combine the records of several streams. Each part is a stream and the function that adds a value."""
@@ -82,7 +82,7 @@ def _results(
     emit: Emit,
     ttl: timedelta | None,
     values: StoredValues,
-) -> tuple[Store, Format, Callable[[Aggregation], Start]]:
+) -> tuple[Store, Format, Callable[[Aggregation], ProcessorFactory]]:
     """Return the store for the results, the format of their keys, and the function that creates the step."""
     name = values.store
     if windows is None:
@@ -94,8 +94,8 @@ def _results(
     if emit.on_close:
         store = replace(store, closing_delay_ms=windows.closing_delay_ms)
 
-    def create_step(aggregation: Aggregation) -> Start:
-        start_emitter: StartEmitter
+    def create_step(aggregation: Aggregation) -> ProcessorFactory:
+        start_emitter: EmitterFactory
         if emit.on_close:
             start_emitter = partial(
                 FinalEmitter, name=name, windows=windows, key=window, idle_ms=emit.idle_ms
@@ -119,7 +119,7 @@ def _window_store(
 ) -> tuple[Store, Serde[Any]]:
     """Return the store for the results of windows, and the format of their keys."""
     kind, delay_ms = type(windows).__name__, windows.closing_delay_ms
-    create: Callable[[Storage, Log], Any]
+    create: Callable[[Storage, ChangelogWriter], Any]
     if isinstance(windows, SessionWindows):
         create = partial(
             ClosingSessionStore if emit.on_close else SessionStore, key, value, retention_ms=delay_ms
@@ -137,7 +137,7 @@ def _window_store(
 
 
 def aggregate_table(
-    step: Step, name: str, kind: str, aggregation: Aggregation, remove: Combine, value: Format
+    step: Step, name: str, kind: str, aggregation: Aggregation, remove: Aggregator, value: Format
 ) -> AggregatedTable:
     """Combine the values of a table that was grouped by another key. `remove` subtracts an old value."""
     topology, topic, values = step.topology, f"{name}-repartition", StoredValues(name)

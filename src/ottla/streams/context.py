@@ -7,7 +7,7 @@ from typing import Any, Generic, Literal, Protocol, TypeVar
 from ottla.protocol.records.records import Header
 from ottla.streams.processor_stores import Opened, ProcessorStore
 from ottla.streams.timers import TimerCallback
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.types import check_time
 from ottla.streams.windows import milliseconds
 
@@ -21,7 +21,7 @@ class _TaskAccess(Protocol):
     """The part of `ProcessorContext` that these contexts use."""
 
     @property
-    def forward(self) -> Process: ...
+    def forward(self) -> RecordHandler: ...
 
     def store(self, name: str) -> Any: ...
 
@@ -104,10 +104,10 @@ class ValuesContext(BaseContext, Generic[OutValue]):
         self._task.forward(self.key, value, self.timestamp)
 
 
-def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]]) -> Start:
+def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]]) -> ProcessorFactory:
     """Return a step that passes records to the processors that `create` returns."""
 
-    def start(task: ProcessorContext) -> Process:
+    def start(task: ProcessorContext) -> RecordHandler:
         context = Context[Any, Any](task)
         process_record = create(context).process
 
@@ -120,10 +120,12 @@ def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]
     return start
 
 
-def process_values_with(create: Callable[[ValuesContext[Any]], RecordProcessor[Any, Any]]) -> Start:
+def process_values_with(
+    create: Callable[[ValuesContext[Any]], RecordProcessor[Any, Any]],
+) -> ProcessorFactory:
     """Like `process_with`, for processors that pass on values only."""
 
-    def start(task: ProcessorContext) -> Process:
+    def start(task: ProcessorContext) -> RecordHandler:
         context = ValuesContext[Any](task)
         process_record = create(context).process
 

@@ -7,7 +7,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.skipping import Skipper
 from ottla.streams.task import Task
-from ottla.streams.task_manager import CreateState
+from ottla.streams.task_manager import StateFactory
 from ottla.streams.topology import Subtopology, Topology, TopologyError
 
 
@@ -15,7 +15,7 @@ class GlobalTables:
     """The global tables of a process. It reads all partitions of their topics."""
 
     def __init__(
-        self, topology: Topology, skipper: Skipper | None, create_state: CreateState, worker: int
+        self, topology: Topology, skipper: Skipper | None, create_state: StateFactory, worker: int
     ) -> None:
         """`worker` distinguishes processes with the same state directory. Each has its own copy."""
         self._topology, self._skipper = topology, skipper
@@ -60,7 +60,15 @@ class GlobalTables:
         state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
         if state.changelog_ids != topic_id:
             state.clear(topic_id)
-        task = Task(self._topology, subtopology, 0, 0, {}, state, self._skipper)
+        task = Task(
+            self._topology,
+            subtopology,
+            partition=0,
+            now_ms=0,
+            global_stores={},
+            state=state,
+            skipper=self._skipper,
+        )
         task.offsets.update(state.offsets)
         self.tasks.append(task)
         return task

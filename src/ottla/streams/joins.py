@@ -9,7 +9,7 @@ from typing import Any
 from ottla.client.serde import Serde, nullable
 from ottla.streams.processors import joining, stateless, stream_joining
 from ottla.streams.processors.foreign_keys import ForeignKeyJoin
-from ottla.streams.processors.joining import Join
+from ottla.streams.processors.joining import ValueJoiner
 from ottla.streams.processors.tables import without_late_changes
 from ottla.streams.state.buffer import RecordBuffer
 from ottla.streams.state.subscriptions import ResponseSerde, SubscriptionSerde, SubscriptionStore
@@ -27,7 +27,7 @@ def join_stream_with_table(
     stream: Step,
     table: Step,
     values: Values,
-    function: Join,
+    function: ValueJoiner,
     name: str | None,
     grace: timedelta,
     *,
@@ -61,7 +61,7 @@ def join_stream_with_table(
 def join_streams(
     left: Step,
     right: Step,
-    function: Join,
+    function: ValueJoiner,
     name: str,
     within: JoinWindows,
     grace: timedelta,
@@ -129,7 +129,7 @@ def join_by_foreign_key(
     left_values: Values,
     right_values: Values,
     select: Callable[[Any], Any],
-    function: Join,
+    function: ValueJoiner,
     value: Format,
     name: str,
     *,

@@ -40,7 +40,7 @@ from ottla.streams.stored_formats import check_formats
 from ottla.streams.subjects import register_schemas
 from ottla.streams.task import Task
 from ottla.streams.task_executor import TaskExecutor
-from ottla.streams.task_manager import CreateState, TaskManager, open_state
+from ottla.streams.task_manager import StateFactory, TaskManager, open_state
 from ottla.streams.topic_limits import REFUSED_RECORD
 from ottla.streams.topology import Topology, TopologyError
 
@@ -80,7 +80,7 @@ class Runner:
         settings: StreamsSettings,
         directory: StateDirectory,
         worker: int = 1,
-        create_state: CreateState | None = None,
+        create_state: StateFactory | None = None,
         run_heartbeats: Callable[[Work], Work] = run_in_background_thread,
     ) -> None:
         """`worker` is a number that distinguishes processes with the same state directory and id.

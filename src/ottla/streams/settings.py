@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, fields
 from typing import Any, Literal, get_args
 
-from ottla.net.settings import ClientSettings, check_choice, read_address
+from ottla.net.client_settings import ClientSettings, check_choice, read_address
 from ottla.streams.failures import ErrorHandler
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.topology import VALID_NAME

@@ -10,7 +10,7 @@ from ottla.protocol.records.records import Header
 from ottla.streams.failures import WrongResult
 from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
-from ottla.streams.topology import ChoosingSink, Partitioner, Process, Sink, Topology
+from ottla.streams.topology import ChoosingSink, Partitioner, RecordHandler, Sink, Topology
 from ottla.streams.types import check_is_topic
 
 _HASHED_KEYS_MAX: Final = 10_000
@@ -27,7 +27,7 @@ def start_sink(
     topology: Topology,
     current: _CurrentRecord,
     add: Callable[[EncodedRecord], None],
-) -> Process:
+) -> RecordHandler:
     """Return the function that encodes a record, with the `current` headers, and passes it to `add`."""
     if isinstance(sink, ChoosingSink):
         return _write_to_chosen(sink, partial(start_sink, topology=topology, current=current, add=add))
@@ -49,8 +49,8 @@ def start_sink(
     return write
 
 
-def _write_to_chosen(sink: ChoosingSink, start: Callable[[Sink], Process]) -> Process:
-    sinks: dict[str, Process] = {}
+def _write_to_chosen(sink: ChoosingSink, start: Callable[[Sink], RecordHandler]) -> RecordHandler:
+    sinks: dict[str, RecordHandler] = {}
 
     def write(key: Any, value: Any, timestamp: int) -> None:
         topic = sink.choose(key, value)

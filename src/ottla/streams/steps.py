@@ -11,12 +11,12 @@ from ottla.client.topic import Topic
 from ottla.streams.processors import stateless
 from ottla.streams.topology import (
     ChoosingSink,
-    Extractor,
     Partitioner,
     Processor,
+    ProcessorFactory,
     Sink,
     Source,
-    Start,
+    TimestampExtractor,
     Topology,
     TopologyError,
 )
@@ -45,12 +45,17 @@ class Step:
                 f"App: it reads {', '.join(sorted(other.topology.inputs(other.name)))}."
             )
 
-    def then(self, prefix: str, start: Start, stores: tuple[str, ...] = ()) -> "Step":
+    def then(self, prefix: str, start: ProcessorFactory, stores: tuple[str, ...] = ()) -> "Step":
         """Add a step with a generated name."""
         return self.then_named(self.topology.new_name(prefix), start, stores)
 
     def then_named(
-        self, name: str, start: Start, stores: tuple[str, ...] = (), *, uses_null_keys: bool = False
+        self,
+        name: str,
+        start: ProcessorFactory,
+        stores: tuple[str, ...] = (),
+        *,
+        uses_null_keys: bool = False,
     ) -> "Step":
         """Add a step with this name."""
         self.topology.add(Processor(name, (self.name,), start, stores, uses_null_keys))
@@ -109,7 +114,9 @@ class Step:
         self.topology.add(ChoosingSink(self.topology.new_name(prefix), (self.name,), choose, partitioner))
 
 
-def read_stream(topology: Topology, topics: Sequence[Topic[Any, Any]], timestamp: Extractor | None) -> Step:
+def read_stream(
+    topology: Topology, topics: Sequence[Topic[Any, Any]], timestamp: TimestampExtractor | None
+) -> Step:
     """Read topics as a stream. All of them must have the same types."""
     if not topics:
         raise TypeError("A stream reads at least one topic.")

@@ -11,7 +11,7 @@ from typing import Any, get_args
 
 from ottla.client.serde import nullable
 from ottla.client.topic import Topic
-from ottla.net.settings import check_choice
+from ottla.net.client_settings import check_choice
 from ottla.streams.processors import stateless, suppressing, tables
 from ottla.streams.state.expiring import key_value_store
 from ottla.streams.state.pending import PendingStore
@@ -19,7 +19,7 @@ from ottla.streams.state.versions import VersionedStore
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.steps import Step
 from ottla.streams.table_values import ComputedValues, SourceValues, StoredValues, SuppressedValues, Values
-from ottla.streams.topology import Extractor, Processor, Source, Store, Topology, TopologyError
+from ottla.streams.topology import Processor, Source, Store, TimestampExtractor, Topology, TopologyError
 from ottla.streams.types import Format, check_is_function_or_none, check_is_topic, require_serde
 from ottla.streams.windows import check_positive, milliseconds
 
@@ -32,7 +32,7 @@ def read_table(
     is_global: bool = False,
     ttl: timedelta | None = None,
     history: timedelta | None = None,
-    timestamp: Extractor | None = None,
+    timestamp: TimestampExtractor | None = None,
 ) -> tuple[Step, SourceValues]:
     """Read a topic as a table. Without a `name`, it only has a store if a later step needs its values."""
     check_is_topic(topic)

@@ -8,7 +8,7 @@ from ottla.streams.state.key_value import Timestamped
 from ottla.streams.state.pending import PendingStore
 from ottla.streams.topology import Processor, ProcessorContext, Store, Topology
 
-Get = Callable[..., Timestamped[Any] | None]
+ValueGetter = Callable[..., Timestamped[Any] | None]
 """Returns the current value of a key. In a versioned table, a second argument is the time in ms."""
 
 
@@ -29,7 +29,7 @@ class Values(Protocol):
     def require_stores(self) -> tuple[str, ...]:
         """Return the stores that `getter` needs. Create them if a table has none yet."""
 
-    def getter(self, context: ProcessorContext) -> Get: ...
+    def getter(self, context: ProcessorContext) -> ValueGetter: ...
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
         """Add the old value to each change, for a later step. Returns whether the table does this.
@@ -49,8 +49,8 @@ class StoredValues:
     def require_stores(self) -> tuple[str, ...]:
         return (self.store,)
 
-    def getter(self, context: ProcessorContext) -> Get:
-        get: Get = context.store(self.store).get
+    def getter(self, context: ProcessorContext) -> ValueGetter:
+        get: ValueGetter = context.store(self.store).get
         return get
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
@@ -73,8 +73,8 @@ class SourceValues:
             self._step.stores = (self.store,)
         return (self.store,)
 
-    def getter(self, context: ProcessorContext) -> Get:
-        get: Get = context.store(self._store.name).get
+    def getter(self, context: ProcessorContext) -> ValueGetter:
+        get: ValueGetter = context.store(self._store.name).get
         return get
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
@@ -95,10 +95,10 @@ class ComputedValues:
     def require_stores(self) -> tuple[str, ...]:
         return self._parent.require_stores()
 
-    def getter(self, context: ProcessorContext) -> Get:
+    def getter(self, context: ProcessorContext) -> ValueGetter:
         return partial(self._get, self._parent.getter(context))
 
-    def _get(self, get_from_parent: Get, *key_and_time: Any) -> Timestamped[Any] | None:
+    def _get(self, get_from_parent: ValueGetter, *key_and_time: Any) -> Timestamped[Any] | None:
         found = get_from_parent(*key_and_time)
         value = None if found is None else self.function(found.value)
         return None if found is None or value is None else Timestamped(value, found.timestamp)
@@ -123,7 +123,7 @@ class SuppressedValues:
     def require_stores(self) -> tuple[str, ...]:
         return (self._pending, *self._parent.require_stores())
 
-    def getter(self, context: ProcessorContext) -> Get:
+    def getter(self, context: ProcessorContext) -> ValueGetter:
         pending: PendingStore[Any, Any] = context.store(self._pending)
         get_from_parent = self._parent.getter(context)
 

@@ -23,9 +23,9 @@ from ottla.streams.timers import TimerCallback, Timers
 from ottla.streams.topology import (
     ChoosingSink,
     Node,
-    Process,
     Processor,
-    Release,
+    RecordHandler,
+    ReleaseHandler,
     SavedTime,
     Sink,
     Source,
@@ -44,6 +44,7 @@ class Task:
         self,
         topology: Topology,
         subtopology: Subtopology,
+        *,
         partition: int,
         now_ms: int,
         global_stores: Mapping[str, Any],
@@ -79,7 +80,7 @@ class Task:
         self.stores = {name: self._create_store(name) for name in subtopology.stores}
         self._expiring = [store for store in self.stores.values() if isinstance(store, ExpiringStore)]
         self.global_stores = global_stores
-        self._started: dict[str, Process] = {}
+        self._started: dict[str, RecordHandler] = {}
         self._sources = {
             topology.topic(topic): (node.key.deserialize, node.value.deserialize, node.timestamp, forward)
             for node in subtopology.nodes
@@ -175,7 +176,7 @@ class Task:
         self.timers["wall"].run(now_ms)
         return self._times_ms() != before
 
-    def isolate(self, step: str, release: Release) -> Release:
+    def isolate(self, step: str, release: ReleaseHandler) -> ReleaseHandler:
         """See `ProcessorContext.isolate`."""
 
         def isolated(key: bytes, value: bytes | None, *others: Any) -> None:
@@ -251,7 +252,7 @@ class Task:
         del self._outputs[:], self._changes[:]  # in place: sinks and stores append to these lists
         return results
 
-    def start(self, node: Node) -> Process:
+    def start(self, node: Node) -> RecordHandler:
         """Return the function that processes the records of a node."""
         if node.name not in self._started:
             assert not isinstance(node, Source), "sources have no parents"
@@ -263,10 +264,10 @@ class Task:
             self._started[node.name] = process
         return self._started[node.name]
 
-    def children(self, node: Node) -> list[Process]:
+    def children(self, node: Node) -> list[RecordHandler]:
         return [self.start(child) for child in self._topology.children(node.name)]
 
-    def child(self, name: str) -> Process:
+    def child(self, name: str) -> RecordHandler:
         return self.start(self._topology.nodes[name])
 
     def _create_store(self, name: str) -> Any:
@@ -292,7 +293,7 @@ class _TaskContext:
         self.isolate = partial(task.isolate, self._name)
         self.forward = children[0] if len(children) == 1 else partial(_forward_to_all, children)
 
-    def child(self, name: str) -> Process:
+    def child(self, name: str) -> RecordHandler:
         return self._task.child(name)
 
     def store(self, name: str) -> Any:

@@ -19,11 +19,11 @@ from ottla.streams.topology import Subtopology, Topology
 
 _log = logging.getLogger("ottla.streams")
 
-CreateState = Callable[[TaskId, Subtopology], TaskState]
+StateFactory = Callable[[TaskId, Subtopology], TaskState]
 """Opens the state of a task."""
 
 
-def open_state(settings: StreamsSettings, topology: Topology, directory: Path | None) -> CreateState:
+def open_state(settings: StreamsSettings, topology: Topology, directory: Path | None) -> StateFactory:
     """Return the function that opens the state in `directory`, or in memory if there is none."""
 
     def open_(id_: TaskId, subtopology: Subtopology) -> TaskState:
@@ -42,7 +42,7 @@ class TaskManager:
         self,
         topology: Topology,
         skipper: Skipper | None,
-        create_state: CreateState,
+        create_state: StateFactory,
         consumer: Consumer[bytes | None, bytes | None],
         restorer: Restorer,
         global_stores: Mapping[str, Any],
@@ -133,12 +133,12 @@ class TaskManager:
         task = Task(
             self._topology,
             subtopology,
-            copy.id.partition,
-            self._now_ms(),
-            self._global_stores,
-            state,
-            self._skipper,
-            metadata,
+            partition=copy.id.partition,
+            now_ms=self._now_ms(),
+            global_stores=self._global_stores,
+            state=state,
+            skipper=self._skipper,
+            metadata=metadata,
         )
         task.offsets.update(copy.committed)
         return task

@@ -8,17 +8,17 @@ from typing import Any, Final, Literal, Protocol
 
 from ottla.client.serde import Serde, all_schema_serdes
 from ottla.protocol.records.records import Header
-from ottla.streams.state.key_value import Log
+from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
 from ottla.streams.timers import TimerCallback
 
-Process = Callable[[Any, Any, int], None]
+RecordHandler = Callable[[Any, Any, int], None]
 """Processes a record: its key, its value, and its timestamp in milliseconds."""
-Start = Callable[["ProcessorContext"], Process]
+ProcessorFactory = Callable[["ProcessorContext"], RecordHandler]
 """Starts a processor in one task. Returns the function that processes its records."""
-Release = Callable[..., None]
+ReleaseHandler = Callable[..., None]
 """Decodes a held-back result and passes it on. The first two arguments are its key and value as bytes."""
-Extractor = Callable[[Any], int | datetime]
+TimestampExtractor = Callable[[Any], int | datetime]
 """Returns the timestamp of a decoded `ConsumerRecord`."""
 Partitioner = Callable[[Any, Any], int]
 """Returns a number for a key and a value. The partition is this number modulo the number of partitions."""
@@ -45,12 +45,12 @@ class SavedTime:
 class ProcessorContext(Protocol):
     """What a task offers to each of its processors: their children, stores, timers and headers."""
 
-    forward: Process
+    forward: RecordHandler
     """Passes a record to all children of the processor."""
     partition: int
     """The partition of the task."""
 
-    def child(self, name: str) -> Process:
+    def child(self, name: str) -> RecordHandler:
         """Return the function that passes a record to one child."""
 
     def store(self, name: str) -> Any:
@@ -62,7 +62,7 @@ class ProcessorContext(Protocol):
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         """Call an asynchronous function after the current records, and then `finish` with its result."""
 
-    def isolate(self, release: Release) -> Release:
+    def isolate(self, release: ReleaseHandler) -> ReleaseHandler:
         """Wrap `release`, so that a held-back result that fails can be skipped on its own.
 
         Otherwise, it would stay in its store, and each record that releases it would be skipped.
@@ -89,7 +89,7 @@ class Source:
     topics: tuple[str, ...]
     key: Serde[Any]
     value: Serde[Any]
-    timestamp: Extractor | None = None
+    timestamp: TimestampExtractor | None = None
     parents: tuple[str, ...] = ()
     stores: tuple[str, ...] = ()
 
@@ -100,7 +100,7 @@ class Processor:
 
     name: str
     parents: tuple[str, ...]
-    start: Start
+    start: ProcessorFactory
     stores: tuple[str, ...] = ()
     uses_null_keys: bool = False
     """Whether records without a key have an effect, as in left joins."""
@@ -138,7 +138,7 @@ class Store:
     """A state store. Each task has its own part of it."""
 
     name: str
-    create: Callable[[Storage, Log], Any]
+    create: Callable[[Storage, ChangelogWriter], Any]
     """Returns the store for one task."""
     source_topic: str | None = None
     """The input topic that the store is restored from. None: the store writes a changelog."""

@@ -111,7 +111,15 @@ class TopologyTestDriver(Driver):
         self._tasks: list[Task] = []
         stores: dict[str, Any] = {}
         for subtopology in sorted(subtopologies, key=lambda each: not each.is_global):
-            task = Task(topology, subtopology, 0, 0, stores, MemoryState(), skipper)
+            task = Task(
+                topology,
+                subtopology,
+                partition=0,
+                now_ms=0,
+                global_stores=stores,
+                state=MemoryState(),
+                skipper=skipper,
+            )
             self._tasks.append(task)
             if subtopology.is_global:
                 stores |= task.stores

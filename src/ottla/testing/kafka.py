@@ -14,7 +14,7 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
 from ottla.client.topic import Key, Topic, UndecodableRecord, Value
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 from ottla.protocol.ids import TopicPartition
 from ottla.server.config.definitions import TOPIC
 from ottla.testing.loop_thread import LoopThread

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
+from ottla.net.connection_security import PLAINTEXT
 from ottla.net.dialer import Dialer
-from ottla.net.security import PLAINTEXT
 from ottla.protocol.wire.messages.broker_registration_request import BrokerRegistrationRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest
 from ottla.server.runtime.loop.clock import Clock

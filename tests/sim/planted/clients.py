@@ -96,7 +96,7 @@ def _committed_offsets_are_ignored() -> Plant:
     async def from_the_start(self: Membership, partitions: tuple[TopicPartition, ...]) -> None:
         await start(self, partitions)
         for partition in partitions:
-            self._fetching._fetcher.seek(partition, 0)
+            self._fetch_sender._fetcher.seek(partition, 0)
 
     return instead(Membership, "_start_reading", from_the_start)
 

@@ -9,7 +9,7 @@ from ottla.server.core.groups.classic import rebalance
 from ottla.server.core.groups.state import GroupsState
 from ottla.server.core.groups.types.classic import ClassicGroup
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
-from ottla.server.runtime.coordinators.loading import Loading
+from ottla.server.runtime.coordinators.loader import CoordinatorLoader
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 
@@ -26,12 +26,12 @@ def _a_commit_is_acknowledged_but_not_appended() -> Plant:
 
 
 def _a_coordinator_skips_records_while_loading() -> Plant:
-    applied = Loading._replay
+    applied = CoordinatorLoader._replay
 
-    def forgetful(self: Loading[GroupsState], header: BatchHeader, record: Record) -> GroupsState:
+    def forgetful(self: CoordinatorLoader[GroupsState], header: BatchHeader, record: Record) -> GroupsState:
         return self.state if record.offset % 5 == 0 else applied(self, header, record)
 
-    return instead(Loading, "_replay", forgetful)
+    return instead(CoordinatorLoader, "_replay", forgetful)
 
 
 def _members_of_older_generations_may_commit() -> Plant:

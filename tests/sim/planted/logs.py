@@ -7,7 +7,7 @@ from ottla.protocol.records import batch
 from ottla.protocol.records.batch import BatchHeader
 from ottla.server.core.log import loading, partition_log, producer_rules, recovery
 from ottla.server.core.log.batch_filter import BatchFilter
-from ottla.server.core.log.flushing import Flushing
+from ottla.server.core.log.flusher import Flusher
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.offset_index import OffsetIndex
 from ottla.server.core.log.partition_log import PartitionLog
@@ -95,25 +95,25 @@ def _last_stable_offset_ignores_transactions() -> Plant:
 
 
 def _the_recovery_point_advances_before_the_sync() -> Plant:
-    start_sync = Flushing._start_sync
+    start_sync = Flusher._start_sync
 
-    def ahead(self: Flushing) -> None:
+    def ahead(self: Flusher) -> None:
         start_sync(self)
         self.recovery_point = max(end for end, _ in self._waiting)
 
-    return instead(Flushing, "_start_sync", ahead)
+    return instead(Flusher, "_start_sync", ahead)
 
 
 def _the_directory_is_not_synced_after_a_roll() -> Plant:
-    sync = Flushing._sync
+    sync = Flusher._sync
 
-    def without_names(self: Flushing, *args: Any) -> None:
+    def without_names(self: Flusher, *args: Any) -> None:
         disk = self._disk
         self._disk = _NamesNotSynced(disk)
         sync(self, *args)
         self._disk = disk
 
-    return instead(Flushing, "_sync", without_names)
+    return instead(Flusher, "_sync", without_names)
 
 
 class _NamesNotSynced:

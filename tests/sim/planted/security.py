@@ -4,7 +4,7 @@ from typing import Any
 
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from ottla.server.core.security.sasl.login import SaslLogin
-from ottla.server.requests.throttling import Throttling
+from ottla.server.requests.throttler import Throttler
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import SECURITY
 from tests.sim.planted.planting import Plant, PlantedBug, instead
@@ -34,7 +34,7 @@ def _sessions_never_end() -> Plant:
 
 
 def _clients_above_their_quota_need_not_wait() -> Plant:
-    return instead(Throttling, "_pause", lambda self, connection, until_ms: None)
+    return instead(Throttler, "_pause", lambda self, connection, until_ms: None)
 
 
 BUGS = (

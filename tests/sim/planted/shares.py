@@ -8,7 +8,7 @@ from ottla.protocol.records.records import Record
 from ottla.server.core.shares.record_state import RecordState, StateBatch
 from ottla.server.core.shares.share_partition import DeliverySettings, SharePartition, StateWrite
 from ottla.server.core.state_machine.deferred import Deferred, settled
-from ottla.server.runtime.coordinators.loading import Loading
+from ottla.server.runtime.coordinators.loader import CoordinatorLoader
 from ottla.server.runtime.shares import share_partition_leader
 from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
 from ottla.sim.invariants import Invariant
@@ -38,12 +38,12 @@ def _acknowledgements_are_confirmed_before_they_are_stored() -> Plant:
 
 
 def _a_share_coordinator_skips_records_while_loading() -> Plant:
-    replay = Loading._replay
+    replay = CoordinatorLoader._replay
 
-    def forgetful(self: Loading[Any], header: BatchHeader, record: Record) -> Any:
+    def forgetful(self: CoordinatorLoader[Any], header: BatchHeader, record: Record) -> Any:
         return self.state if record.offset % 2 else replay(self, header, record)
 
-    return instead(Loading, "_replay", forgetful)
+    return instead(CoordinatorLoader, "_replay", forgetful)
 
 
 def _locks_do_not_expire() -> Plant:

@@ -10,7 +10,7 @@ from ottla.cli.shared.client_mistakes import check_client_properties
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.shared.files import UnreadableFile
 from ottla.client.diagnosis import StepResult, check_group, check_topic, examine
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
 

@@ -4,7 +4,7 @@ import asyncio
 import sys
 
 from ottla.net.channel import Channel, Disconnected
-from ottla.net.security import PLAINTEXT, Security
+from ottla.net.connection_security import PLAINTEXT, Security
 from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ottla.cli.shared.files import read_bytes
 from ottla.cli.shared.security_properties import security_arguments
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 from ottla.server.config.definitions import ConfigKey
 
 _ANY_INT = ("range", 0, None)

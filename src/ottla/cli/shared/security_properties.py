@@ -4,7 +4,7 @@ import os
 from collections.abc import Mapping
 from typing import Any, Final, get_args
 
-from ottla.net.settings import SaslMechanism, SecurityProtocol
+from ottla.net.client_settings import SaslMechanism, SecurityProtocol
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.jaas import parse_jaas
 

@@ -3,12 +3,12 @@
 from typing import Self
 
 from ottla.client import admin
-from ottla.client.blocking.calling import Blocking, waiting
+from ottla.client.blocking.calling import BlockingClient, waiting
 from ottla.client.configured_by import configured_by
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 
 
-class Admin(Blocking[admin.Admin]):
+class Admin(BlockingClient[admin.Admin]):
     """Manages a cluster. Use it with `with`."""
 
     @configured_by(ClientSettings)

@@ -54,7 +54,7 @@ class Caller:
             raise
 
 
-class Blocking(Generic[Client]):
+class BlockingClient(Generic[Client]):
     """A client whose coroutine methods are called from other threads."""
 
     def __init__(self, client: Client) -> None:
@@ -63,11 +63,11 @@ class Blocking(Generic[Client]):
 
 def waiting(
     method: Callable[Concatenate[Client, P], Awaitable[Result]],
-) -> Callable[Concatenate[Blocking[Client], P], Result]:
+) -> Callable[Concatenate[BlockingClient[Client], P], Result]:
     """Convert a coroutine method into one that waits for the result."""
 
     @wraps(method)
-    def call(self: Blocking[Client], /, *args: P.args, **kwargs: P.kwargs) -> Result:
+    def call(self: BlockingClient[Client], /, *args: P.args, **kwargs: P.kwargs) -> Result:
         return self._caller.run(lambda: method(self._client, *args, **kwargs))
 
     return call
@@ -75,11 +75,11 @@ def waiting(
 
 def plain(
     method: Callable[Concatenate[Client, P], Result],
-) -> Callable[Concatenate[Blocking[Client], P], Result]:
+) -> Callable[Concatenate[BlockingClient[Client], P], Result]:
     """Convert a plain method into one that can be called from any thread."""
 
     @wraps(method)
-    def call(self: Blocking[Client], /, *args: P.args, **kwargs: P.kwargs) -> Result:
+    def call(self: BlockingClient[Client], /, *args: P.args, **kwargs: P.kwargs) -> Result:
         async def work() -> Result:
             return method(self._client, *args, **kwargs)
 

@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Generic, Self
 
 from ottla.client import consumer
-from ottla.client.blocking.calling import Blocking, plain, waiting
+from ottla.client.blocking.calling import BlockingClient, plain, waiting
 from ottla.client.blocking.producer import Producer
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consumer import Topics
@@ -19,7 +19,7 @@ from ottla.client.topic import Key, Value
 from ottla.protocol.ids import TopicPartition
 
 
-class Consumer(Blocking[consumer.Consumer[Key, Value]], Generic[Key, Value]):
+class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value]):
     """Reads records from topics. Use it with `with` and `for`.
 
     The iteration polls up to 500 records at once. The group takes partitions away only between two polls.
@@ -206,7 +206,7 @@ class Consumer(Blocking[consumer.Consumer[Key, Value]], Generic[Key, Value]):
         self.seek_to_time(partition, LATEST)
 
     def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
-        """Commit these offsets, or those after all records that the application got.
+        """Commit `offsets`. Default: the current position of each assigned partition.
 
         Raises ApiError, CallTimedOut.
         """

@@ -8,7 +8,7 @@ from functools import wraps
 from typing import Any, Concatenate, ParamSpec, Self
 
 from ottla.client import producer
-from ottla.client.blocking.calling import Blocking, Caller, plain, waiting
+from ottla.client.blocking.calling import BlockingClient, Caller, plain, waiting
 from ottla.client.configured_by import configured_by
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.producing.deliveries import EarlierRecordFailed
@@ -76,7 +76,7 @@ def _later(
     return call
 
 
-class Producer(Blocking[producer.Producer]):
+class Producer(BlockingClient[producer.Producer]):
     """Writes records to topics. Use it with `with`, or call `start` and `close`."""
 
     @configured_by(ProducerSettings)

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import Generic, Self
 
 from ottla.client import share_consumer
-from ottla.client.blocking.calling import Blocking, plain, waiting
+from ottla.client.blocking.calling import BlockingClient, plain, waiting
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.consumer.share_session import Acknowledgement
@@ -13,10 +13,10 @@ from ottla.client.share_consumer import AcknowledgedOffsets, Topics
 from ottla.client.topic import Key, Value
 from ottla.protocol.ids import TopicPartition
 
-_OnAcknowledged = Callable[[Sequence[AcknowledgedOffsets]], None]
+_AcknowledgementCallback = Callable[[Sequence[AcknowledgedOffsets]], None]
 
 
-class ShareConsumer(Blocking[share_consumer.ShareConsumer[Key, Value]], Generic[Key, Value]):
+class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Generic[Key, Value]):
     """Reads records that no other consumer of the group gets at the same time.
 
     Use it with `with` and `for`. `ottla.client.ShareConsumer` explains when a record counts as accepted.
@@ -74,10 +74,10 @@ class ShareConsumer(Blocking[share_consumer.ShareConsumer[Key, Value]], Generic[
         return self._client.assignment
 
     @property
-    def on_acknowledged(self) -> _OnAcknowledged | None:
+    def on_acknowledged(self) -> _AcknowledgementCallback | None:
         """Called in the background thread with the outcome of acknowledgements. It must not call a client."""
         return self._client.on_acknowledged
 
     @on_acknowledged.setter
-    def on_acknowledged(self, callback: _OnAcknowledged | None) -> None:
+    def on_acknowledged(self, callback: _AcknowledgementCallback | None) -> None:
         self._client.on_acknowledged = callback

@@ -8,7 +8,7 @@ from typing import Any
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.client.consuming.fetching import Fetching
+from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.record_stream import Positions, RecordStream
 from ottla.client.core.admin.committed_offsets import commit_offsets, fetch_offsets
 from ottla.client.core.call import Coordinator, RetriableError
@@ -63,11 +63,16 @@ class Membership:
         self,
         cluster: Cluster,
         settings: ConsumerSettings,
-        fetching: Fetching,
+        fetch_sender: FetchSender,
         stream: RecordStream[Any, Any],
         listener: RebalanceListener,
     ) -> None:
-        self._cluster, self._settings, self._fetching, self._stream = cluster, settings, fetching, stream
+        self._cluster, self._settings, self._fetch_sender, self._stream = (
+            cluster,
+            settings,
+            fetch_sender,
+            stream,
+        )
         self._listener = listener
         self._member: ClassicMember | ConsumerMember = ClassicMember(settings, ())
         if settings.group_protocol == "consumer":
@@ -258,11 +263,11 @@ class Membership:
         await self._listener.on_partitions_assigned(partitions)
         for partition in partitions:
             self._stream.set_position(partition, committed.get(partition))
-        self._fetching.add(partitions, committed)
+        self._fetch_sender.add(partitions, committed)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
 
     def _stop_reading(self, partitions: tuple[TopicPartition, ...]) -> None:
-        self._fetching.remove(partitions)
+        self._fetch_sender.remove(partitions)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
         for partition in partitions:
             self._stream.set_position(partition, None)

@@ -12,7 +12,7 @@ from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.telemetry.metrics import ClientMetrics
-from ottla.client.topic import Deserialize, SchemaMissing, UndecodableRecord
+from ottla.client.topic import RecordDeserializer, SchemaMissing, UndecodableRecord
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import (
@@ -39,7 +39,7 @@ class RecordStream(Generic[Key, Value]):
     def __init__(
         self,
         fetcher: Fetcher,
-        deserialize: Deserialize[Key, Value] | None,
+        deserialize: RecordDeserializer[Key, Value] | None,
         on_progress: Callable[[], None],
         metrics: ClientMetrics,
     ) -> None:
@@ -213,7 +213,7 @@ class RecordStream(Generic[Key, Value]):
         if self._partition == partition:
             self._records, self._paused, self._end = iter(()), iter(()), known
 
-    def decode_with(self, deserialize: Deserialize[Key, Value] | None) -> None:
+    def decode_with(self, deserialize: RecordDeserializer[Key, Value] | None) -> None:
         """Decode all further records with `deserialize`, and read unfinished ones again."""
         self.deserialize = deserialize
         self.read_again({partition: position.offset for partition, position in self.returned().items()})

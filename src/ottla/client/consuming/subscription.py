@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
-from ottla.client.consuming.fetching import Fetching
+from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.membership import Membership
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.settings import ConsumerSettings
@@ -35,12 +35,12 @@ class Subscription:
         cluster: Cluster,
         settings: ConsumerSettings,
         fetcher: Fetcher,
-        fetching: Fetching,
+        fetch_sender: FetchSender,
     ) -> None:
         self._pattern = topics if isinstance(topics, re.Pattern) else None
         self._topics = () if isinstance(topics, re.Pattern) else tuple(topics)
         self._cluster, self._settings = cluster, settings
-        self._fetcher, self._fetching = fetcher, fetching
+        self._fetcher, self._fetch_sender = fetcher, fetch_sender
         self.membership: Membership | None = None
         """The membership of a group, which chooses the partitions. Without one, all are read."""
 
@@ -52,7 +52,7 @@ class Subscription:
 
         Raises ApiError if a topic does not exist for `default_api_timeout_ms`.
         """
-        settings, stale = self._settings, self._fetching.metadata_is_stale
+        settings, stale = self._settings, self._fetch_sender.metadata_is_stale
         loop = asyncio.get_running_loop()
         failures = 0
         found_s = loop.time()
@@ -64,7 +64,7 @@ class Subscription:
                 _log.warning("No broker at %s responds. Trying again: %s", self._cluster.address, error)
                 found_s = loop.time()
                 continue
-            self._fetching.wake()
+            self._fetch_sender.wake()
             missing = [topic for topic in self._topics if not self._cluster.view.partitions_of(topic)]
             if missing and loop.time() - found_s > settings.default_api_timeout_ms / 1000:
                 raise ApiError(
@@ -102,4 +102,4 @@ class Subscription:
             everything = (
                 TopicPartition(name, at) for name in self._topics for at in view.partitions_of(name)
             )
-            self._fetching.add([partition for partition in everything if partition not in read], {})
+            self._fetch_sender.add([partition for partition in everything if partition not in read], {})

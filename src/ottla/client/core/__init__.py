@@ -1,1 +1,1 @@
-"""The client side of the protocol without I/O: connections, admin calls, producer, consumer and metrics."""
+"""The clients without I/O: admin calls, producer, consumer, cluster metadata and metrics."""

@@ -10,7 +10,7 @@ from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.ports import current_ports
 from ottla.client.producing.deliveries import Deliveries
 from ottla.client.producing.partitioners import Partitioners
-from ottla.client.producing.sending import Sending
+from ottla.client.producing.sender import Sender
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.records.records import Header
@@ -34,18 +34,18 @@ class RecordBuffer:
         settings: ProducerSettings,
         core: ProducerCore,
         partitioners: Partitioners,
-        sending: Sending,
+        sender: Sender,
         deliveries: Deliveries,
     ) -> None:
         self._settings, self._core, self._partitioners = settings, core, partitioners
-        self._sending, self._deliveries = sending, deliveries
+        self._sender, self._deliveries = sender, deliveries
         self._wall_s = current_ports().wall_s
         self._bytes_left = 0
         """Bytes that can be appended before `prepare` must be called again."""
         self._now_ms = self._wall_ms = 0
         """Monotonic and wall-clock time of this event-loop iteration."""
         self._allocating = asyncio.Lock()
-        """Calls that wait for memory hold it one after the other, so that each gets memory in turn."""
+        """FIFO lock for callers that wait for buffer space."""
 
     def append(
         self,
@@ -79,7 +79,7 @@ class RecordBuffer:
         batch = queue.open
         if size > batch.room:
             batch = self._core.add_batch(queue, self._now_ms)
-            self._sending.wake()
+            self._sender.wake()
         batch.append(timestamp_ms, key, value, headers, size)
         return batch
 
@@ -88,7 +88,7 @@ class RecordBuffer:
 
         Called at least once in each event-loop iteration that appends records.
         """
-        self._sending.check_open()
+        self._sender.check_open()
         self._deliveries.raise_failure()
         self._check_size(size)
         if topic not in self._partitioners:
@@ -98,7 +98,7 @@ class RecordBuffer:
         free = self._settings.buffer_memory - self._core.buffered_bytes
         if size > free or self._allocating.locked():
             free = await self._wait_for_memory(size)
-            self._sending.check_open()  # it may have been closed meanwhile
+            self._sender.check_open()  # it may have been closed meanwhile
         loop = asyncio.get_running_loop()
         self._now_ms, self._wall_ms = int(loop.time() * 1000), int(self._wall_s() * 1000)
         self._bytes_left = min(free, max(size, _BYTES_PER_ITERATION))

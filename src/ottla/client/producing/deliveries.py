@@ -24,7 +24,7 @@ class EarlierRecordFailed(ApiError):
     """A record that was enqueued before could not be written. The record of this call was not enqueued."""
 
 
-OnDelivery = Callable[[RecordMetadata | ApiError], None]
+DeliveryCallback = Callable[[RecordMetadata | ApiError], None]
 
 
 class Deliveries:

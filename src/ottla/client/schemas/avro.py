@@ -7,9 +7,9 @@ from typing import Any, TypeVar
 from fastavro import parse_schema, schemaless_reader, schemaless_writer
 from msgspec import convert, to_builtins
 
+from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registered import RegisteredSerde
 from ottla.client.schemas.registry import SchemaRegistry
-from ottla.client.schemas.servers import Schema
 
 T = TypeVar("T")
 

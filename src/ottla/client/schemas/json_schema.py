@@ -4,9 +4,9 @@ from typing import TypeVar
 
 from msgspec.json import Decoder, Encoder, encode, schema
 
+from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registered import RegisteredSerde
 from ottla.client.schemas.registry import SchemaRegistry
-from ottla.client.schemas.servers import Schema
 
 T = TypeVar("T")
 

@@ -6,9 +6,9 @@ from typing import TypeVar
 from google.protobuf.descriptor import Descriptor
 from google.protobuf.message import DecodeError, Message
 
+from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registered import RegisteredSerde
 from ottla.client.schemas.registry import SchemaRegistry
-from ottla.client.schemas.servers import Schema
 from ottla.protocol.wire.primitives import put_varint
 
 M = TypeVar("M", bound=Message)

@@ -4,8 +4,8 @@ from abc import ABC, abstractmethod
 from struct import Struct
 from typing import Generic, TypeVar
 
+from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registry import SchemaRegistry
-from ottla.client.schemas.servers import Schema
 from ottla.client.serde import RegistryError
 
 T = TypeVar("T")

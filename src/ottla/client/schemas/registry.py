@@ -2,7 +2,7 @@
 
 import asyncio
 
-from ottla.client.schemas.servers import MockServer, RestServer, Schema
+from ottla.client.schemas.backends import MockClient, RestClient, Schema
 
 
 class SchemaRegistry:
@@ -15,7 +15,7 @@ class SchemaRegistry:
         self, url: str, *, username: str | None = None, password: str | None = None, timeout_s: float = 10
     ) -> None:
         is_mock = url.startswith("mock://")
-        self._server = MockServer(url) if is_mock else RestServer(url, username, password, timeout_s)
+        self._backend = MockClient(url) if is_mock else RestClient(url, username, password, timeout_s)
         self._schemas: dict[int, Schema] = {}
         self._ids: dict[tuple[str, Schema], int] = {}
 
@@ -32,7 +32,7 @@ class SchemaRegistry:
     def find_blocking(self, schema_id: int) -> Schema:
         """Like `find`, but block the thread until the registry responds."""
         if schema_id not in self._schemas:
-            found = self._server.find(schema_id)
+            found = self._backend.find(schema_id)
             if found is None:
                 raise ValueError(f"the registry has no schema with the id {schema_id}")
             self._schemas[schema_id] = found
@@ -47,6 +47,6 @@ class SchemaRegistry:
         """Like `register`, but block the thread until the registry responds."""
         key = subject, schema
         if key not in self._ids:
-            self._ids[key] = id_ = self._server.register(subject, schema)
+            self._ids[key] = id_ = self._backend.register(subject, schema)
             self._schemas.setdefault(id_, schema)
         return self._ids[key]

@@ -15,12 +15,12 @@ from ottla.protocol.errors import KafkaError
 pack_int8, pack_int16, pack_int32, pack_int64 = (Struct(code).pack for code in (">b", ">h", ">i", ">q"))
 pack_uint16, pack_uint32, pack_float64 = (Struct(code).pack for code in (">H", ">I", ">d"))
 pack_bool, pack_uuid = Struct(">?").pack, Struct("16s").pack
-_UnpackInt = Callable[[memoryview, int], tuple[int]]
-_int16: _UnpackInt = Struct(">h").unpack_from
-_int32: _UnpackInt = Struct(">i").unpack_from
-_int64: _UnpackInt = Struct(">q").unpack_from
-_uint16: _UnpackInt = Struct(">H").unpack_from
-_uint32: _UnpackInt = Struct(">I").unpack_from
+_IntUnpacker = Callable[[memoryview, int], tuple[int]]
+_int16: _IntUnpacker = Struct(">h").unpack_from
+_int32: _IntUnpacker = Struct(">i").unpack_from
+_int64: _IntUnpacker = Struct(">q").unpack_from
+_uint16: _IntUnpacker = Struct(">H").unpack_from
+_uint32: _IntUnpacker = Struct(">I").unpack_from
 _float64: Callable[[memoryview, int], tuple[float]] = Struct(">d").unpack_from
 
 _FEW = 9

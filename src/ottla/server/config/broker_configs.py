@@ -23,8 +23,8 @@ from ottla.server.config.reconfiguration import check_change
 from ottla.server.config.support_checks import check_supported
 from ottla.server.config.synonyms import synonyms, without_listener
 
-OnChange = Callable[[BrokerValues], None]
-Check = Callable[[BrokerValues, BrokerValues], None]
+ChangeListener = Callable[[BrokerValues], None]
+ChangeValidator = Callable[[BrokerValues, BrokerValues], None]
 ALTERED_AT_A_RESTART: Final = (
     "listeners",
     "listener.security.protocol.map",
@@ -42,14 +42,14 @@ class BrokerConfigs:
         self.dynamic_broker: Mapping[str, str] = {}
         self.dynamic_default: Mapping[str, str] = {}
         self.values = BrokerValues(static)
-        self._followers: list[OnChange] = []
-        self._checks: list[Check] = []
+        self._followers: list[ChangeListener] = []
+        self._checks: list[ChangeValidator] = []
 
-    def add_check(self, check: Check) -> None:
+    def add_check(self, check: ChangeValidator) -> None:
         """Call `check` with the old and the new values before each alteration. It raises ConfigException."""
         self._checks.append(check)
 
-    def follow(self, on_change: OnChange) -> None:
+    def follow(self, on_change: ChangeListener) -> None:
         """Call `on_change` with the current values, and again after each change."""
         self._followers.append(on_change)
         on_change(self.values)

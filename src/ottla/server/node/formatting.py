@@ -2,7 +2,7 @@
 
 from ottla.protocol.ports import Disk, Entropy
 from ottla.server.node.config import NodeConfig
-from ottla.server.node.storage.formatter import FormatOptions, NodeToFormat, PrintLine, format_storage
+from ottla.server.node.storage.formatter import FormatOptions, LinePrinter, NodeToFormat, format_storage
 
 
 def format_node(
@@ -11,7 +11,7 @@ def format_node(
     disk: Disk,
     entropy: Entropy,
     wall_ms: int,
-    print_line: PrintLine,
+    print_line: LinePrinter,
 ) -> None:
     """Format every directory that is not formatted yet. Raises StorageError, and OSError."""
     controllers = [each for each in config.advertised if each.kind == "controller"]

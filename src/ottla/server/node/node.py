@@ -26,7 +26,7 @@ from ottla.server.requests.api import Api
 from ottla.server.requests.context import Services
 from ottla.server.requests.listener import Listener
 from ottla.server.requests.pipeline import RequestPipeline
-from ottla.server.requests.throttling import Throttling
+from ottla.server.requests.throttler import Throttler
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
@@ -92,7 +92,7 @@ class Node:
             clock=platform.clock,
             deadlines=self.deadlines,
             entropy=platform.entropy,
-            throttling=Throttling(client_quotas(config.values), platform.clock, self.deadlines),
+            throttler=Throttler(client_quotas(config.values), platform.clock, self.deadlines),
         )
         services.configs = self.configs
         services.configs.follow(self._follow)
@@ -124,7 +124,7 @@ class Node:
 
     def _apply_quotas(self, image: MetadataImage, delta: MetadataDelta) -> None:
         assert self.services is not None, "created before the metadata is read"
-        if self.services.throttling.use_image(image):
+        if self.services.throttler.use_image(image):
             # The fast paths do not count what a client uses, so each request must be looked at again.
             self.acceptor.forget_repeated()
             self.acceptor.rates.quotas = image.client_quotas

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Mapping
 
-from ottla.net.security import Security
+from ottla.net.connection_security import Security
 from ottla.protocol.ports import Entropy
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listener_values import listener_values

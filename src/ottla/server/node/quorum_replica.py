@@ -33,7 +33,7 @@ from ottla.server.runtime.quorum.driver import QuorumDriver
 from ottla.server.runtime.quorum.metadata_log import MetadataLog
 from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 from ottla.server.runtime.quorum.peers import QuorumPeers
-from ottla.server.runtime.quorum.snapshotting import Snapshotting
+from ottla.server.runtime.quorum.snapshot_generator import SnapshotGenerator
 
 if TYPE_CHECKING:
     from ottla.server.node.config import NodeConfig
@@ -107,10 +107,10 @@ def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
     )
 
     def on_applied(size: int) -> None:
-        snapshotting.applied(size)
+        snapshot_generator.applied(size)
 
     metadata = driver.listener = NodeMetadata(driver, on_applied)
-    snapshotting = Snapshotting(
+    snapshot_generator = SnapshotGenerator(
         driver,
         lambda: metadata.image,
         snapshot_schedule(config.values, platform.clock.mono_ms()),
@@ -119,7 +119,7 @@ def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
         node.deadlines,
         node.tasks,
     )
-    snapshotting.start()
+    snapshot_generator.start()
     return QuorumReplica(driver, metadata, peers)
 
 

@@ -1,1 +1,1 @@
-"""Connections, the request pipeline and the APIs."""
+"""How a node serves requests: accepted connections, the request pipeline, and one handler per API."""

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ottla.server.requests.controller import Controller
     from ottla.server.requests.listener import Listener
     from ottla.server.requests.pipeline import RequestPipeline
-    from ottla.server.requests.throttling import Mutations, Throttling
+    from ottla.server.requests.throttler import Mutations, Throttler
 
 Response = TypeVar("Response")
 _new = tuple.__new__  # half the time of `Resource(…)`, which most requests need
@@ -52,7 +52,7 @@ class Services:
         clock: Clock,
         deadlines: Deadlines,
         entropy: Entropy,
-        throttling: "Throttling",
+        throttler: "Throttler",
     ) -> None:
         self.node_id, self.cluster_id = node_id, cluster_id
         self.clock, self.deadlines, self.entropy = clock, deadlines, entropy
@@ -64,7 +64,7 @@ class Services:
         """Set before the listeners open, and never replaced. None if all operations are allowed."""
         self.audit_log: AuditLog | None = None
         self.request_metrics = RequestMetrics(clock)
-        self.throttling = throttling
+        self.throttler = throttler
 
     def image(self) -> "MetadataImage":
         """Return the latest metadata that this node has applied."""
@@ -198,19 +198,19 @@ class RequestContext:
         return response
 
     @property
-    def throttling(self) -> "Throttling":
-        return self._services.throttling
+    def throttler(self) -> "Throttler":
+        return self._services.throttler
 
     @property
     def quotas(self) -> "ClientQuotas | None":
         """The quotas of the client, or None if it has none."""
-        throttling = self._services.throttling
-        return throttling.quotas_of(self.session, self.header.client_id) if throttling.is_used else None
+        throttler = self._services.throttler
+        return throttler.quotas_of(self.session, self.header.client_id) if throttler.is_used else None
 
     def mutations(self, *, strict_from: int) -> "Mutations":
         """Return what counts created and deleted partitions. From this version on, too many are refused."""
         is_strict = self.version >= strict_from
-        return self.throttling.mutations(self.session, self.client_id, is_strict=is_strict)
+        return self.throttler.mutations(self.session, self.client_id, is_strict=is_strict)
 
     @property
     def title(self) -> str:

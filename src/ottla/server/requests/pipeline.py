@@ -26,7 +26,7 @@ from ottla.server.requests.listener import Listener
 from ottla.server.requests.listener_security import OPEN, ListenerSecurity
 from ottla.server.requests.logins import Logins
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
-from ottla.server.requests.throttling import Used
+from ottla.server.requests.throttler import Used
 
 _log = logging.getLogger("ottla.server")
 _PRODUCE, _FETCH, _API_VERSIONS, _ENVELOPE = 0, 1, 18, 58
@@ -134,7 +134,7 @@ class RequestPipeline:
         if quotas is not None:
             used = Used(size if header.key == _PRODUCE else 0, self._clock.mono_s() - context.started_s)
             connection = None if context.is_forwarded else context.connection
-            charge = partial(self.services.throttling.charge, quotas, used, connection)
+            charge = partial(self.services.throttler.charge, quotas, used, connection)
             response = response.then(charge) if isinstance(response, Deferred) else charge(response)
         if remember is not None and (quotas is None or not quotas.measures_requests):
             context.connection.repeated = remember(frame, request, context)

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import jwt
 
-from ottla.net.web import fetch
+from ottla.net.http_fetch import fetch
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
 

@@ -6,7 +6,7 @@ from ottla.client.consumer import Consumer
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.exactly_once import Ledger, Place
 from ottla.sim.cluster.polling import end_offset, next_record
-from ottla.sim.cluster.transferring import LEDGER
+from ottla.sim.cluster.transfer_producers import LEDGER
 
 
 class LedgerReader:

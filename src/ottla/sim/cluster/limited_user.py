@@ -5,8 +5,8 @@ from random import Random
 from typing import Any, Final
 
 from ottla.net.channel import Channel, Disconnected
+from ottla.net.connection_security import Security
 from ottla.net.sasl.plain import Plain
-from ottla.net.security import Security
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch

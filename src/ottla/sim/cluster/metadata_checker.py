@@ -12,7 +12,7 @@ from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine
 
 
-class _Running(NamedTuple):
+class _RunningReplica(NamedTuple):
     """A running node's replica of the metadata log. `life` counts the restarts of its machine."""
 
     host: str
@@ -42,7 +42,7 @@ class MetadataChecker:
     def check(self, machines: Sequence[SimMachine]) -> None:
         """Check all replicas. Raises Violation."""
         running = [
-            _Running(machine.host, machine.disk.life, machine.node.replica)
+            _RunningReplica(machine.host, machine.disk.life, machine.node.replica)
             for machine in machines
             if machine.node is not None and machine.node.replica is not None
         ]
@@ -78,7 +78,7 @@ class MetadataChecker:
                 Invariant.ELECTION_SAFETY, f"{leader} and {host} lead the quorum in epoch {epoch}"
             )
 
-    def _check_complete(self, leader: _Running) -> None:
+    def _check_complete(self, leader: _RunningReplica) -> None:
         end = leader.replica.driver.core.log_end_offset
         if end < self.end:
             raise Violation(
@@ -87,7 +87,7 @@ class MetadataChecker:
             )
         self._compare(leader, self.end)
 
-    def _compare(self, running: _Running, end: int) -> None:
+    def _compare(self, running: _RunningReplica, end: int) -> None:
         """Compare the replica's batches below `end` with the committed ones."""
         log, key = running.replica.driver.log, (running.host, running.life)
         start = max(self._checked.get(key, 0), log.start_offset)

@@ -27,7 +27,7 @@ from ottla.sim.cluster.reassigner import Reassigner
 from ottla.sim.cluster.roles import ORDERS, Role, find_holder, group_coordinator
 from ottla.sim.cluster.timeline import Timeline
 from ottla.sim.cluster.topic_churn import TopicChurn
-from ottla.sim.cluster.transferring import LEDGER, Transferring
+from ottla.sim.cluster.transfer_producers import LEDGER, TransferProducers
 from ottla.sim.failures import failures_as_violations
 from ottla.sim.faults import within
 from ottla.sim.invariants import Invariant, Violation
@@ -222,11 +222,11 @@ class ClusterRun:
                 ContinuousProducer(name, members.settings(name), partitions, self._delivery, world)
                 for name in ("p0", "p1")
             ),
-            self._transferring("transfers", ("a", "b")),
+            self._transfer_producers("transfers", ("a", "b")),
         ]
 
-    def _transferring(self, transactional_id: str, names: tuple[str, str]) -> Transferring:
-        return Transferring(
+    def _transfer_producers(self, transactional_id: str, names: tuple[str, str]) -> TransferProducers:
+        return TransferProducers(
             transactional_id,
             names,
             self._members.settings,

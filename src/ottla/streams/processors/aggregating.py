@@ -6,9 +6,9 @@ from typing import Any, Final, NamedTuple
 from ottla.streams.processors.tables import forward_expired
 from ottla.streams.state.key_value import KeyValueStore, Timestamped
 from ottla.streams.table_values import StoredValues
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 
-Combine = Callable[[Any, Any], Any]
+Aggregator = Callable[[Any, Any], Any]
 """Returns the new aggregate from the old one and a value."""
 _NOTHING: Final = object()
 
@@ -18,8 +18,8 @@ class Aggregation(NamedTuple):
 
     initial: Callable[[], Any]
     """Returns the aggregate of no values."""
-    combine: Combine
-    merge: Combine | None = None
+    combine: Aggregator
+    merge: Aggregator | None = None
     """Combines the aggregates of two sessions that become one."""
     stream: int = 0
     """Index of the stream in a `cogroup`. As in Java, each stream closes windows by its own timestamps."""
@@ -40,7 +40,7 @@ class Aggregation(NamedTuple):
 COUNTING: Final = Aggregation(int, lambda count, _: count + 1, int.__add__)
 
 
-def reduction(combine: Combine) -> Aggregation:
+def reduction(combine: Aggregator) -> Aggregation:
     """Return an aggregation that begins with the first value."""
 
     def add(old: Any, value: Any) -> Any:
@@ -49,10 +49,10 @@ def reduction(combine: Combine) -> Aggregation:
     return Aggregation(lambda: _NOTHING, add, add)
 
 
-def aggregate(values: StoredValues, aggregation: Aggregation) -> Start:
+def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactory:
     """Combine the values of each key. Records without a key or value are skipped."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward, sends_old, add = context.forward, values.sends_old, aggregation.add
         store: KeyValueStore[Any, Any] = context.store(values.store)
         forward_expired(store, context)
@@ -72,10 +72,10 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> Start:
     return start
 
 
-def aggregate_table(values: StoredValues, aggregation: Aggregation, remove: Combine) -> Start:
+def aggregate_table(values: StoredValues, aggregation: Aggregation, remove: Aggregator) -> ProcessorFactory:
     """Process changes of a table: remove the old value from the aggregate, and add the new one."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward, sends_old = context.forward, values.sends_old
         store: KeyValueStore[Any, Any] = context.store(values.store)
 

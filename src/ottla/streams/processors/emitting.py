@@ -5,12 +5,12 @@ from datetime import timedelta
 from typing import Any, Literal, NamedTuple, get_args
 
 from ottla.client.serde import Serde
-from ottla.net.settings import check_choice
+from ottla.net.client_settings import check_choice
 from ottla.streams.processors.idling import IdleTimer
 from ottla.streams.processors.tables import release_changes
 from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
 from ottla.streams.stored_formats import closing_delay_name
-from ottla.streams.topology import Process, ProcessorContext
+from ottla.streams.topology import ProcessorContext, RecordHandler
 from ottla.streams.windows import TimeWindows, Windows, check_positive, milliseconds
 
 EmitOn = Literal["update", "close"]
@@ -35,7 +35,7 @@ def checked_emit(emit: EmitOn, idle: timedelta | None) -> Emit:
     return Emit(on_close=True, idle_ms=milliseconds(idle))
 
 
-StartEmitter = Callable[[ProcessorContext], "Emitter"]
+EmitterFactory = Callable[[ProcessorContext], "Emitter"]
 
 
 class Emitter:
@@ -44,7 +44,7 @@ class Emitter:
     def __init__(self, context: ProcessorContext, name: str, windows: Windows) -> None:
         """`name` identifies the saved time up to which windows are closed. Java uses the store's name."""
         self._closed, self._delay_ms = context.saved_time(name), windows.closing_delay_ms
-        self.forward_change: Process = context.forward
+        self.forward_change: RecordHandler = context.forward
 
     def advance(self, timestamp: int) -> int:
         """Called before a record is aggregated. Returns the time up to which windows are closed."""

@@ -12,7 +12,7 @@ from ottla.client.serde import Serde
 from ottla.streams.state.murmur3 import murmur3
 from ottla.streams.state.subscriptions import Instruction, Response, Subscription, SubscriptionStore
 from ottla.streams.table_values import Values
-from ottla.streams.topology import Process, ProcessorContext
+from ottla.streams.topology import ProcessorContext, RecordHandler
 
 
 @dataclass(frozen=True)
@@ -29,7 +29,7 @@ class ForeignKeyJoin:
     """The store for subscriptions."""
     is_left: bool
 
-    def subscribe(self, context: ProcessorContext) -> Process:
+    def subscribe(self, context: ProcessorContext) -> RecordHandler:
         """Process changes of the left table."""
         forward, partition = context.forward, context.partition
 
@@ -58,7 +58,7 @@ class ForeignKeyJoin:
             ]
         return [(new_key, Instruction.PROPAGATE_ONLY_IF_FK_VAL_AVAILABLE)]
 
-    def receive(self, context: ProcessorContext) -> Process:
+    def receive(self, context: ProcessorContext) -> RecordHandler:
         """Store subscriptions."""
         forward = context.forward
         store: SubscriptionStore = context.store(self.store)
@@ -72,7 +72,7 @@ class ForeignKeyJoin:
 
         return process
 
-    def respond(self, context: ProcessorContext) -> Process:
+    def respond(self, context: ProcessorContext) -> RecordHandler:
         """Respond to a new subscription with the current value."""
         forward, get = context.forward, self.right.getter(context)
 
@@ -90,7 +90,7 @@ class ForeignKeyJoin:
 
         return process
 
-    def respond_to_all(self, context: ProcessorContext) -> Process:
+    def respond_to_all(self, context: ProcessorContext) -> RecordHandler:
         """Respond to all subscriptions when a value of the right table changes."""
         forward = context.forward
         store: SubscriptionStore = context.store(self.store)
@@ -102,7 +102,7 @@ class ForeignKeyJoin:
 
         return process
 
-    def resolve(self, context: ProcessorContext) -> Process:
+    def resolve(self, context: ProcessorContext) -> RecordHandler:
         """Join a response with the left value. Ignore it if this has changed since the subscription."""
         forward, get = context.forward, self.left.getter(context)
 

@@ -5,16 +5,18 @@ from typing import Any
 
 from ottla.streams.state.buffer import RecordBuffer
 from ottla.streams.state.key_value import KeyValueStore, Timestamped
-from ottla.streams.table_values import Get, Values
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.table_values import ValueGetter, Values
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 
-Join = Callable[[Any, Any], Any]
+ValueJoiner = Callable[[Any, Any], Any]
 
 
-def join_global(table: Values, select: Callable[[Any], Any], function: Join, *, is_left: bool) -> Start:
+def join_global(
+    table: Values, select: Callable[[Any], Any], function: ValueJoiner, *, is_left: bool
+) -> ProcessorFactory:
     """Join each record with the value of the key that `select` returns."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward, get = context.forward, table.getter(context)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -31,13 +33,13 @@ def join_global(table: Values, select: Callable[[Any], Any], function: Join, *, 
     return start
 
 
-def join_stream(table: Values, function: Join, *, is_left: bool) -> Start:
+def join_stream(table: Values, function: ValueJoiner, *, is_left: bool) -> ProcessorFactory:
     """Join each record with the current value of its key. A left join also keeps records without a match.
 
     If the table is versioned, use the value at the timestamp of the record.
     """
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward, get, is_versioned = context.forward, table.getter(context), table.is_versioned
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -53,11 +55,13 @@ def join_stream(table: Values, function: Join, *, is_left: bool) -> Start:
     return start
 
 
-def join_after_grace(table: Values, function: Join, buffer: str, grace_ms: int, *, is_left: bool) -> Start:
+def join_after_grace(
+    table: Values, function: ValueJoiner, buffer: str, grace_ms: int, *, is_left: bool
+) -> ProcessorFactory:
     """Like `join_stream`, but each record waits `grace_ms` for late values of the table (KIP-923)."""
     start_join = join_stream(table, function, is_left=is_left)
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         join = start_join(context)
         waiting: RecordBuffer[Any, Any] = context.store(buffer)
         release = context.isolate(lambda key, value, timestamp: join(*waiting.decode(key, value), timestamp))
@@ -88,7 +92,7 @@ class JoinedValues:
     is_versioned = False
 
     def __init__(
-        self, left: Values, right: Values, function: Join, *, keeps_left: bool, keeps_right: bool
+        self, left: Values, right: Values, function: ValueJoiner, *, keeps_left: bool, keeps_right: bool
     ) -> None:
         self.left, self.right, self._function = left, right, function
         self._keeps_left, self._keeps_right = keeps_left, keeps_right
@@ -107,7 +111,7 @@ class JoinedValues:
             else (self.store,)
         )
 
-    def getter(self, context: ProcessorContext) -> Get:
+    def getter(self, context: ProcessorContext) -> ValueGetter:
         if self.store is not None:
             store: KeyValueStore[Any, Any] = context.store(self.store)
             return store.get
@@ -127,18 +131,18 @@ class JoinedValues:
         self.sends_old = True
         return True
 
-    def changes_of_left(self, context: ProcessorContext) -> Process:
+    def changes_of_left(self, context: ProcessorContext) -> RecordHandler:
         return self._changes(context, self.right, self._join, keeps_unmatched=self._keeps_left)
 
-    def changes_of_right(self, context: ProcessorContext) -> Process:
+    def changes_of_right(self, context: ProcessorContext) -> RecordHandler:
         def join(right: Any, left: Any) -> Any:
             return self._join(left, right)
 
         return self._changes(context, self.left, join, keeps_unmatched=self._keeps_right)
 
     def _changes(
-        self, context: ProcessorContext, other: Values, join: Join, *, keeps_unmatched: bool
-    ) -> Process:
+        self, context: ProcessorContext, other: Values, join: ValueJoiner, *, keeps_unmatched: bool
+    ) -> RecordHandler:
         """Join the changes of one table with the current values of the other."""
         forward, get, sends_old = context.forward, other.getter(context), self.sends_old
 
@@ -155,7 +159,7 @@ class JoinedValues:
 
         return process
 
-    def merge(self, context: ProcessorContext) -> Process:
+    def merge(self, context: ProcessorContext) -> RecordHandler:
         """Store the results, if they have a store."""
         if self.store is None:
             return context.forward

@@ -3,18 +3,18 @@
 from typing import Any
 
 from ottla.streams.processors.aggregating import Aggregation
-from ottla.streams.processors.emitting import StartEmitter
+from ottla.streams.processors.emitting import EmitterFactory
 from ottla.streams.state.key_value import Timestamped
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.state.windows import WindowStore
 from ottla.streams.table_values import StoredValues
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.windows import SlidingWindows, milliseconds
 
 
 def aggregate_sliding(
-    values: StoredValues, windows: SlidingWindows, start_emitter: StartEmitter, aggregation: Aggregation
-) -> Start:
+    values: StoredValues, windows: SlidingWindows, start_emitter: EmitterFactory, aggregation: Aggregation
+) -> ProcessorFactory:
     """Combine the values of each key and sliding window.
 
     A window ends at each record, and another one starts right after each record that is not the last one.
@@ -22,7 +22,7 @@ def aggregate_sliding(
     """
     difference_ms = milliseconds(windows.difference)
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         emitter = start_emitter(context)
         sliding = _SlidingAggregate(context, emitter.forward_change, values, difference_ms, aggregation)
 
@@ -53,7 +53,7 @@ class _SlidingAggregate:
     def __init__(
         self,
         context: ProcessorContext,
-        forward: Process,
+        forward: RecordHandler,
         values: StoredValues,
         difference_ms: int,
         aggregation: Aggregation,

@@ -4,11 +4,11 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 
 
-def filter_records(predicate: Callable[[Any], object]) -> Start:
-    def start(context: ProcessorContext) -> Process:
+def filter_records(predicate: Callable[[Any], object]) -> ProcessorFactory:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -25,8 +25,8 @@ def negate(predicate: Callable[[Any], object]) -> Callable[[Any], bool]:
     return lambda value: not predicate(value)
 
 
-def map_records(function: Callable[[Any, Any], tuple[Any, Any]]) -> Start:
-    def start(context: ProcessorContext) -> Process:
+def map_records(function: Callable[[Any, Any], tuple[Any, Any]]) -> ProcessorFactory:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -38,8 +38,8 @@ def map_records(function: Callable[[Any, Any], tuple[Any, Any]]) -> Start:
     return start
 
 
-def map_values(function: Callable[[Any], Any]) -> Start:
-    def start(context: ProcessorContext) -> Process:
+def map_values(function: Callable[[Any], Any]) -> ProcessorFactory:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -50,8 +50,8 @@ def map_values(function: Callable[[Any], Any]) -> Start:
     return start
 
 
-def map_values_async(function: Callable[[Any], Awaitable[Any]]) -> Start:
-    def start(context: ProcessorContext) -> Process:
+def map_values_async(function: Callable[[Any], Awaitable[Any]]) -> ProcessorFactory:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward, call = context.forward, context.call
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -62,8 +62,8 @@ def map_values_async(function: Callable[[Any], Awaitable[Any]]) -> Start:
     return start
 
 
-def flat_map(function: Callable[[Any, Any], Iterable[tuple[Any, Any]]]) -> Start:
-    def start(context: ProcessorContext) -> Process:
+def flat_map(function: Callable[[Any, Any], Iterable[tuple[Any, Any]]]) -> ProcessorFactory:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -75,8 +75,8 @@ def flat_map(function: Callable[[Any, Any], Iterable[tuple[Any, Any]]]) -> Start
     return start
 
 
-def flat_map_values(function: Callable[[Any], Iterable[Any]]) -> Start:
-    def start(context: ProcessorContext) -> Process:
+def flat_map_values(function: Callable[[Any], Iterable[Any]]) -> ProcessorFactory:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -88,8 +88,8 @@ def flat_map_values(function: Callable[[Any], Iterable[Any]]) -> Start:
     return start
 
 
-def select_key(function: Callable[[Any], Any]) -> Start:
-    def start(context: ProcessorContext) -> Process:
+def select_key(function: Callable[[Any], Any]) -> ProcessorFactory:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -100,10 +100,10 @@ def select_key(function: Callable[[Any], Any]) -> Start:
     return start
 
 
-def peek(function: Callable[[Any, Any], object]) -> Start:
+def peek(function: Callable[[Any, Any], object]) -> ProcessorFactory:
     """Call `function` for each record. This is also `foreach`, whose step has no children."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -115,14 +115,14 @@ def peek(function: Callable[[Any, Any], object]) -> Start:
     return start
 
 
-def pass_through(context: ProcessorContext) -> Process:
+def pass_through(context: ProcessorContext) -> RecordHandler:
     return context.forward
 
 
-def skip_null_keys(are_used: Callable[[], bool]) -> Start:
+def skip_null_keys(are_used: Callable[[], bool]) -> ProcessorFactory:
     """Skip records without a key if no later step uses them."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
         if are_used():
             return forward
@@ -136,10 +136,10 @@ def skip_null_keys(are_used: Callable[[], bool]) -> Start:
     return start
 
 
-def split(predicates: Sequence[Callable[[Any], object]], children: Sequence[str]) -> Start:
+def split(predicates: Sequence[Callable[[Any], object]], children: Sequence[str]) -> ProcessorFactory:
     """Pass each record to the first child whose predicate is true. The last child gets the others."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         *matching, others = map(context.child, children)
         branches = list(zip(predicates, matching, strict=True))
 

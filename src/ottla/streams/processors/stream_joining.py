@@ -7,13 +7,13 @@ from typing import Any
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.unmatched import TimestampedKey, UnmatchedStore
 from ottla.streams.state.windows import WindowStore
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 
 
-def join_and_store(store_name: str) -> Start:
+def join_and_store(store_name: str) -> ProcessorFactory:
     """Join each record, and then store it, so that later records of the other stream find it."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
         store: WindowStore[Any, Any] = context.store(store_name)
 
@@ -40,13 +40,13 @@ class StreamJoin:
     unmatched: str | None
     """The store for records without a match. Only left and outer joins have one."""
 
-    def side(self, others: str, *, is_left: bool, keeps_unmatched: bool) -> Start:
+    def side(self, others: str, *, is_left: bool, keeps_unmatched: bool) -> ProcessorFactory:
         """Return the step for one stream. `others` is the store with the records of the other stream.
 
         With `keeps_unmatched`, a record without a match is joined with None when it is too late for a match.
         """
 
-        def start(context: ProcessorContext) -> Process:
+        def start(context: ProcessorContext) -> RecordHandler:
             return _Side(context, self, others, is_left=is_left, keeps_unmatched=keeps_unmatched).process
 
         return start

@@ -7,7 +7,7 @@ from ottla.streams.failures import BufferFull
 from ottla.streams.processors.idling import IdleTimer
 from ottla.streams.processors.tables import release_changes
 from ottla.streams.state.pending import PendingChange, PendingStore
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 
 WhenFull = Literal["fail", "emit"]
 
@@ -32,14 +32,14 @@ class BufferConfig(NamedTuple):
 
 def suppress(
     store_name: str, wait_ms: int, idle_ms: int | None, buffer: BufferConfig, *, is_final: bool
-) -> Start:
+) -> ProcessorFactory:
     """Hold back the changes of each key for `wait_ms` after the first one, and then pass on the latest.
 
     With `is_final`, keys are windows, and the waiting time starts at their end. Time is measured by the
     timestamps of records. When none has arrived for `idle_ms`, it is measured by the clock.
     """
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         return _Suppression(context, store_name, wait_ms, idle_ms, buffer, is_final=is_final).process
 
     return start

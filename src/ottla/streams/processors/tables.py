@@ -8,7 +8,7 @@ from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.key_value import KeyValueStore
 from ottla.streams.state.versions import VersionedStore
 from ottla.streams.table_values import SourceValues, Values
-from ottla.streams.topology import Process, ProcessorContext, Release, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler, ReleaseHandler
 
 Change = tuple[Any, Any]
 
@@ -17,7 +17,7 @@ class LateChange(Change):
     """A change of a versioned table whose key already has a later value (KIP-914)."""
 
 
-def release_changes(context: ProcessorContext, key: Serde[Any], value: Serde[Any]) -> Release:
+def release_changes(context: ProcessorContext, key: Serde[Any], value: Serde[Any]) -> ReleaseHandler:
     """Return the function that forwards a held-back change. See `ProcessorContext.isolate`."""
     forward, deserialize = context.forward, nullable(value).deserialize
 
@@ -34,10 +34,10 @@ def forward_expired(store: KeyValueStore[Any, Any], context: ProcessorContext) -
         store.on_expired = lambda key, old, timestamp: release(key, None, old, timestamp)
 
 
-def read_table(values: SourceValues) -> Start:
+def read_table(values: SourceValues) -> ProcessorFactory:
     """Read a topic as a table. Records without a key are skipped."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
         store: KeyValueStore[Any, Any] | None = None if values.store is None else context.store(values.store)
         if store is not None:
@@ -59,10 +59,10 @@ def read_table(values: SourceValues) -> Start:
     return start
 
 
-def read_versions(store_name: str) -> Start:
+def read_versions(store_name: str) -> ProcessorFactory:
     """Read a topic as a versioned table. Records without a key, or older than the history, are skipped."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
         store: VersionedStore[Any, Any] = context.store(store_name)
 
@@ -83,12 +83,12 @@ def read_versions(store_name: str) -> Start:
     return start
 
 
-def without_late_changes(values: Values, start: Start) -> Start:
+def without_late_changes(values: Values, start: ProcessorFactory) -> ProcessorFactory:
     """Wrap a step that needs the latest values, so that it does not get late changes."""
     if not values.is_versioned:
         return start
 
-    def start_step(context: ProcessorContext) -> Process:
+    def start_step(context: ProcessorContext) -> RecordHandler:
         process_latest = start(context)
 
         def process(key: Any, change: Change, timestamp: int) -> None:
@@ -104,13 +104,13 @@ def without_late_changes(values: Values, start: Start) -> Start:
 
 def replace_values(
     values: Values, function: Callable[[Any], Any], store_name: str | None, *, skips_empty: bool
-) -> Start:
+) -> ProcessorFactory:
     """Replace each value by the result of `function`. None deletes the key.
 
     With `skips_empty`, a change without a new and an old value is not forwarded.
     """
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward, sends_old = context.forward, values.sends_old
         store: KeyValueStore[Any, Any] | None = None if store_name is None else context.store(store_name)
 
@@ -136,10 +136,10 @@ def replace_values(
     return start
 
 
-def group_by(function: Callable[[Any], Any]) -> Start:
+def group_by(function: Callable[[Any], Any]) -> ProcessorFactory:
     """Forward changes with the key that `function` returns. If it changes, the old key gets a deletion."""
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(_: Any, change: Change, timestamp: int) -> None:
@@ -158,7 +158,7 @@ def group_by(function: Callable[[Any], Any]) -> Start:
     return start
 
 
-def new_values(context: ProcessorContext) -> Process:
+def new_values(context: ProcessorContext) -> RecordHandler:
     """Forward the new values of a table, without deletions."""
     forward = context.forward
 
@@ -169,7 +169,7 @@ def new_values(context: ProcessorContext) -> Process:
     return process
 
 
-def new_values_and_deletions(context: ProcessorContext) -> Process:
+def new_values_and_deletions(context: ProcessorContext) -> RecordHandler:
     """Forward the new values of a table, and None for deleted ones."""
     forward = context.forward
 

@@ -3,25 +3,25 @@
 from typing import Any
 
 from ottla.streams.processors.aggregating import Aggregation
-from ottla.streams.processors.emitting import StartEmitter
+from ottla.streams.processors.emitting import EmitterFactory
 from ottla.streams.state.sessions import SessionStore
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.state.windows import WindowStore
 from ottla.streams.table_values import StoredValues
-from ottla.streams.topology import Process, ProcessorContext, Start
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.windows import SessionWindows, TimeWindows, milliseconds
 
 
 def aggregate_windows(
-    values: StoredValues, windows: TimeWindows, start_emitter: StartEmitter, aggregation: Aggregation
-) -> Start:
+    values: StoredValues, windows: TimeWindows, start_emitter: EmitterFactory, aggregation: Aggregation
+) -> ProcessorFactory:
     """Combine the values of each key and window.
 
     Records without a key, and windows whose grace period is over, are skipped.
     """
     size_ms = milliseconds(windows.size)
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         emitter = start_emitter(context)
         forward, sends_old, add = emitter.forward_change, values.sends_old, aggregation.add
         store: WindowStore[Any, Any] = context.store(values.store)
@@ -47,8 +47,8 @@ def aggregate_windows(
 
 
 def aggregate_sessions(
-    values: StoredValues, windows: SessionWindows, start_emitter: StartEmitter, aggregation: Aggregation
-) -> Start:
+    values: StoredValues, windows: SessionWindows, start_emitter: EmitterFactory, aggregation: Aggregation
+) -> ProcessorFactory:
     """Combine the values of each key and session.
 
     A record extends each session within the gap. If there are several, they become one.
@@ -56,7 +56,7 @@ def aggregate_sessions(
     gap_ms, merge = milliseconds(windows.gap), aggregation.merge
     assert merge is not None, "aggregations of sessions can merge them"
 
-    def start(context: ProcessorContext) -> Process:
+    def start(context: ProcessorContext) -> RecordHandler:
         emitter = start_emitter(context)
         forward = emitter.forward_change
         store: SessionStore[Any, Any] = context.store(values.store)

@@ -8,7 +8,7 @@ from msgspec import msgpack
 
 from ottla.client.serde import Serde
 from ottla.protocol.records.records import Header
-from ottla.streams.state.key_value import TIMESTAMP, Log
+from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.logged import LoggedStore
 from ottla.streams.state.storage import Storage
 
@@ -35,7 +35,7 @@ class RecordBuffer(LoggedStore, Generic[K, V]):
     The format is not that of Kafka Streams, so an application in Java can't continue with these records.
     """
 
-    def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log) -> None:
+    def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter) -> None:
         super().__init__(storage, log)
         self._key, self._value = key, value
         self.reload()

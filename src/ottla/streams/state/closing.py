@@ -5,7 +5,7 @@ from struct import Struct
 from typing import Any, Final, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, Log
+from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore, session_key, split_session_key
 from ottla.streams.state.storage import Storage, StoragePart
@@ -61,7 +61,13 @@ class ClosingWindowStore(WindowStore[K, V]):
     """A `WindowStore` with an index of its windows by their end."""
 
     def __init__(
-        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, size_ms: int, retention_ms: int
+        self,
+        key: Serde[Any],
+        value: Serde[Any],
+        storage: Storage,
+        log: ChangelogWriter,
+        size_ms: int,
+        retention_ms: int,
     ) -> None:
         super().__init__(key, value, storage, log, size_ms, retention_ms)
         self.index = WindowIndex(storage)
@@ -92,7 +98,7 @@ class ClosingSessionStore(SessionStore[K, V]):
     """A `SessionStore` with an index of its sessions by their end."""
 
     def __init__(
-        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, retention_ms: int
+        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter, retention_ms: int
     ) -> None:
         # One more millisecond: a session is still open in the millisecond in which it would expire.
         super().__init__(key, value, storage, log, retention_ms + 1)

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, KeyValueStore, Log
+from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, KeyValueStore
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.time_order import TimeOrderedStorage
 from ottla.streams.windows import check_positive, milliseconds
@@ -18,7 +18,9 @@ V = TypeVar("V")
 class ExpiringStore(KeyValueStore[K, V]):
     """The latest value of each key. It is deleted `ttl_ms` after its timestamp."""
 
-    def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, ttl_ms: int) -> None:
+    def __init__(
+        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter, ttl_ms: int
+    ) -> None:
         self._by_time, self._ttl_ms = TimeOrderedStorage(storage), ttl_ms
         super().__init__(key, value, self._by_time, log)
         self.on_expired: Callable[[bytes, bytes, int], None] | None = None
@@ -36,7 +38,7 @@ class ExpiringStore(KeyValueStore[K, V]):
 
 def key_value_store(
     key: Serde[Any], value: Serde[Any], ttl: timedelta | None
-) -> Callable[[Storage, Log], KeyValueStore[Any, Any]]:
+) -> Callable[[Storage, ChangelogWriter], KeyValueStore[Any, Any]]:
     """Return the function that creates a store for the latest values. With a `ttl`, they expire."""
     if ttl is None:
         return partial(KeyValueStore, key, value)

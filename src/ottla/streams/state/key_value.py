@@ -9,13 +9,13 @@ from ottla.streams.state.storage import Storage
 
 K = TypeVar("K")
 V = TypeVar("V")
-Log = Callable[[bytes, bytes | None, int], None]
+ChangelogWriter = Callable[[bytes, bytes | None, int], None]
 """Writes a record to the changelog of a store: key, value and timestamp."""
 TIMESTAMP: Final = Struct(">q")
 
 
 def log_nothing(key: bytes, value: bytes | None, timestamp: int) -> None:
-    """The `Log` of a store that writes no changelog."""
+    """The `ChangelogWriter` of a store that writes no changelog."""
 
 
 class Timestamped(NamedTuple, Generic[V]):
@@ -28,7 +28,7 @@ class Timestamped(NamedTuple, Generic[V]):
 class KeyValueStore(Generic[K, V]):
     """The latest value of each key, with its timestamp."""
 
-    def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log) -> None:
+    def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter) -> None:
         self._key, self._value, self._storage, self._log = key, value, storage, log
         self.formats = key, value
 

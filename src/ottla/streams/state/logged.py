@@ -1,13 +1,13 @@
 """The common part of stores that keep the records of their changelog unchanged."""
 
-from ottla.streams.state.key_value import Log
+from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
 
 
 class LoggedStore:
     """Writes each change to the storage and to the changelog."""
 
-    def __init__(self, storage: Storage, log: Log) -> None:
+    def __init__(self, storage: Storage, log: ChangelogWriter) -> None:
         self._storage, self._log = storage, log
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:

@@ -5,7 +5,7 @@ from struct import Struct
 from typing import Any, Final, Generic, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import Log, Timestamped
+from ottla.streams.state.key_value import ChangelogWriter, Timestamped
 from ottla.streams.state.segments import TIME_MAX, Segments
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.window_keys import Windowed
@@ -23,7 +23,7 @@ class SessionStore(Generic[K, V]):
     """
 
     def __init__(
-        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, retention_ms: int
+        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter, retention_ms: int
     ) -> None:
         self._key, self._value, self._log = key, value, log
         self.formats = key, value

@@ -6,7 +6,7 @@ from struct import Struct
 from typing import Any, Final, NamedTuple
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, Log
+from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.logged import LoggedStore
 from ottla.streams.state.storage import Storage
 
@@ -87,7 +87,9 @@ class ResponseSerde:
 class SubscriptionStore(LoggedStore):
     """Subscriptions by foreign key and key."""
 
-    def __init__(self, foreign_key: Serde[Any], key: Serde[Any], storage: Storage, log: Log) -> None:
+    def __init__(
+        self, foreign_key: Serde[Any], key: Serde[Any], storage: Storage, log: ChangelogWriter
+    ) -> None:
         self._foreign_key, self._key, self._serde = foreign_key, key, SubscriptionSerde(key)
         super().__init__(storage, log)
 

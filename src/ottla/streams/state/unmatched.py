@@ -5,7 +5,7 @@ from struct import Struct
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import Log
+from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.logged import LoggedStore
 from ottla.streams.state.storage import Storage
 
@@ -29,7 +29,7 @@ class UnmatchedStore(LoggedStore, Generic[K]):
     """Records that have no match yet, the oldest first. Their format is that of Kafka Streams."""
 
     def __init__(
-        self, key: Serde[Any], left: Serde[Any], right: Serde[Any], storage: Storage, log: Log
+        self, key: Serde[Any], left: Serde[Any], right: Serde[Any], storage: Storage, log: ChangelogWriter
     ) -> None:
         super().__init__(storage, log)
         self._key, self._values = key, (right, left)

@@ -6,7 +6,7 @@ from itertools import groupby, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, Log, Timestamped
+from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, Timestamped
 from ottla.streams.state.segments import TIME_MAX, Segments
 from ottla.streams.state.storage import Storage, StoragePart
 
@@ -42,7 +42,7 @@ class VersionedStore(Generic[K, V]):
     """
 
     def __init__(
-        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: Log, history_ms: int
+        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter, history_ms: int
     ) -> None:
         self._key, self._value, self._storage, self._log = key, value, storage, log
         self.formats = key, value

@@ -5,14 +5,14 @@ from struct import Struct
 from typing import Any, Final, Generic, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.state.key_value import TIMESTAMP, Log, Timestamped
+from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, Timestamped
 from ottla.streams.state.segments import TIME_MAX, Segments
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.window_keys import Windowed
 
 K = TypeVar("K")
 V = TypeVar("V")
-Add = Callable[[Timestamped[V] | None, Any, int], tuple[V | None, int]]
+WindowAggregator = Callable[[Timestamped[V] | None, Any, int], tuple[V | None, int]]
 """Gets the stored value, and a record's value and timestamp. Returns the new value and timestamp."""
 _SUFFIX: Final = Struct(">qi")
 """Start of the window, and a number that distinguishes records with the same key and time."""
@@ -29,7 +29,7 @@ class WindowStore(Generic[K, V]):
         key: Serde[Any],
         value: Serde[Any],
         storage: Storage,
-        log: Log,
+        log: ChangelogWriter,
         size_ms: int,
         retention_ms: int,
         *,
@@ -64,7 +64,9 @@ class WindowStore(Generic[K, V]):
         self.restore(key_bytes, value_bytes, timestamp)
         self._log(key_bytes, value_bytes, timestamp)
 
-    def update(self, key: K, start_ms: int, add: Add[V], value: Any, timestamp: int) -> tuple[V | None, int]:
+    def update(
+        self, key: K, start_ms: int, add: WindowAggregator[V], value: Any, timestamp: int
+    ) -> tuple[V | None, int]:
         """Store the result of `add` as the value and timestamp of a window, and return it.
 
         This is faster than `get` and `put`. The store must not keep duplicates.

@@ -13,7 +13,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket, TopicIdPartition, TopicPartition
 from ottla.protocol.wire.messages.consumer_protocol_subscription import ConsumerProtocolSubscription
 from ottla.protocol.wire.messages.consumer_protocol_subscription import TopicPartition as Owned
-from ottla.server.core.groups.classic.leave import Leaving
+from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.consumer.heartbeat import HeartbeatResponse
@@ -187,7 +187,7 @@ class ConsumerHistory:
             )
         draw = self.chance.random()
         if self.failing and draw < 0.04:
-            return leaves(Leaving(client.member_id, client.instance))
+            return leaves(LeavingMember(client.member_id, client.instance))
         if self.failing and draw < 0.3 and client.owned:
             return self._commit(client)
         return beats(client.member_id, client.epoch, instance=client.instance)

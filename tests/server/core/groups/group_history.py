@@ -11,7 +11,7 @@ from typing import Any
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket
-from ottla.server.core.groups.classic.leave import Leaving
+from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.types.classic import Protocol
@@ -178,7 +178,7 @@ class History:
                 instance=consumer.instance,
             )
         if self.failing and draw < 0.54:
-            return leaves(Leaving(consumer.member_id, consumer.instance))
+            return leaves(LeavingMember(consumer.member_id, consumer.instance))
         if self.failing and draw < 0.6:
             consumer.step = "join"
         return beats(consumer.member_id, consumer.generation, instance=consumer.instance)

@@ -7,7 +7,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.server.core.groups.classic.heartbeat import Heartbeat
 from ottla.server.core.groups.classic.join import JoinGroup
-from ottla.server.core.groups.classic.leave import LeaveGroup, Leaving
+from ottla.server.core.groups.classic.leave import LeaveGroup, LeavingMember
 from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.classic.sync import SyncGroup
 from ottla.server.core.groups.offsets.commit import CommitOffsets, OffsetToCommit
@@ -81,8 +81,10 @@ def beats(member_id: str, generation: int, *, instance: str | None = None, group
     return Heartbeat(group, generation, member_id, instance)
 
 
-def leaves(*members: str | Leaving, group: str = "g") -> LeaveGroup:
-    leaving = tuple(each if isinstance(each, Leaving) else Leaving(each, None) for each in members)
+def leaves(*members: str | LeavingMember, group: str = "g") -> LeaveGroup:
+    leaving = tuple(
+        each if isinstance(each, LeavingMember) else LeavingMember(each, None) for each in members
+    )
     return LeaveGroup(group, leaving)
 
 

@@ -29,7 +29,7 @@ from ottla.server.core.metadata.replay import apply
 from ottla.server.core.replication.leader import Fetched
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.runtime.coordinators.coordinators import partition_for_key
-from ottla.server.runtime.coordinators.loading import RECORDS_PER_STEP
+from ottla.server.runtime.coordinators.loader import RECORDS_PER_STEP
 from ottla.server.runtime.partitions.partition import Partition
 from tests.server.core.groups.members import (
     TOPIC_ID,

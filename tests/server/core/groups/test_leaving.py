@@ -1,7 +1,7 @@
 """LeaveGroup from members and administrators, for one or many members."""
 
 from ottla.protocol.errors import ErrorCode
-from ottla.server.core.groups.classic.leave import Leaving
+from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.classic.responses import Joined
 from ottla.server.core.groups.types.classic import ClassicGroupState
 from tests.server.core.groups.coordinator import Coordinator
@@ -83,7 +83,12 @@ def test_a_pending_member_can_leave() -> None:
 def test_an_administrator_removes_static_members_by_instance_id() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "b", "c", instances={"a": "ia", "b": "ib"})
-    asked = leaves(Leaving("", "ia"), Leaving("", "nobody"), Leaving("", None), Leaving("b", "ib"))
+    asked = leaves(
+        LeavingMember("", "ia"),
+        LeavingMember("", "nobody"),
+        LeavingMember("", None),
+        LeavingMember("b", "ib"),
+    )
     assert coordinator.ask(asked) == (GONE, UNKNOWN, UNKNOWN, GONE)
     assert [member.id for member in coordinator.group().all_members()] == ["c"]
 
@@ -91,7 +96,7 @@ def test_an_administrator_removes_static_members_by_instance_id() -> None:
 def test_members_leave_even_if_others_in_the_request_are_fenced() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "b", instances={"a": "ia", "b": "ib"})
-    assert coordinator.ask(leaves(Leaving("ghost", "ia"), Leaving("b", "ib"))) == (FENCED, GONE)
+    assert coordinator.ask(leaves(LeavingMember("ghost", "ia"), LeavingMember("b", "ib"))) == (FENCED, GONE)
     assert [member.id for member in coordinator.group().all_members()] == ["a"]
 
 

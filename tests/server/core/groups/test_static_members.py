@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.protocol.errors import ErrorCode
-from ottla.server.core.groups.classic.leave import Leaving
+from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.types.classic import ClassicGroupState, Protocol
 from ottla.server.core.state_machine.decision import Refused
@@ -113,7 +113,7 @@ def test_a_static_member_that_joins_again_without_changes_causes_no_rebalance() 
         (joins("b", instance="unknown"), Joined(ErrorCode.UNKNOWN_MEMBER_ID, "b")),
         (syncs("b", 1, instance="ia"), Synced(ErrorCode.FENCED_INSTANCE_ID)),
         (beats("b", 1, instance="ia"), ErrorCode.FENCED_INSTANCE_ID),
-        (leaves(Leaving("b", "ia")), (ErrorCode.FENCED_INSTANCE_ID,)),
+        (leaves(LeavingMember("b", "ia")), (ErrorCode.FENCED_INSTANCE_ID,)),
         (commits(member_id="b", generation=1, instance="ia"), Refused(ErrorCode.FENCED_INSTANCE_ID)),
         (commits(member_id="b", generation=1, instance="unknown"), Refused(ErrorCode.UNKNOWN_MEMBER_ID)),
     ],

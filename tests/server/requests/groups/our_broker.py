@@ -30,7 +30,7 @@ from ottla.server.requests.api import served_apis
 from ottla.server.requests.context import Services
 from ottla.server.requests.listener import Listener
 from ottla.server.requests.pipeline import RequestPipeline
-from ottla.server.requests.throttling import Throttling
+from ottla.server.requests.throttler import Throttler
 from ottla.sim.loop import SimLoop
 from tests.server.core.groups.offsets_partition import CoordinatorHost
 from tests.support.waiting import wait_until_async
@@ -59,7 +59,7 @@ class OurBroker:
             clock=clock,
             deadlines=deadlines,
             entropy=SystemEntropy(),
-            throttling=Throttling(QuotaManager(Windows(11, 1_000), Windows(11, 1_000)), clock, deadlines),
+            throttler=Throttler(QuotaManager(Windows(11, 1_000), Windows(11, 1_000)), clock, deadlines),
         )
         services.broker = cast("Any", self)
         listener = Listener("PLAINTEXT", "broker", "127.0.0.1", PORT, SecurityProtocol.PLAINTEXT)

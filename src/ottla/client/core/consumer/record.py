@@ -9,7 +9,10 @@ Value = TypeVar("Value")
 
 
 class ConsumerRecord(NamedTuple, Generic[Key, Value]):
-    """A record with its place. `timestamp` is in milliseconds since 1970."""
+    """A consumed record, with its topic, partition and offset.
+
+    `timestamp` is in milliseconds since 1970.
+    """
 
     topic: str
     partition: int

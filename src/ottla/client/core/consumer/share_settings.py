@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from ottla.net.settings import ClientSettings
+from ottla.net.client_settings import ClientSettings
 
 
 @dataclass(frozen=True, kw_only=True, eq=False, repr=False)

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypeVar
 
-from ottla.protocol.authorization import Authorize, Operation, allow_all
+from ottla.protocol.authorization import Operation, PermissionCheck, allow_all
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages import alter_configs_request as legacy_request
@@ -25,7 +25,7 @@ class AlterConfigs(NamedTuple):
     request: legacy_request.AlterConfigsRequest
     forwarded: bool = True
     """Whether a broker has forwarded the request, after checks that only a broker can do."""
-    authorize: Authorize = allow_all
+    authorize: PermissionCheck = allow_all
 
     def decide(self, context: ControllerContext) -> legacy_response.AlterConfigsResponse:
         def alter(
@@ -49,7 +49,7 @@ class IncrementalAlterConfigs(NamedTuple):
     request: incremental_request.IncrementalAlterConfigsRequest
     forwarded: bool = True
     """As in AlterConfigs."""
-    authorize: Authorize = allow_all
+    authorize: PermissionCheck = allow_all
 
     def decide(self, context: ControllerContext) -> incremental_response.IncrementalAlterConfigsResponse:
         def alter(
@@ -89,7 +89,7 @@ def _response(results: Sequence[_Result]) -> incremental_response.IncrementalAlt
 def _each(
     resources: Sequence[Wanted],
     alter: Callable[[ConfigResource, Wanted], list[MetadataRecord]],
-    authorize: Authorize,
+    authorize: PermissionCheck,
 ) -> tuple[list[MetadataRecord], list[_Result]]:
     """Alter each resource. Return the records of all allowed changes, and a result per resource."""
     records: list[MetadataRecord] = []

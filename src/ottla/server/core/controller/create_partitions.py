@@ -14,7 +14,7 @@ from ottla.protocol.wire.messages.create_partitions_response import (
 )
 from ottla.server.core.controller.assignment import manual_partition, placed_partitions
 from ottla.server.core.controller.context import RECORDS_MAX, ControllerContext, message_of
-from ottla.server.core.controller.mutation_quota import Charge, no_quota
+from ottla.server.core.controller.mutation_quota import MutationCounter, no_quota
 from ottla.server.core.metadata.partitions import PartitionRegistration, record_of
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.metadata.topics import Topic
@@ -24,7 +24,7 @@ class CreatePartitions(NamedTuple):
     """Add partitions to the topics of `request`, independently for each topic."""
 
     request: CreatePartitionsRequest
-    charge: Charge = no_quota
+    charge: MutationCounter = no_quota
 
     def decide(self, context: ControllerContext) -> CreatePartitionsResponse:
         records: list[MetadataRecord] = []

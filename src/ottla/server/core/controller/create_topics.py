@@ -19,7 +19,7 @@ from ottla.protocol.wire.messages.topic_record import TopicRecord
 from ottla.server.core.controller.alter_configs import Alteration, altered_configs
 from ottla.server.core.controller.assignment import manual_partition, placed_partitions
 from ottla.server.core.controller.context import ControllerContext, bounded, message_of
-from ottla.server.core.controller.mutation_quota import Charge, no_quota
+from ottla.server.core.controller.mutation_quota import MutationCounter, no_quota
 from ottla.server.core.controller.topic_configs import broker_overrides, cluster_overrides
 from ottla.server.core.metadata.configs import AlterConfigOp
 from ottla.server.core.metadata.partitions import PartitionRegistration, record_of
@@ -40,7 +40,7 @@ class CreateTopics(NamedTuple):
     """Topics whose configuration the response may contain, according to the client's permissions."""
     forwarded: bool = True
     """Whether a broker has forwarded the request, after checks that only a broker can do."""
-    charge: Charge = no_quota
+    charge: MutationCounter = no_quota
 
     def decide(self, context: ControllerContext) -> CreateTopicsResponse:
         _check_size(self.request, context.config.num_partitions)

@@ -4,14 +4,14 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from ottla.protocol.authorization import Authorize, Operation, Resource, ResourceType, allow_all
+from ottla.protocol.authorization import Operation, PermissionCheck, Resource, ResourceType, allow_all
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.uuid import ZERO, Uuid
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
 from ottla.protocol.wire.messages.delete_topics_response import DeletableTopicResult, DeleteTopicsResponse
 from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
 from ottla.server.core.controller.context import ControllerContext, bounded
-from ottla.server.core.controller.mutation_quota import Charge, no_quota
+from ottla.server.core.controller.mutation_quota import MutationCounter, no_quota
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.metadata.topics import Topic
 
@@ -21,8 +21,8 @@ class DeleteTopics(NamedTuple):
 
     request: DeleteTopicsRequest
     version: int
-    authorize: Authorize = allow_all
-    charge: Charge = no_quota
+    authorize: PermissionCheck = allow_all
+    charge: MutationCounter = no_quota
 
     def decide(self, context: ControllerContext) -> DeleteTopicsResponse:
         if not context.config.delete_topic_enable:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-Charge = Callable[[int], None]
+MutationCounter = Callable[[int], None]
 """Counts changed partitions. Raises ApiError with THROTTLING_QUOTA_EXCEEDED if there were too many before."""
 
 

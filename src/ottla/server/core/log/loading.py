@@ -70,7 +70,7 @@ class DeletedAllSegments(NamedTuple):
 
 
 LoadingStep = RecoveringSegment | TruncatedSegment | RebuiltIndexes | RebuiltEpochs | DeletedAllSegments
-Loading = Generator[LoadingStep | None, None, PartitionLog]
+LoadingSteps = Generator[LoadingStep | None, None, PartitionLog]
 
 
 def open_log(
@@ -86,7 +86,7 @@ def open_log(
     recovery_point: int = 0,
     has_gaps: bool = True,
     producer_expiration_ms: int = PRODUCER_EXPIRATION_MS,
-) -> Loading:
+) -> LoadingSteps:
     """Open the log in `directory`, in short steps that yield a LoadingStep or None, and return it.
 
     `clean` says that the log directory was closed by a clean stop. `log_start_offset` and `recovery_point`
@@ -98,7 +98,7 @@ def open_log(
     names = disk.list(directory)
     if clear_leftovers(folder, names):
         names = disk.list(directory)
-    opening = _Opening(
+    loader = _LogLoader(
         folder,
         names,
         partition,
@@ -110,10 +110,10 @@ def open_log(
         has_gaps=has_gaps,
         expiration_ms=producer_expiration_ms,
     )
-    return (yield from opening.run())
+    return (yield from loader.run())
 
 
-class _Opening:
+class _LogLoader:
     """The state while a log is opened."""
 
     def __init__(
@@ -143,7 +143,7 @@ class _Opening:
         each, but a snapshot only one. So after a crash more duplicates are detected than after a clean
         stop."""
 
-    def run(self) -> Loading:
+    def run(self) -> LoadingSteps:
         self._snapshots.find(self._names)
         yield from self._load_epochs()
         yield from self._load_segments()

@@ -16,7 +16,7 @@ from ottla.protocol.transaction_version import TV_0
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.assigned_offsets import check_assigned
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.flushing import Flushing
+from ottla.server.core.log.flusher import Flusher
 from ottla.server.core.log.incoming import check_batch, passes_through
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.leader_epochs import LeaderEpochs
@@ -71,7 +71,7 @@ class PartitionLog(ReadableLog):
     ) -> None:
         super().__init__(partition, segments, epochs, producers, log_start_offset, log_end_offset)
         self.config, self._folder = config, folder
-        self._flushing = Flushing(
+        self._flusher = Flusher(
             folder.disk,
             folder.path,
             segments,
@@ -283,7 +283,7 @@ class PartitionLog(ReadableLog):
             segment.size + size <= config.segment_bytes
             and last <= segment.offset_max
             and segment.index_room > 0
-            and self._flushing.failure is None
+            and self._flusher.failure is None
             and (
                 not segment.size
                 or segment.waited_ms(now.wall_ms, max_timestamp) <= config.roll_after_ms - segment.jitter_ms
@@ -295,8 +295,8 @@ class PartitionLog(ReadableLog):
 
         Raises the first error of the disk again.
         """
-        if self._flushing.failure is not None:
-            raise self._flushing.failure
+        if self._flusher.failure is not None:
+            raise self._flusher.failure
         if size > self.config.segment_bytes:
             raise AppendRefused(
                 ErrorCode.RECORD_LIST_TOO_LARGE,
@@ -337,8 +337,8 @@ class PartitionLog(ReadableLog):
             self._discard([active], now)
         # Loading the log starts from this snapshot.
         self._producers.end_offset = base
-        self._flushing.rolled(base, self._producers.take_snapshot())
-        self._flushing.flush(base)
+        self._flusher.rolled(base, self._producers.take_snapshot())
+        self._flusher.flush(base)
         return segment
 
     def truncate_to(self, offset: Offset, now: Now) -> bool:
@@ -365,7 +365,7 @@ class PartitionLog(ReadableLog):
         self._discard(list(self.segments)[::-1], now)
         self.segments.add(self._folder.new_segment(offset, self.config, now))
         self._truncated_to(offset)
-        self._flushing.restarted(offset)
+        self._flusher.restarted(offset)
         self.epochs.clear()
         self._producers.restart_at(offset)
         self.log_start_offset = offset
@@ -377,7 +377,7 @@ class PartitionLog(ReadableLog):
             return False
         assert offset <= self.log_end_offset, "a log starts before it ends"
         self.log_start_offset = offset
-        self._flushing.recovery_point = max(self._flushing.recovery_point, offset)
+        self._flusher.recovery_point = max(self._flusher.recovery_point, offset)
         self.epochs.truncate_from_start(offset)
         self._producers.log_start_advanced(offset)
         return True
@@ -424,7 +424,7 @@ class PartitionLog(ReadableLog):
         if self.first_gap is not None and offset <= self.first_gap:
             self.first_gap = None
         self.truncations += 1
-        self._flushing.truncated(offset)
+        self._flusher.truncated(offset)
 
     # Compaction
 
@@ -452,32 +452,32 @@ class PartitionLog(ReadableLog):
     @property
     def recovery_point(self) -> Offset:
         """All records below this offset are on disk."""
-        return Offset(self._flushing.recovery_point)
+        return Offset(self._flusher.recovery_point)
 
     @property
     def must_flush(self) -> bool:
         """Whether `flush.messages` requires a flush before the appended records count."""
-        return self.log_end_offset - self._flushing.recovery_point >= self.config.flush_messages
+        return self.log_end_offset - self._flusher.recovery_point >= self.config.flush_messages
 
     def sync_later(self, done: Callable[[OSError | None], None]) -> None:
         """Flush all records in the background, then call `done` on the event loop."""
-        self._flushing.flush(self.log_end_offset, done)
+        self._flusher.flush(self.log_end_offset, done)
 
     def flush_if_due(self, now: Now) -> None:
         """Flush if `flush.ms` has passed since the last flush."""
         assert self.recovery_point <= self.log_end_offset, "only records that were appended can be on disk"
-        if now.mono_ms - self._flushing.last_flush_ms >= self.config.flush_ms:
-            self._flushing.last_flush_ms = now.mono_ms
-            self._flushing.flush(self.log_end_offset)
+        if now.mono_ms - self._flusher.last_flush_ms >= self.config.flush_ms:
+            self._flusher.last_flush_ms = now.mono_ms
+            self._flusher.flush(self.log_end_offset)
 
     def fail(self, error: OSError) -> None:
         """Handle a failed write outside of the log, after which the disk is not used any more."""
-        self._flushing.fail(error)
+        self._flusher.fail(error)
 
     def on_disk_failure(self, report: Callable[[OSError], None]) -> None:
         """Call `report` if a flush fails. All later appends raise the error."""
-        assert self._flushing.on_failure is None, "a log reports its failure to one partition"
-        self._flushing.on_failure = report
+        assert self._flusher.on_failure is None, "a log reports its failure to one partition"
+        self._flusher.on_failure = report
 
     def remove_expired_producers(self, now: Now) -> None:
         self._state.remove_expired(now.wall_ms, self._producers.expiration_ms)
@@ -496,20 +496,20 @@ class PartitionLog(ReadableLog):
 
         Does nothing if the log has not changed since it was opened.
         """
-        if not self._flushing.has_changed(self.log_end_offset):
+        if not self._flusher.has_changed(self.log_end_offset):
             return
         snapshot = self._producers.take_snapshot()
         if snapshot is not None:
             snapshot.sync()
         self.segments.active.become_inactive()
-        self._flushing.flush_now(self.log_end_offset)
+        self._flusher.flush_now(self.log_end_offset)
 
     def rename_for_deletion(self, now: Now) -> str:
         """Rename the folder, so that no later start loads it, and return its new path.
 
         The caller removes the files. The log must not be used afterwards.
         """
-        self._flushing.abandon()
+        self._flusher.abandon()
         self._folder.rename_for_deletion(self.partition)
         return self._folder.path
 

@@ -24,11 +24,13 @@ class Deletion(NamedTuple):
     base_offsets: list[int]
 
 
-Breached = Callable[[Segment, Segment | None], bool]
+RetentionRule = Callable[[Segment, Segment | None], bool]
 """Return whether a rule deletes a segment, given the segment after it."""
 
 
-def oldest_while(segments: Segments, high_watermark: int, log_end: int, breached: Breached) -> list[Segment]:
+def oldest_while(
+    segments: Segments, high_watermark: int, log_end: int, breached: RetentionRule
+) -> list[Segment]:
     """Return the oldest segments that breach a rule and are committed.
 
     The log start therefore never passes the high watermark. An empty active segment stays.
@@ -45,12 +47,12 @@ def oldest_while(segments: Segments, high_watermark: int, log_end: int, breached
     return found
 
 
-def before_start(log_start: int) -> Breached:
+def before_start(log_start: int) -> RetentionRule:
     """Return the rule for segments that end before the start of the log."""
     return lambda segment, following: following is not None and following.base_offset <= log_start
 
 
-def larger_than(retention_bytes: int, size: int) -> Breached:
+def larger_than(retention_bytes: int, size: int) -> RetentionRule:
     """Return the rule for segments without which the log is still larger than its limit."""
     excess = size - retention_bytes
 
@@ -64,12 +66,12 @@ def larger_than(retention_bytes: int, size: int) -> Breached:
     return breached
 
 
-def older_than(retention_ms: int, now_ms: int) -> Breached:
+def older_than(retention_ms: int, now_ms: int) -> RetentionRule:
     """Return the rule for segments that are too old, or that compaction has emptied."""
     return lambda segment, following: not segment.size or now_ms - segment.largest_timestamp > retention_ms
 
 
-def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tuple[Reason, Breached]]:
+def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:
     """Return the rules of the log in their order."""
     applied = [(Reason.LOG_START, before_start(log_start))]
     if config.deletes:

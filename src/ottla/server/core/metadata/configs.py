@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from ottla.protocol.authorization import CLUSTER, Authorize, Operation, Resource, ResourceType
+from ottla.protocol.authorization import CLUSTER, Operation, PermissionCheck, Resource, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.metadata.record import ReplayError
@@ -24,7 +24,7 @@ class AlterConfigOp(IntEnum):
     SUBTRACT = 3
 
 
-def permission_error(resource: ConfigResource, operation: Operation, authorize: Authorize) -> ErrorCode:
+def permission_error(resource: ConfigResource, operation: Operation, authorize: PermissionCheck) -> ErrorCode:
     """Return the error for a client that may not perform `operation` on the configuration of `resource`."""
     match resource.type:
         case ConfigResourceType.TOPIC:

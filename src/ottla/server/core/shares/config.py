@@ -38,7 +38,7 @@ class ShareGroupSettings(NamedTuple):
     dead_letter_topic: str = ""
     """The topic for records that were not processed (KIP-1191), or an empty text."""
     copies_dead_letters: bool = False
-    """Whether it gets keys and values, and not only headers that say which records these are."""
+    """Whether dead letters include the original key and value."""
 
     @classmethod
     def of(

@@ -15,7 +15,10 @@ from ottla.server.core.transactions.state import WaitingRequest
 def wait_for_markers(
     context: TransactionsContext, transactional_id: str, command: Command[TransactionsContext, ErrorCode]
 ) -> None:
-    """Decide on `command` again when the transaction is complete. Refuse it when a client would retry."""
+    """Decide on `command` again when the transaction is complete.
+
+    After the retry back-off, fail the request with CONCURRENT_TRANSACTIONS.
+    """
     waiting = context.soft.waiting.get(transactional_id, ())
     if not waiting:
         delay_ms = context.config.add_partitions_to_txn_retry_backoff_ms

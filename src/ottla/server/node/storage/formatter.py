@@ -39,7 +39,7 @@ from ottla.server.node.storage.log_directories import (
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE, MetaProperties
 from ottla.server.node.storage.scram_arguments import scram_record
 
-PrintLine = Callable[[str], None]
+LinePrinter = Callable[[str], None]
 """Prints one line."""
 
 
@@ -94,7 +94,7 @@ def format_storage(
     disk: Disk,
     entropy: Entropy,
     wall_ms: int,
-    print_line: PrintLine,
+    print_line: LinePrinter,
 ) -> None:
     """Format all directories that are not formatted yet. Reports progress with `print_line`.
 
@@ -183,7 +183,7 @@ def _bootstrap_records(
     return tuple(records)
 
 
-def _refuse_formatted(found: MetaPropertiesEnsemble, options: FormatOptions, print_line: PrintLine) -> None:
+def _refuse_formatted(found: MetaPropertiesEnsemble, options: FormatOptions, print_line: LinePrinter) -> None:
     if found.formatted and not options.ignore_formatted:
         first = next(iter(found.formatted))
         raise StorageError(
@@ -209,7 +209,7 @@ def _meta_properties(
 
 
 def _format_directory(
-    plan: _Plan, directory: str, meta: MetaProperties, disk: Disk, wall_ms: int, print_line: PrintLine
+    plan: _Plan, directory: str, meta: MetaProperties, disk: Disk, wall_ms: int, print_line: LinePrinter
 ) -> None:
     version_name = metadata_version.NAMES[plan.level]
     print_line(

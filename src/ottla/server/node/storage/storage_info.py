@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from ottla.protocol.ports import Disk
-from ottla.server.node.storage.formatter import PrintLine
+from ottla.server.node.storage.formatter import LinePrinter
 from ottla.server.node.storage.meta_properties import (
     META_PROPERTIES_FILE,
     VERSION_0,
@@ -15,7 +15,7 @@ from ottla.server.node.storage.meta_properties import (
 
 
 def storage_info(
-    directories: Iterable[str], disk: Disk, print_line: PrintLine, *, has_process_roles: bool
+    directories: Iterable[str], disk: Disk, print_line: LinePrinter, *, has_process_roles: bool
 ) -> int:
     """Print the directories and their problems. Return the exit code: 1 if there is any problem."""
     names = sorted(set(directories))
@@ -78,7 +78,7 @@ def _wrong_mode(first: MetaProperties, has_process_roles: bool) -> list[str]:
     return []
 
 
-def _print_items(one: str, several: str, items: list[str], print_line: PrintLine) -> None:
+def _print_items(one: str, several: str, items: list[str], print_line: LinePrinter) -> None:
     if items:
         print_line(one if len(items) == 1 else several)
         for item in items:

@@ -22,7 +22,7 @@ def fetch_params(request: FetchRequest, context: RequestContext) -> FetchParams:
     max_bytes = min(request.max_bytes, context.broker.settings.fetch_max_bytes)
     follower, quotas = follower_of(request), context.quotas
     if quotas is not None and follower is None:
-        max_bytes = min(max_bytes, context.throttling.fetch_bytes_max(quotas))
+        max_bytes = min(max_bytes, context.throttler.fetch_bytes_max(quotas))
     return FetchParams(
         min_bytes=min(request.min_bytes, max_bytes),
         max_bytes=max_bytes,

@@ -11,7 +11,7 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.core.state_machine.decision import Event
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine, CoordinatorType
-from ottla.server.runtime.coordinators.loading import BAD_LOG, Loading
+from ottla.server.runtime.coordinators.loader import BAD_LOG, CoordinatorLoader
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.machine_runner import MachineRunner
@@ -62,7 +62,7 @@ class Coordinator(Generic[State, Soft, Record]):
         """Decides on commands. None until the partition is loaded."""
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         """The error for requests while there is no runner."""
-        self._loading: Loading[State] | None = None
+        self._loader: CoordinatorLoader[State] | None = None
         self._is_closed = False
         self._load()
 
@@ -88,11 +88,11 @@ class Coordinator(Generic[State, Soft, Record]):
         """Start to replay the partition in the next event-loop iteration."""
         _log.info("Loading of metadata from %s with epoch %d.", self.partition.name, self.leader_epoch)
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-        self._loading = Loading(self._machine, self.partition, self._type.load_buffer_size)
-        asyncio.get_running_loop().call_soon(self._load_step, self._loading, self._loading.steps())
+        self._loader = CoordinatorLoader(self._machine, self.partition, self._type.load_buffer_size)
+        asyncio.get_running_loop().call_soon(self._load_step, self._loader, self._loader.steps())
 
-    def _load_step(self, loading: Loading[State], steps: Iterator[None]) -> None:
-        if loading is not self._loading:
+    def _load_step(self, loader: CoordinatorLoader[State], steps: Iterator[None]) -> None:
+        if loader is not self._loader:
             return  # the partition was unloaded meanwhile
         try:
             next(steps)
@@ -101,22 +101,22 @@ class Coordinator(Generic[State, Soft, Record]):
             self.partition.watch(self, self._on_commit)
             self._on_commit()
         except BAD_LOG as error:
-            self._loading, self.error = None, ErrorCode.NOT_COORDINATOR
+            self._loader, self.error = None, ErrorCode.NOT_COORDINATOR
             _log.exception("Failed to load metadata from %s", self.partition.name)
             if isinstance(error, UnsupportedVersion):
                 # A node that continued would write over records that it does not understand.
                 self._halt(f"{self.partition.name} holds records that this version does not know. {error}")
         else:
-            asyncio.get_running_loop().call_soon(self._load_step, loading, steps)
+            asyncio.get_running_loop().call_soon(self._load_step, loader, steps)
 
     def _on_commit(self) -> None:
         if self.runner is not None:
             self.runner.committed(self.partition.high_watermark)
-        elif self._loading is not None and self.partition.high_watermark >= self._loading.end_offset:
-            loaded, self._loading = self._loading, None
+        elif self._loader is not None and self.partition.high_watermark >= self._loader.end_offset:
+            loaded, self._loader = self._loader, None
             self._start(loaded)
 
-    def _start(self, loaded: Loading[State]) -> None:
+    def _start(self, loaded: CoordinatorLoader[State]) -> None:
         started = self._machine.start(loaded.state, self._clock.now())
         runner = self.runner = MachineRunner(
             self._machine,
@@ -147,7 +147,7 @@ class Coordinator(Generic[State, Soft, Record]):
         self._type.carry_out(effect, _Leadership(self.partition, self.leader_epoch, runner))
 
     def _unload(self) -> None:
-        self._loading = None
+        self._loader = None
         self.partition.unwatch(self)
         runner, self.runner = self.runner, None
         if runner is not None:

@@ -15,7 +15,7 @@ from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.server.runtime.peers.replica_fetcher import ReplicaFetcher
 
 
-class _Running(NamedTuple):
+class _RunningFetcher(NamedTuple):
     fetcher: ReplicaFetcher
     task: "asyncio.Task[Any]"
 
@@ -38,7 +38,7 @@ class ReplicaFetchers:
         self._broker, self._broker_epoch, self._image, self._listener = broker, broker_epoch, image, listener
         self._partitions, self._clock = partitions, clock
         self._dialer, self._tasks = dialer, tasks
-        self._running: dict[tuple[int, int], _Running] = {}
+        self._running: dict[tuple[int, int], _RunningFetcher] = {}
         self._copied: dict[Partition, tuple[int, int]] = {}
 
     def follow(self, partition: Partition) -> None:
@@ -77,7 +77,7 @@ class ReplicaFetchers:
             sum(partition.topic_id) + partition.name.partition
         ) % self._partitions.config.num_replica_fetchers
 
-    def _start(self, leader: int, slot: int) -> _Running:
+    def _start(self, leader: int, slot: int) -> _RunningFetcher:
         def endpoint() -> Endpoint | None:
             broker = self._image().brokers.get(leader)
             return None if broker is None else broker.endpoint(self._listener)
@@ -92,4 +92,4 @@ class ReplicaFetchers:
             self._partitions,
             self._clock,
         )
-        return _Running(fetcher, self._tasks.start(fetcher.run()))
+        return _RunningFetcher(fetcher, self._tasks.start(fetcher.run()))

@@ -21,7 +21,7 @@ from ottla.server.runtime.quorum.active_controller import ActiveController
 from ottla.server.runtime.quorum.driver import QuorumDriver
 
 _log = logging.getLogger("kafka.raft.KafkaRaftClient")
-Publish = Callable[[MetadataImage, MetadataDelta], None]
+MetadataPublisher = Callable[[MetadataImage, MetadataDelta], None]
 _RECORDS_PER_ITERATION = 128
 """A batch may create thousands of partitions. The node serves other requests while it loads them."""
 _LOADED: Final = object()
@@ -42,7 +42,7 @@ class NodeMetadata:
         """The remaining steps until all committed batches are loaded."""
         self._prefix = f"[RaftManager id={driver.core.replica.node_id}] "
         self._last_message = ""
-        self._publishers: list[Publish] = []
+        self._publishers: list[MetadataPublisher] = []
         self.leader: LeaderChanged | None = None
         self.caught_up = asyncio.Event()
         """Set when all metadata that was committed at the start is published."""
@@ -64,7 +64,7 @@ class NodeMetadata:
         endpoint = self.leader.endpoints.get(listener.upper())
         return (endpoint.host or "localhost", endpoint.port) if endpoint is not None else None
 
-    def subscribe(self, publish: Publish) -> None:
+    def subscribe(self, publish: MetadataPublisher) -> None:
         """Call `publish` with each new image. Subscribers are called in order."""
         self._publishers.append(publish)
 

@@ -16,7 +16,7 @@ from ottla.server.core.state_machine.decision import Refused
 _S = ClassicGroupState
 
 
-class Leaving(NamedTuple):
+class LeavingMember(NamedTuple):
     """A member to remove. An administrator gives only the instance id, and an empty member id."""
 
     member_id: str
@@ -28,7 +28,7 @@ class LeaveGroup(NamedTuple):
     """Remove members. The response has one error code for each, in the same order."""
 
     group_id: str
-    members: tuple[Leaving, ...]
+    members: tuple[LeavingMember, ...]
 
     def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | Refused:
         group = context.find_classic_group(self.group_id)
@@ -54,7 +54,7 @@ class LeaveGroup(NamedTuple):
         return Refused.with_error(error)
 
 
-def _find_member(group: ClassicGroup, leaving: Leaving) -> tuple[str, ErrorCode]:
+def _find_member(group: ClassicGroup, leaving: LeavingMember) -> tuple[str, ErrorCode]:
     """Return the id of the member to remove, and the error code for the response."""
     if not leaving.member_id:
         known = group.static_members.get(leaving.instance_id) if leaving.instance_id is not None else None

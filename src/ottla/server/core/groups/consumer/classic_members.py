@@ -7,7 +7,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.groups.classic.heartbeat import Heartbeat
 from ottla.server.core.groups.classic.join import JoinGroup
-from ottla.server.core.groups.classic.leave import LeaveGroup, Leaving
+from ottla.server.core.groups.classic.leave import LeaveGroup, LeavingMember
 from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.classic.sync import SyncGroup
 from ottla.server.core.groups.consumer.downgrade import can_downgrade, downgrade, partitions_by_name
@@ -135,7 +135,7 @@ def leave(context: GroupsContext, group: ConsumerGroup, command: LeaveGroup) -> 
     return tuple(errors)
 
 
-def _find_leaving(group: ConsumerGroup, leaving: Leaving) -> tuple[str, ErrorCode]:
+def _find_leaving(group: ConsumerGroup, leaving: LeavingMember) -> tuple[str, ErrorCode]:
     """Return the id of the member to remove, and the error code for the response."""
     if leaving.instance_id is None:
         is_known = leaving.member_id in group.members

@@ -6,7 +6,7 @@ expressions nor a bad one can delay other clients for long.
 
 from typing import Final
 
-from ottla.protocol.authorization import Authorize, Operation, Resource, ResourceType
+from ottla.protocol.authorization import Operation, PermissionCheck, Resource, ResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.groups.consumer.members import Editor, increment_epoch
 from ottla.server.core.groups.context import GroupsContext
@@ -18,7 +18,7 @@ _REFRESH_MIN_MS: Final = 10_000
 """Shortest time between two lookups of one expression. Many topics may be created one after the other."""
 
 
-def refresh(editor: Editor, expression: str, authorize: Authorize) -> bool:
+def refresh(editor: Editor, expression: str, authorize: PermissionCheck) -> bool:
     """Look up the topics of an expression unless they are known, and return whether they have changed."""
     context, known = editor.context, editor.group.expressions.get(expression)
     if known is not None and not _is_outdated(context, known):
@@ -44,7 +44,7 @@ def _is_outdated(context: GroupsContext, resolved: ResolvedExpression) -> bool:
     return resolved.version < names.offset or age_ms > context.config.group_consumer_regex_refresh_interval_ms
 
 
-def _matching_topics(context: GroupsContext, expression: str, authorize: Authorize) -> frozenset[str]:
+def _matching_topics(context: GroupsContext, expression: str, authorize: PermissionCheck) -> frozenset[str]:
     """Return the topics whose whole name matches, and that the client may describe."""
     import re2
 

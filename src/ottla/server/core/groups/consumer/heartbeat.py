@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from ottla.protocol.authorization import Authorize, allow_all
+from ottla.protocol.authorization import PermissionCheck, allow_all
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicIdPartition
 from ottla.protocol.wire.messages.consumer_group_partition_metadata_key import (
@@ -70,7 +70,7 @@ class ConsumerHeartbeat(NamedTuple):
     """The partitions that the member still uses."""
     client_id: str
     client_host: str
-    authorize: Authorize = allow_all
+    authorize: PermissionCheck = allow_all
     classic: ClassicMetadata | None = None
     """Set for members that use the classic protocol."""
 

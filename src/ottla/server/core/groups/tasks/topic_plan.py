@@ -8,7 +8,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
 
 _SHOWN_TOPICS: Final = 3
-PartitionCount = Callable[[str], int | None]
+PartitionCounter = Callable[[str], int | None]
 """Returns the number of partitions of an existing topic."""
 
 
@@ -51,7 +51,7 @@ class _WrongTopics(Exception):
         self.problem = Problem(status, detail)
 
 
-def plan_topics(topology: Topology, existing: PartitionCount) -> TopicPlan:
+def plan_topics(topology: Topology, existing: PartitionCounter) -> TopicPlan:
     """Return the plan for a topology. Raises ApiError (STREAMS_INVALID_TOPOLOGY) if it can never work."""
     try:
         return _plan(topology, existing)
@@ -59,7 +59,7 @@ def plan_topics(topology: Topology, existing: PartitionCount) -> TopicPlan:
         return TopicPlan({}, problem=wrong.problem)
 
 
-def _plan(topology: Topology, existing: PartitionCount) -> TopicPlan:
+def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
     _check_structure(topology)
     sources = {name for each in topology.subtopologies for name in each.source_topics}
     absent = sorted(name for name in sources if existing(name) is None)
@@ -110,7 +110,7 @@ def _check_structure(topology: Topology) -> None:
             raise _invalid(f"A copartition group of subtopology {subtopology.id} has an unknown topic.")
 
 
-def _repartition_counts(topology: Topology, existing: PartitionCount) -> dict[str, int]:
+def _repartition_counts(topology: Topology, existing: PartitionCounter) -> dict[str, int]:
     """Return the number of partitions of each repartition topic.
 
     By default, this is the largest number among the sources of the subtopology that writes the topic.
@@ -163,7 +163,7 @@ def _copartitioned(topics: set[str], topology: Topology, count: Callable[[str], 
     return dict.fromkeys(fixed | flexible, common)
 
 
-def _missing(needed: Iterable[InternalTopic], existing: PartitionCount) -> tuple[InternalTopic, ...]:
+def _missing(needed: Iterable[InternalTopic], existing: PartitionCounter) -> tuple[InternalTopic, ...]:
     missing = []
     for topic in needed:
         found = existing(topic.name)

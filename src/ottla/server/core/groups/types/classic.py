@@ -136,7 +136,7 @@ class ClassicGroup(NamedTuple):
     syncing: Tickets = _EMPTY
     """SyncGroup requests that wait for the leader's assignments."""
     pending_join: MemberIds = _EMPTY
-    """Ids of new members that have not yet joined with them."""
+    """Ids issued with MEMBER_ID_REQUIRED whose clients have not rejoined yet (KIP-394)."""
     pending_sync: MemberIds = _EMPTY
     """Members of the generation that have not sent SyncGroup yet."""
     subscribed_topics: frozenset[str] | None = None

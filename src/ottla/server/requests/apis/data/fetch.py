@@ -87,7 +87,7 @@ def _throttle_ms(results: list[FetchResult], context: RequestContext) -> int:
     if quotas is None:
         return 0
     size = sum(result.slice.length for result in results if result.slice is not None)
-    return context.throttling.throttle_fetch(quotas, size, context.clock.mono_ms())
+    return context.throttler.throttle_fetch(quotas, size, context.clock.mono_ms())
 
 
 def _error_response(request: FetchRequest, error: ErrorCode, version: int) -> FetchResponse:

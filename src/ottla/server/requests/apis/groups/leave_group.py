@@ -10,7 +10,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest
 from ottla.protocol.wire.messages.leave_group_response import LeaveGroupResponse, MemberResponse
-from ottla.server.core.groups.classic.leave import LeaveGroup, Leaving
+from ottla.server.core.groups.classic.leave import LeaveGroup, LeavingMember
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
@@ -26,17 +26,19 @@ def leave_group(
     if not request.group_id:
         return LeaveGroupResponse(error_code=ErrorCode.INVALID_GROUP_ID)
     many = context.version >= _MANY_FROM
-    members = _members(request) if many else (Leaving(request.member_id, None),)
+    members = _members(request) if many else (LeavingMember(request.member_id, None),)
     response = context.broker.groups.submit(request.group_id, LeaveGroup(request.group_id, members))
     return response.then(lambda errors: _response(members, errors, many))
 
 
-def _members(request: LeaveGroupRequest) -> tuple[Leaving, ...]:
-    return tuple(Leaving(each.member_id, each.group_instance_id, each.reason) for each in request.members)
+def _members(request: LeaveGroupRequest) -> tuple[LeavingMember, ...]:
+    return tuple(
+        LeavingMember(each.member_id, each.group_instance_id, each.reason) for each in request.members
+    )
 
 
 def _response(
-    members: tuple[Leaving, ...], errors: tuple[ErrorCode, ...] | Refused, many: bool
+    members: tuple[LeavingMember, ...], errors: tuple[ErrorCode, ...] | Refused, many: bool
 ) -> LeaveGroupResponse:
     if isinstance(errors, Refused):
         return LeaveGroupResponse(error_code=errors.error)

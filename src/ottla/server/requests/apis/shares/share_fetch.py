@@ -137,7 +137,7 @@ def _fetch(
             refused.append(ShareFetched(key, Failure(found)))
     max_bytes, quotas = min(request.max_bytes, context.broker.settings.fetch_max_bytes), context.quotas
     if quotas is not None:
-        max_bytes = min(max_bytes, context.throttling.fetch_bytes_max(quotas))
+        max_bytes = min(max_bytes, context.throttler.fetch_bytes_max(quotas))
     params = ShareFetchParams(
         member_id=member_id,
         max_wait_ms=0 if refused else request.max_wait_ms,
@@ -158,7 +158,7 @@ def _throttle_ms(fetched: list[ShareFetched], context: RequestContext) -> int:
     if quotas is None:
         return 0
     size = sum(each.found.size for each in fetched if each.found is not None)
-    return context.throttling.charge_sent_records(quotas, size, context.clock.mono_ms())
+    return context.throttler.charge_sent_records(quotas, size, context.clock.mono_ms())
 
 
 def _response(results: Results, fetched: list[ShareFetched], *, is_complete: bool) -> ShareFetchResponse:

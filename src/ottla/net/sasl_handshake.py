@@ -1,10 +1,10 @@
-"""Logs a client in on a new connection."""
+"""Logs a client in on a new connection, with SaslHandshake and SaslAuthenticate requests."""
 
 import asyncio
 from typing import TYPE_CHECKING
 
+from ottla.net.connection_security import AuthenticationFailed
 from ottla.net.sasl.client_login import ClientLogin
-from ottla.net.security import AuthenticationFailed
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 

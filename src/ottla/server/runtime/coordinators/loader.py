@@ -34,7 +34,7 @@ RECORDS_PER_STEP = 500
 _READ_BYTES_MAX = 1 << 20
 
 
-class Loading(Generic[State]):
+class CoordinatorLoader(Generic[State]):
     """Reads the whole log, including uncommitted records: a leader keeps them, so they will be committed."""
 
     def __init__(

@@ -41,7 +41,7 @@ class _ErrorResponse(Struct):
     error_code: int
 
 
-class RestServer:
+class RestClient:
     """Confluent's schema registry, or another one with its interface, such as Karapace."""
 
     def __init__(self, url: str, username: str | None, password: str | None, timeout_s: float) -> None:
@@ -92,7 +92,7 @@ class RestServer:
                 return error.code, error.read()
 
 
-class MockServer:
+class MockClient:
     """Schemas in memory. All objects with the same URL share them. Each subject accepts any schema."""
 
     _by_url: ClassVar[dict[str, list[Schema]]] = {}

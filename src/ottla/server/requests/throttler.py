@@ -29,7 +29,7 @@ class Used(NamedTuple):
     """Time of this node's processor."""
 
 
-class Throttling:
+class Throttler:
     """The quotas of the clients of one node."""
 
     def __init__(self, manager: QuotaManager, clock: Clock, deadlines: Deadlines) -> None:

@@ -11,11 +11,11 @@ from ottla.protocol.ports import Disk, File
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.segments import Segments
 
-Done = Callable[[OSError | None], None]
+FlushCallback = Callable[[OSError | None], None]
 _NO_LIMIT = 2**63 - 1
 
 
-class Flushing:
+class Flusher:
     """The flushes of one log."""
 
     def __init__(
@@ -37,7 +37,7 @@ class Flushing:
         self.failure: OSError | None = None
         self.on_failure: Callable[[OSError], None] | None = None
         self.last_flush_ms = 0
-        self._waiting: list[tuple[int, Done]] = []
+        self._waiting: list[tuple[int, FlushCallback]] = []
         self._under_way_to = -1
         self._limit = _NO_LIMIT
         """The recovery point can't pass this offset before the next sync."""
@@ -46,7 +46,7 @@ class Flushing:
         self._snapshots: list[File] = []
         self._generation = 0
 
-    def flush(self, end_offset: int, done: Done | None = None) -> None:
+    def flush(self, end_offset: int, done: FlushCallback | None = None) -> None:
         """Sync all records below `end_offset`, then call `done`. Call it immediately if they are on disk."""
         if done is None:
             done = _ignore

@@ -12,7 +12,7 @@ from ottla.client.consuming.record_stream import RawStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.producer import Producer
-from ottla.client.topic import Deserialize, Key, UndecodableRecord, Value, decode
+from ottla.client.topic import Key, RecordDeserializer, UndecodableRecord, Value, decode
 from ottla.protocol.ids import TopicPartition
 
 _log = logging.getLogger("ottla.client")
@@ -28,13 +28,13 @@ class _RecordFailed(Exception):
         self.processed, self.error = processed, error
 
 
-class TransactionalProcessing(Generic[Key, Value]):
+class TransactionalProcessor(Generic[Key, Value]):
     """Polls records, and processes them in transactions."""
 
     def __init__(
         self,
         stream: RawStream,
-        deserialize: Deserialize[Key, Value],
+        deserialize: RecordDeserializer[Key, Value],
         member: Callable[[], ConsumerGroupMetadata],
         producer: Producer,
         handler: Callable[[ConsumerRecord[Key, Value]], Awaitable[None]],

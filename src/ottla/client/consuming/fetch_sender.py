@@ -20,7 +20,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 
-class Fetching:
+class FetchSender:
     """Sends the requests of a `Fetcher` and passes the data to a `RecordStream`."""
 
     def __init__(

@@ -25,7 +25,7 @@ _DELIVERY_TIMEOUTS_MS = (1_000, 10_000)
 """With the shorter one, records fail before their transaction times out."""
 
 
-class Transferring:
+class TransferProducers:
     """Runs two producers, and replaces each one when it fails or is fenced.
 
     There is a group with the name of the transactional id. Its committed offset of the first partition is the

@@ -18,7 +18,7 @@ from ottla.server.runtime.quorum.driver import QuorumDriver
 _log = logging.getLogger("kafka.image.publisher.SnapshotGenerator")
 
 
-class Snapshotting:
+class SnapshotGenerator:
     """Writes one snapshot at a time, in short steps."""
 
     def __init__(

@@ -12,7 +12,7 @@ from typing import Generic, TypeVar
 from ottla.client.consuming.dead_letters import DeadLetters, described
 from ottla.client.consuming.record_stream import RawStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.topic import Deserialize, decode
+from ottla.client.topic import RecordDeserializer, decode
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -20,13 +20,13 @@ Handler = Callable[[ConsumerRecord[Key, Value]], Awaitable[None] | None]
 _log = logging.getLogger("ottla.client")
 
 
-class Processing(Generic[Key, Value]):
+class RecordProcessor(Generic[Key, Value]):
     """Reads records and passes them to a handler, those with the same key one after the other."""
 
     def __init__(
         self,
         stream: RawStream,
-        deserialize: Deserialize[Key, Value],
+        deserialize: RecordDeserializer[Key, Value],
         handler: Handler[Key, Value],
         concurrency: int,
         retry_delays_ms: Sequence[int],

@@ -21,7 +21,7 @@ from ottla.protocol.wire.messages.produce_response import ProduceResponse
 _TRANSACTION_TIMEOUT_NONE = 2_147_483_647
 
 
-class Sending:
+class Sender:
     """Sends the requests of a `ProducerCore`, and passes the results to `Deliveries`."""
 
     def __init__(
