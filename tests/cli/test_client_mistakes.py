@@ -2,8 +2,8 @@
 
 import pytest
 
+from ottla.cli.commands.doctor import check_client_properties
 from ottla.cli.main import run
-from ottla.cli.shared.client_mistakes import check_client_properties
 from ottla.cli.shared.security_properties import security_arguments
 from ottla.protocol.config_exception import ConfigException
 

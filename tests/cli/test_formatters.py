@@ -3,8 +3,8 @@
 import pytest
 
 from ottla.cli.java.exceptions import Failure
-from ottla.cli.shared.console.deserializers import deserializer
-from ottla.cli.shared.console.formatters import DEFAULT_FORMATTER, formatter
+from ottla.cli.shared.console_consumers.deserializers import deserializer
+from ottla.cli.shared.console_consumers.formatters import DEFAULT_FORMATTER, formatter
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.records.batch import CREATE_TIME, LOG_APPEND_TIME
 

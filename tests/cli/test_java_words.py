@@ -10,7 +10,7 @@ from ottla.cli.java.regex import java_pattern
 from ottla.cli.java.split import split
 from ottla.cli.java.time import date_time_ms, duration_ms
 from ottla.cli.java.uuid import uuid_argument
-from ottla.cli.shared.bootstrap import bootstrap_fault
+from ottla.cli.shared.bootstrap_list import bootstrap_fault
 from ottla.cli.shared.topic_filter import IncludeList
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.java_order import hash_order, partition_hash, string_hash

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.cli.shared.passwords import without_passwords
+from ottla.cli.kafka.configs.passwords import without_passwords
 from ottla.server.config.definitions import BROKER
 
 

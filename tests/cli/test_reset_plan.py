@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ottla.cli.java.exceptions import Failure
-from ottla.cli.shared.groups.csv_plan import Plan, plan_text, read_plan
+from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text, read_plan
 from ottla.protocol.ids import TopicPartition
 
 some_offsets = st.dictionaries(

@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
-from ottla.cli.shared import session
+from ottla.cli.shared import cluster_connection
 
 
 def test_a_silent_cluster_leads_to_the_doctor(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(session, "_SILENCE_S", 0.05)
+    monkeypatch.setattr(cluster_connection, "_SILENCE_S", 0.05)
     path = tmp_path / "client.properties"
     path.write_text("default.api.timeout.ms=300\n")
     with socket.create_server(("127.0.0.1", 0)) as silent:

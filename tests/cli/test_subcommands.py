@@ -7,8 +7,7 @@ from hypothesis import strategies as st
 from ottla.cli.java.argparse4j.grammar import Argument, Command, ExclusiveGroup, Kind, ParsedArguments
 from ottla.cli.java.argparse4j.help_text import error_text, help_text, usage
 from ottla.cli.java.argparse4j.justify import justify
-from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
-from ottla.cli.java.argparse4j.suggestions import suggestions
+from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse, suggestions
 
 WHERE = ExclusiveGroup(
     (Argument(("--server", "-s"), "A server."), Argument(("--controller", "-C"), "A controller."))

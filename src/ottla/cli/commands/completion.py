@@ -12,8 +12,8 @@ from typing import Final
 
 from ottla.cli.catalogue import run_command
 from ottla.cli.commands.help import commands
+from ottla.cli.shared.cluster_connection import with_admin
 from ottla.cli.shared.overview.options import ADDRESS
-from ottla.cli.shared.session import with_admin
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics

@@ -4,15 +4,17 @@ import asyncio
 import json
 import sys
 from collections.abc import AsyncIterator, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from ottla.cli.shared.client_mistakes import check_client_properties
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.shared.files import UnreadableFile
 from ottla.client.diagnosis import StepResult, check_group, check_topic, examine
 from ottla.net.client_settings import ClientSettings
 from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
+from ottla.server.config.definitions import BROKER
+from ottla.server.config.jaas import parse_jaas
+from ottla.server.config.misspelt import similar
 
 HELP = """\
 Check each step of a client's connection: name, port, protocol, cluster, and each broker's advertised address.
@@ -26,6 +28,16 @@ usage: ottla doctor [HOST:PORT] [OPTIONS]
   --group NAME            also check that this client may use the consumer group
   --json                  one object for each step
 """
+_OWN_KEYS: Final = ("bootstrap.servers", "sasl.jaas.config", "sasl.mechanism", "security.protocol")
+"""Keys that only clients have. The others for TLS and logins are the same for nodes."""
+_SECURITY: Final = "org.apache.kafka.common.security"
+_MODULES: Final = {
+    "PLAIN": f"{_SECURITY}.plain.PlainLoginModule",
+    "SCRAM-SHA-256": f"{_SECURITY}.scram.ScramLoginModule",
+    "SCRAM-SHA-512": f"{_SECURITY}.scram.ScramLoginModule",
+    "OAUTHBEARER": f"{_SECURITY}.oauthbearer.OAuthBearerLoginModule",
+}
+"""The login module that Java clients need for a mechanism."""
 
 
 class _UsageError(Exception):
@@ -120,3 +132,20 @@ def _result_text(result: StepResult) -> str:
         mark = f"\x1b[{colour}m{mark}\x1b[0m"
     advice = f"    {result.advice}\n" if result.advice else ""
     return f"{mark}  {result.what}\n{advice}"
+
+
+def check_client_properties(given: Mapping[str, str]) -> None:
+    """Raise ConfigException if a key is misspelt, or if Java clients can't use the login module."""
+    known = {*_OWN_KEYS, *[name for name in BROKER.names() if name.startswith(("sasl.", "ssl."))]}
+    for name in given:
+        meant = None if name in known else similar(name, known)
+        if meant is not None:
+            raise ConfigException(f"Did you mean {meant} by {name}?")
+    needed = _MODULES.get(given.get("sasl.mechanism", ""))
+    if needed is None or "sasl.jaas.config" not in given:
+        return
+    module = parse_jaas(given["sasl.jaas.config"]).name
+    if module != needed:
+        raise ConfigException(
+            f"sasl.jaas.config has the login module {module}, but {given['sasl.mechanism']} needs {needed}."
+        )

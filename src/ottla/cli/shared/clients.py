@@ -7,13 +7,13 @@ from contextlib import asynccontextmanager, suppress
 
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.shared.client_properties import ClientProperties
+from ottla.cli.shared.cluster_connection import addresses_of, advice_if_silent, notice_logger
 from ottla.cli.shared.consumer_properties import (
     consumer_arguments,
     consumer_properties,
     share_consumer_arguments,
 )
 from ottla.cli.shared.producer_properties import is_idempotent, producer_arguments, producer_properties
-from ottla.cli.shared.session import addresses_of, advice_if_silent, notice_logger
 from ottla.client import RebalanceListener
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer

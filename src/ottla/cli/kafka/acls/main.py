@@ -6,8 +6,8 @@ from ottla.cli.java.exceptions import Ended, Failure, message_of, stack_trace
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.acls.rules import patterns, rules
 from ottla.cli.shared.client_properties import read_properties
+from ottla.cli.shared.cluster_connection import with_admin
 from ottla.cli.shared.principals import parse_principals
-from ottla.cli.shared.session import with_admin
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.protocol.acls import PatternType

@@ -33,7 +33,7 @@ def run(arguments: list[str]) -> int:
 
 def _cluster(options: Options) -> Cluster:
     from ottla.cli.shared.client_properties import ClientProperties
-    from ottla.cli.shared.session import addresses_of, notice_logger
+    from ottla.cli.shared.cluster_connection import addresses_of, notice_logger
 
     config = options.text("command-config")
     properties = ClientProperties({} if config is None else read_properties(config), _REQUEST_TIMEOUT)

@@ -102,7 +102,7 @@ def _given(arguments: list[str]) -> ParsedArguments:
 def _run_action(given: ParsedArguments) -> int:
     from ottla.cli.kafka.cluster import report
     from ottla.cli.shared.client_properties import read_properties
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     if given.has("config"):
         sys.stdout.write(

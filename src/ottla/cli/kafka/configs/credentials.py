@@ -6,7 +6,7 @@ import sys
 
 from ottla.cli.java.exceptions import IllegalArgument, execution_failure
 from ottla.cli.kafka.configs.changes import Changes
-from ottla.cli.shared.passwords import without_passwords
+from ottla.cli.kafka.configs.passwords import without_passwords
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.scram import (

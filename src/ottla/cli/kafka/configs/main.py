@@ -7,9 +7,9 @@ from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import changes
 from ottla.cli.kafka.configs.entities import Entities, parse_entities
+from ottla.cli.kafka.configs.passwords import without_passwords
 from ottla.cli.shared.client_properties import read_properties
-from ottla.cli.shared.passwords import without_passwords
-from ottla.cli.shared.session import with_admin
+from ottla.cli.shared.cluster_connection import with_admin
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.protocol.config_exception import ConfigException

@@ -5,7 +5,7 @@ import sys
 
 from ottla.cli.java.exceptions import Ended
 from ottla.cli.java.joptsimple import Usage
-from ottla.cli.shared.console.shared_options import ConsoleConsumerOptions
+from ottla.cli.shared.console_consumers.options import ConsoleConsumerOptions
 from ottla.client.core.consumer.settings import EARLIEST, LATEST
 from ottla.protocol.ports import Entropy
 

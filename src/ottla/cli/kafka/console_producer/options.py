@@ -3,7 +3,7 @@
 import sys
 
 from ottla.cli.java.joptsimple import Usage
-from ottla.cli.shared.bootstrap import bootstrap_fault
+from ottla.cli.shared.bootstrap_list import bootstrap_fault
 from ottla.cli.shared.client_properties import ClientProperties, key_values, read_properties
 from ottla.cli.shared.producer_properties import producer_properties
 

@@ -6,7 +6,7 @@ from typing import Final
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
 from ottla.cli.kafka.console_share_consumer.options import ShareConsumerOptions
 from ottla.cli.shared.clients import share_consumer
-from ottla.cli.shared.console.printing import Printer, run_until_terminated
+from ottla.cli.shared.console_consumers.printer import Printer, run_until_terminated
 from ottla.cli.shared.log_line import log
 from ottla.client.attempt import CallTimedOut
 from ottla.client.core.consumer.record import RawRecord

@@ -3,7 +3,7 @@
 from typing import Final
 
 from ottla.cli.java.joptsimple import Usage
-from ottla.cli.shared.console.shared_options import ConsoleConsumerOptions
+from ottla.cli.shared.console_consumers.options import ConsoleConsumerOptions
 from ottla.client.core.consumer.share_session import Acknowledgement
 
 _ABOUT: Final = (

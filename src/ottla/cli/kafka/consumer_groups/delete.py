@@ -2,7 +2,7 @@
 
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
-from ottla.cli.shared.groups.deletion import delete_all
+from ottla.cli.shared.group_tools.deletion import delete_all
 from ottla.client.cluster import Cluster
 
 

@@ -8,7 +8,7 @@ from ottla.cli.kafka.consumer_groups.listing import chosen_groups
 from ottla.cli.kafka.consumer_groups.members_report import members_report
 from ottla.cli.kafka.consumer_groups.offsets_report import offsets_report
 from ottla.cli.kafka.consumer_groups.state_report import state_report
-from ottla.cli.shared.groups.errors import print_error
+from ottla.cli.shared.group_tools.command import print_error
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.groups import DescribedGroup, GroupState, NotAConsumerGroup

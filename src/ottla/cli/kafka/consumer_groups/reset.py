@@ -5,10 +5,10 @@ import sys
 from ottla.cli.java.exceptions import execution_failure, runtime_failure
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
-from ottla.cli.shared.groups.csv_plan import Plan, plan_text
-from ottla.cli.shared.groups.errors import print_error
-from ottla.cli.shared.groups.partitions import check_partitions, chosen_partitions
-from ottla.cli.shared.groups.scenarios import Scenarios
+from ottla.cli.shared.group_tools.command import print_error
+from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
+from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
+from ottla.cli.shared.group_tools.reset_scenarios import Scenarios
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets

@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, execution_failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
+from ottla.cli.shared.cluster_connection import with_admin
 from ottla.cli.shared.principals import parse_principals
-from ottla.cli.shared.session import with_admin
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.delegation_tokens import (

@@ -4,6 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import Ended, Failure, execution_failure, message_of, print_error
 from ottla.cli.java.joptsimple import Options, Usage
+from ottla.cli.shared import json_values as values
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
@@ -30,22 +31,21 @@ def run(arguments: list[str]) -> int:
 
 
 def _delete(options: Options) -> int:
-    from ottla.cli.kafka.delete_records.offsets_file import read_offsets
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     config, path = options.text("command-config"), options.text("offset-json-file")
     assert path is not None, "required above"
     properties = {} if config is None else read_properties(config)
 
     async def run_action(cluster: Cluster) -> int:
-        await _report(cluster, read_offsets(path))
+        await _report(cluster, _read_offsets(path))
         return 0
 
     return with_admin(options.text("bootstrap-server") or "", properties, run_action)
 
 
 async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
-    from ottla.cli.shared.refusals import log_refusals
+    from ottla.cli.shared.partition_errors import log_refusals
     from ottla.client.offsets import delete_before
 
     sys.stdout.write("Executing records delete operation\n")
@@ -60,3 +60,30 @@ async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
         error = missing[name] if result is None else ApiError(result.error)
         reason = message_of(execution_failure(error))
         sys.stdout.write(f"partition: {name}\terror: {reason}\n")
+
+
+def _read_offsets(path: str) -> dict[TopicPartition, int]:
+    """Return the offset of each partition. Raises Failure."""
+    found = _offsets(values.file_text(path))
+    twice = [str(name) for name in hash_order(found, partition_hash) if len(found[name]) > 1]
+    if twice:
+        text = f"Offset json file contains duplicate topic partitions: {','.join(twice)}"
+        raise Failure(text, values.COMMAND)
+    return {name: offsets[0] for name, offsets in found.items()}
+
+
+def _offsets(text: str) -> dict[TopicPartition, list[int]]:
+    top = values.part(dict, values.value_of(text))
+    values.check_version(top)
+    if "partitions" not in top:
+        raise Failure("Missing partitions field", values.OPERATION)
+    found: dict[TopicPartition, list[int]] = {}
+    for entry in values.part(list, top["partitions"]):
+        of = values.part(dict, entry)
+        topic, partition = (
+            values.text(values.field(of, "topic")),
+            values.number(values.field(of, "partition")),
+        )
+        offset = values.number(values.field(of, "offset"), "Long")
+        found.setdefault(TopicPartition(topic, partition), []).append(offset)
+    return found

@@ -6,18 +6,28 @@ from dataclasses import dataclass, field
 from pathlib import PurePath
 
 from ottla.cli.java.exceptions import Failure
-from ottla.cli.kafka.dump_log.control_text import control_text
 from ottla.cli.kafka.dump_log.parsers import Parser
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
+from ottla.cli.shared.record_json.message_json import json_text, message_json
 from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_SEQUENCE, BatchHeader, add_to_sequence, validate
 from ottla.protocol.records.compression import Codec, codec_of
+from ottla.protocol.records.control import ControlType, control_type
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
 from ottla.protocol.records.records import Record, records
+from ottla.protocol.wire.catalogue import control_record_class
+from ottla.protocol.wire.primitives import Reader
 
 BYTES_MAX = 2_147_483_647
 _BOOTSTRAP = "bootstrap.checkpoint"
 _SNAPSHOT = re.compile(r"(\d{20})-(\d{10})\.checkpoint")
 _NUMBER = re.compile(r"[+-]?[0-9]+")
+_CONTROL_NAMES = {
+    ControlType.LEADER_CHANGE: " LeaderChange: ",
+    ControlType.SNAPSHOT_HEADER: " SnapshotHeader ",
+    ControlType.SNAPSHOT_FOOTER: " SnapshotFooter ",
+    ControlType.KRAFT_VERSION: " KRaftVersion ",
+    ControlType.KRAFT_VOTERS: " KRaftVoters ",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +121,7 @@ def _metadata(header: BatchHeader, record: Record) -> str:
         f"| offset: {record.offset} {_time_name(header)}: {record.timestamp} keySize: {_size(record.key)} "
         f"valueSize: {_size(record.value)} sequence: {sequence} headerKeys: [{names}]"
     )
-    return line + control_text(record) if header.is_control else line
+    return line + _control_text(record) if header.is_control else line
 
 
 def _is_valid(file: SegmentFile, position: int, header: BatchHeader) -> bool:
@@ -140,3 +150,17 @@ def _size(data: bytes | None) -> int:
 
 def _flag(value: bool) -> str:
     return "true" if value else "false"
+
+
+def _control_text(record: Record) -> str:
+    """Return the text that follows the record's metadata. Raises InvalidRecord, ProtocolError."""
+    kind, value = control_type(record), record.value or b""
+    if kind in (ControlType.ABORT, ControlType.COMMIT):
+        coordinator_epoch = int.from_bytes(value[2:6], "big", signed=True)
+        return f" endTxnMarker: {kind.name} coordinatorEpoch: {coordinator_epoch}"
+    name = _CONTROL_NAMES.get(kind)
+    if name is None:
+        type_id = int.from_bytes((record.key or b"")[2:4], "big", signed=True)
+        return f" controlType: {kind.name}({type_id})"
+    message = control_record_class(kind).read(Reader(value), 0)
+    return name + json_text(message_json(message, 0))

@@ -149,7 +149,7 @@ def _run_action(given: ParsedArguments) -> int:
     from ottla.cli.kafka.features.report import describe
     from ottla.cli.kafka.features.update import update
     from ottla.cli.shared.client_properties import read_properties
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     config = given.text("command-config")
     properties = {} if config is None else read_properties(config)

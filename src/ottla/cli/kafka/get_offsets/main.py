@@ -1,18 +1,36 @@
 """`ottla get-offsets`: show offsets of partitions, by time (kafka-get-offsets.sh)."""
 
 import sys
+from typing import Final
 
 from ottla.cli.java.exceptions import Ended, Failure, TerseFailure, message_of, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.bootstrap import bootstrap_fault
+from ottla.cli.java.number import LONG, is_number
+from ottla.cli.shared.bootstrap_list import bootstrap_fault
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin.offsets import (
+    EARLIEST,
+    EARLIEST_LOCAL,
+    EARLIEST_PENDING_UPLOAD,
+    LATEST,
+    LATEST_TIERED,
+    MAX_TIMESTAMP,
+)
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _ABOUT = "An interactive shell for getting topic-partition offsets."
+_TIMES: Final = {
+    "latest": LATEST,
+    "earliest": EARLIEST,
+    "max-timestamp": MAX_TIMESTAMP,
+    "earliest-local": EARLIEST_LOCAL,
+    "latest-tiered": LATEST_TIERED,
+    "earliest-pending-upload": EARLIEST_PENDING_UPLOAD,
+}
 
 
 def run(arguments: list[str]) -> int:
@@ -29,11 +47,10 @@ def run(arguments: list[str]) -> int:
 def _run(arguments: list[str]) -> int:
     from ottla.cli.kafka.get_offsets.partition_filter import partition_filter
     from ottla.cli.kafka.get_offsets.report import report_offsets
-    from ottla.cli.kafka.get_offsets.time_option import timestamp
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     options = _options(arguments)
-    at = timestamp(options.text("time") or "latest")
+    at = _timestamp(options.text("time") or "latest")
     wanted = partition_filter(
         options.text("topic-partitions"), options.text("topic"), options.text("partitions")
     )
@@ -63,3 +80,15 @@ def _options(arguments: list[str]) -> Options:
     if options.has("topic-partitions") and (options.has("topic") or options.has("partitions")):
         raise TerseFailure("--topic-partitions cannot be used with --topic or --partitions")
     return options
+
+
+def _timestamp(text: str) -> int:
+    """Parse a timestamp: a name like `latest`, or a number. Raises TerseFailure."""
+    if text in _TIMES:
+        return _TIMES[text]
+    if not is_number(text, LONG):
+        known = " / ".join(f"{value} or {word}" for word, value in _TIMES.items())
+        raise TerseFailure(
+            f"Malformed time argument {text}. Please use {known}, or a specified long format timestamp"
+        )
+    return int(text)

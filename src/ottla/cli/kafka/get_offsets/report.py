@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import TerseFailure, execution_failure, message_of
 from ottla.cli.kafka.get_offsets.partition_filter import PartitionFilter
-from ottla.cli.shared.refusals import log_refusals
+from ottla.cli.shared.partition_errors import log_refusals
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics

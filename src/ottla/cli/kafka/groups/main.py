@@ -49,7 +49,7 @@ def _options(arguments: list[str]) -> Options:
 
 
 def _run_action(options: Options) -> int:
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
     from ottla.client.groups import NodesUnknown, all_groups
     from ottla.protocol.java_order import hash_order
 

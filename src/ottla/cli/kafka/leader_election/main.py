@@ -51,7 +51,7 @@ def _check(usage: Usage, options: Options) -> None:
 
 def _elect(options: Options) -> int:
     from ottla.cli.kafka.leader_election.report import elect
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
     from ottla.protocol.election_type import ElectionType
 
     kind = ElectionType[options.choice("election-type") or ""]

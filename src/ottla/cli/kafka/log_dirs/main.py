@@ -31,7 +31,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _run_action(options: Options) -> int:
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     config = options.text("command-config")
     properties = {"client.id": "log-dirs-tool", **({} if config is None else read_properties(config))}

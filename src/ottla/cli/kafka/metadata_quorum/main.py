@@ -126,7 +126,7 @@ def run(arguments: list[str]) -> int:
 def _run_action(given: ParsedArguments) -> None:
     from ottla.cli.kafka.metadata_quorum.report import print_replication, print_status
     from ottla.cli.kafka.metadata_quorum.voters import NewController, add, remove
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     properties = _properties(given)
     _check(given)

@@ -77,7 +77,7 @@ def _action(usage: Usage, options: Options) -> str:
 
 
 def _run_action(options: Options, action: str) -> int:
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     config = options.text("command-config")
     given = {} if config is None else read_properties(config)

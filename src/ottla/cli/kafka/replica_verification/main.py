@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ottla.cli.java.exceptions import Ended, Failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
-from ottla.cli.shared.bootstrap import bootstrap_fault
+from ottla.cli.shared.bootstrap_list import bootstrap_fault
 from ottla.cli.shared.log_line import local_time, log
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
@@ -40,7 +40,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _run_action(usage: Usage, options: Options) -> int:
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     brokers = options.text("broker-list") or ""
     fault = bootstrap_fault(brokers)

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from ottla.cli.java.exceptions import execution_failure
 from ottla.cli.java.joptsimple import Options
-from ottla.cli.shared.groups.listing import chosen_groups
+from ottla.cli.shared.group_tools.listing import chosen_groups
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType

@@ -5,7 +5,7 @@ from typing import Final
 
 from ottla.cli.java.exceptions import Ended, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.groups.running import run_group_command
+from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.groups import GroupType
 
@@ -41,7 +41,7 @@ def run(arguments: list[str]) -> int:
 
 async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
     if options.has("list"):
-        from ottla.cli.shared.groups.listing import print_groups
+        from ottla.cli.shared.group_tools.listing import print_groups
 
         await print_groups(cluster, GroupType.SHARE, options, timeout_ms)
     elif options.has("describe"):

@@ -5,9 +5,9 @@ import sys
 from ottla.cli.java.exceptions import Ended, message_of
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.consumer_groups.reset import plan_table
-from ottla.cli.shared.groups.csv_plan import Plan, plan_text
-from ottla.cli.shared.groups.partitions import check_partitions, chosen_partitions
-from ottla.cli.shared.groups.scenarios import Offsets, Scenarios
+from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
+from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
+from ottla.cli.shared.group_tools.reset_scenarios import Offsets, Scenarios
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.admin.share_groups import (

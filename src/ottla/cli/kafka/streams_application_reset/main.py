@@ -43,7 +43,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _reset(options: Options) -> int:
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     if options.has("config-file"):
         sys.stdout.write(

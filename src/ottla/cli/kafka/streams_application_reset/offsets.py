@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.time import date_time_ms, duration_ms
-from ottla.cli.shared.groups.csv_plan import read_plan
+from ottla.cli.shared.group_tools.csv_plan import read_plan
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets
 from ottla.client.core.admin.offsets import EARLIEST, LATEST

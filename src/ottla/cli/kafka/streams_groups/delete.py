@@ -5,8 +5,8 @@ import sys
 from ottla.cli.java.exceptions import Failure, IllegalArgument, thrown_text
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.internal_topics import internal_topics
-from ottla.cli.shared.groups.deletion import delete_all, quoted
-from ottla.cli.shared.groups.listing import chosen_groups, groups_of_type
+from ottla.cli.shared.group_tools.deletion import delete_all, quoted
+from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType

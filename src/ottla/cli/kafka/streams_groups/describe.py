@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.topology_text import topology_text
-from ottla.cli.shared.groups.errors import print_error
-from ottla.cli.shared.groups.listing import chosen_groups
+from ottla.cli.shared.group_tools.command import print_error
+from ottla.cli.shared.group_tools.listing import chosen_groups
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.groups import GroupState, GroupType

@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import Ended
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
-from ottla.cli.shared.groups.running import run_group_command
+from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.groups import GroupType
 
@@ -52,7 +52,7 @@ def _run_action(usage: Usage, options: Options) -> int:
 
 async def _execute(cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> int:
     if options.has("list"):
-        from ottla.cli.shared.groups.listing import print_groups
+        from ottla.cli.shared.group_tools.listing import print_groups
 
         await print_groups(cluster, GroupType.STREAMS, options, timeout_ms)
     elif options.has("describe"):

@@ -37,7 +37,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _run_action(options: Options) -> int:
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     config = options.text("command-config")
     properties = {} if config is None else read_properties(config)

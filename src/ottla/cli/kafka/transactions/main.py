@@ -137,7 +137,7 @@ def run(arguments: list[str]) -> int:
 def _run_action(given: ParsedArguments) -> None:
     from ottla.cli.kafka.transactions.commands import COMMANDS, Refused
     from ottla.cli.shared.client_properties import read_properties
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     config = given.text("command-config")
     if config is not None and not Path(config).exists():

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from ottla.cli.java.exceptions import message_of
 from ottla.cli.shared.clients import consumer
 from ottla.cli.shared.log_line import log
-from ottla.cli.shared.verifiable import emit, named, stop_event, text, until_stopped
+from ottla.cli.shared.verifiable_clients import emit, named, stop_event, text, until_stopped
 from ottla.client import RebalanceListener
 from ottla.client.attempt import CallTimedOut
 from ottla.client.consumer import Consumer

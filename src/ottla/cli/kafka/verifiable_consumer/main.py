@@ -7,7 +7,7 @@ from typing import Final
 from ottla.cli.java.argparse4j.grammar import Kind, ParsedArguments
 from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
-from ottla.cli.shared.verifiable import command_config
+from ottla.cli.shared.verifiable_clients import command_config
 from ottla.protocol.config_exception import ConfigException
 
 _KINDS: Final = {

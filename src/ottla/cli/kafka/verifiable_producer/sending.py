@@ -10,7 +10,7 @@ from typing import NamedTuple
 from ottla.cli.java.exceptions import message_of, thrown_class
 from ottla.cli.shared.clients import producer
 from ottla.cli.shared.throttle import Throttle
-from ottla.cli.shared.verifiable import emit, stop_event
+from ottla.cli.shared.verifiable_clients import emit, stop_event
 from ottla.client import Producer, RecordMetadata
 from ottla.protocol.errors import ApiError
 from ottla.server.runtime.loop.clock import Clock

@@ -7,7 +7,7 @@ from typing import Final
 from ottla.cli.java.argparse4j.grammar import Kind
 from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, stack_trace
-from ottla.cli.shared.verifiable import command_config
+from ottla.cli.shared.verifiable_clients import command_config
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.protocol.config_exception import ConfigException
 

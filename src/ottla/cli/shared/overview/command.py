@@ -85,7 +85,7 @@ def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
 
 async def _watch(overview: Overview[State], options: OverviewOptions) -> None:
     from ottla.cli.shared.client_properties import ClientProperties, read_properties
-    from ottla.cli.shared.session import addresses_of
+    from ottla.cli.shared.cluster_connection import addresses_of
 
     properties = _TIMEOUTS | ({} if options.config is None else read_properties(options.config))
     cluster = Cluster(

@@ -4,7 +4,7 @@ import sys
 from collections.abc import Iterable, Mapping
 
 from ottla.cli.java.exceptions import thrown_text
-from ottla.cli.shared.groups.errors import print_error
+from ottla.cli.shared.group_tools.command import print_error
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.groups import delete_group

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Final
 
 from ottla.cli.java.exceptions import Ended
-from ottla.cli.shared.console.formatters import Formatter
+from ottla.cli.shared.console_consumers.formatters import Formatter
 from ottla.client.core.consumer.record import RawRecord
 
 _POLL_RECORDS: Final = 500

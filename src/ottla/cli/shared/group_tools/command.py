@@ -27,7 +27,7 @@ def run_group_command(
 
     `kind` is the kind of group in error messages.
     """
-    from ottla.cli.shared.session import with_admin
+    from ottla.cli.shared.cluster_connection import with_admin
 
     async def act(cluster: Cluster) -> Result:
         timeout_ms = options.number("timeout")
@@ -47,3 +47,8 @@ def run_group_command(
         sys.stdout.flush()
         sys.stderr.write(stack_trace(error))
         return None
+
+
+def print_error(text: str) -> None:
+    """Print an error to standard output, after an empty line. The tool continues."""
+    sys.stdout.write(f"\nError: {text}\n")

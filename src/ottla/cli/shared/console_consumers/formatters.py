@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from ottla.cli.java.exceptions import Failure
-from ottla.cli.shared.console.deserializers import Deserializer, deserializer
+from ottla.cli.shared.console_consumers.deserializers import Deserializer, deserializer
 from ottla.cli.shared.log_line import log
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.records.batch import LOG_APPEND_TIME
@@ -25,7 +25,7 @@ def formatter(class_name: str, properties: Mapping[str, str]) -> Formatter | Non
         return DefaultFormatter(properties)
     if name == "NoOpMessageFormatter":
         return lambda record: b""
-    from ottla.cli.shared.console.coordinator_formatters import coordinator_formatter
+    from ottla.cli.shared.console_consumers.coordinator_formatters import coordinator_formatter
 
     return coordinator_formatter(name)
 

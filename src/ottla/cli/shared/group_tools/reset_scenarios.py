@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from ottla.cli.java.exceptions import Failure, IllegalArgument, execution_failure, runtime_failure
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.java.time import date_time_ms, duration_ms
-from ottla.cli.shared.groups.csv_plan import Plan, read_plan
-from ottla.cli.shared.groups.errors import print_error
+from ottla.cli.shared.group_tools.command import print_error
+from ottla.cli.shared.group_tools.csv_plan import Plan, read_plan
 from ottla.cli.shared.log_line import log
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
