@@ -6,11 +6,11 @@ import os
 import subprocess
 import sys
 import threading
-from collections.abc import Iterator, Mapping
-from concurrent.futures import Future
+from collections.abc import Callable, Coroutine, Iterator, Mapping
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import closing, contextmanager
 from tempfile import TemporaryDirectory
-from typing import IO
+from typing import IO, Any
 
 from ottla.net.system_entropy import SystemEntropy
 from ottla.ottla_command import ottla_command
@@ -35,13 +35,20 @@ _SMALL: Mapping[str, Setting] = {
 }
 """Settings that make tests fast."""
 _KNOWN = (*BROKER.names(), *OWN_BROKER.names(), *AUTHORIZER.names())
+_TIMEOUT_S: float = 60
+"""Time limit for the start of a broker, and for its stop."""
 READY = "bootstrap.servers="
 """Prefix of the line that `ottla start` prints when clients can connect."""
 
 
 @contextmanager
 def broker(**config: Setting) -> Iterator[Kafka]:
-    """Run a broker in a thread of this process. Configuration keys have `_` instead of dots."""
+    """Run a broker in a thread of this process. Configuration keys have `_` instead of dots.
+
+    Raises:
+        RuntimeError: The broker had a fatal error. Raised at the start or at the end of the `with` block.
+        TimeoutError: The broker did not start or stop within a minute. It is killed.
+    """
     with running_node(**config) as (_, ports, loop):
         yield Kafka("localhost", ports.broker, loop)
 
@@ -55,14 +62,13 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
         node_settings = node_config(alone_properties(directory, ports) | overrides)
         check_node_supported(node_settings)
         disk = LocalDisk(_cannot_remove)
-        platform = Platform(disk, SystemEntropy(), Clock(), _halted)
-        format_on_first_use(node_settings, platform)
         with closing(disk), closing(LoopThread()) as loop:
-            node = loop.run(_start(node_settings, platform))
+            supervisor = _Supervisor(node_settings, disk, loop)
+            supervisor.start()
             try:
-                yield node, ports, loop
+                yield supervisor.node, ports, loop
             finally:
-                loop.run(_stop(node))
+                supervisor.stop()
 
 
 @contextmanager
@@ -78,33 +84,83 @@ def broker_process(**config: Setting) -> Iterator[Kafka]:
         reading = threading.Thread(target=_read, args=(process.stdout, ready))
         reading.start()
         try:
+            if not wait([ready], _TIMEOUT_S).done:
+                process.kill()
+                raise TimeoutError(f"The broker did not start within {_TIMEOUT_S} s and was killed.")
             host, _, port = ready.result().rpartition(":")
             yield Kafka(host, int(port), loop)
         finally:
-            process.terminate()
-            reading.join()
             loop.close()
+            process.terminate()
+            try:
+                process.wait(_TIMEOUT_S)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                raise TimeoutError(f"The broker did not stop within {_TIMEOUT_S} s and was killed.") from None
+            finally:
+                reading.join()
 
 
 def _properties(config: Mapping[str, Setting]) -> dict[str, str]:
     return properties({**_SMALL, **config}, _KNOWN)
 
 
-async def _start(config: NodeConfig, platform: Platform) -> Node:
-    node = Node(config, platform)
-    try:
-        await node.start()
-    except BaseException:
-        node.kill()
-        raise
-    return node
+class _Supervisor:
+    """Starts and stops a node on a loop thread, and kills the node if it halts or does not respond."""
 
+    def __init__(self, config: NodeConfig, disk: LocalDisk, loop: LoopThread) -> None:
+        platform = Platform(disk, SystemEntropy(), Clock(), self._halt)
+        self._loop = loop
+        self._halted: Future[str] = Future()
+        """Gets the reason when the node halts."""
+        format_on_first_use(config, platform)
+        self.node = Node(config, platform)
 
-async def _stop(node: Node) -> None:
-    # asyncio leaks the socket of a client if the server closes right after it has accepted that client.
-    node.acceptor.stop_accepting_clients()
-    await asyncio.sleep(0)
-    await node.stop()
+    def start(self) -> None:
+        self._complete("start", self.node.start)
+
+    def stop(self) -> None:
+        self._complete("stop", self._stop)
+
+    def _complete(self, verb: str, step: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Run `step` to its end. If that is not possible, kill the node and raise the reason."""
+        running: Future[Any] = Future() if self._halted.done() else self._loop.submit(step())
+        try:
+            wait([running, self._halted], _TIMEOUT_S, FIRST_COMPLETED)
+            if self._halted.done():
+                raise RuntimeError(f"The broker has ended: {self._halted.result()}")
+            if not running.done():
+                raise TimeoutError(
+                    f"The broker did not {verb} within {_TIMEOUT_S} s and was killed. Pending:\n"
+                    + self._loop.describe()
+                )
+            running.result()
+        except BaseException:
+            running.cancel()
+            wait([self._loop.submit(self._kill())], _TIMEOUT_S)
+            raise
+
+    def _halt(self, reason: str) -> None:
+        """End a node that cannot continue. In its own process the node would exit here."""
+        if not self._halted.done():
+            logging.getLogger("ottla.testing").critical("The broker has ended: %s", reason)
+            self._halted.set_result(reason)
+            self._loop.submit(self._kill())
+
+    async def _stop(self) -> None:
+        await self._stop_accepting()
+        await self.node.stop()
+
+    async def _kill(self) -> None:
+        await self._stop_accepting()
+        await self.node.acceptor.close()  # the kernel closes the connections of a killed process
+        self.node.kill()
+        await asyncio.sleep(0.05)  # the node's own connections to its controller notice the end
+
+    async def _stop_accepting(self) -> None:
+        # asyncio leaks the socket of a client if the server closes right after it has accepted that client.
+        self.node.acceptor.stop_accepting_clients()
+        await asyncio.sleep(0)
 
 
 def _read(output: IO[str], ready: "Future[str]") -> None:
@@ -116,11 +172,6 @@ def _read(output: IO[str], ready: "Future[str]") -> None:
         ready.set_exception(
             RuntimeError(f"The broker did not start. To see why: {ottla_command('start', '--temporary')}")
         )
-
-
-def _halted(reason: str) -> None:
-    """Called when the node cannot continue. In its own process the node would exit here."""
-    logging.getLogger("ottla.testing").critical("The broker has ended: %s", reason)
 
 
 def _cannot_remove(path: str, error: OSError) -> None:

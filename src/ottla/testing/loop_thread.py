@@ -1,11 +1,15 @@
 """Runs coroutines for code without an event loop."""
 
 import asyncio
+import sys
 import threading
-from collections.abc import Coroutine
+import traceback
+from collections.abc import Coroutine, Iterator
+from concurrent.futures import Future
 from typing import Any, TypeVar
 
 Result = TypeVar("Result")
+_CLOSE_TIMEOUT_S = 10
 
 
 class LoopThread:
@@ -18,9 +22,29 @@ class LoopThread:
 
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine to its end, and return its result or raise its error."""
-        return asyncio.run_coroutine_threadsafe(work, self._loop).result()
+        return self.submit(work).result()
+
+    def submit(self, work: Coroutine[Any, Any, Result]) -> Future[Result]:
+        """Start a coroutine without waiting for its end."""
+        return asyncio.run_coroutine_threadsafe(work, self._loop)
+
+    def describe(self) -> str:
+        """Return where the thread is and what each task awaits, one line for each."""
+        frame = sys._current_frames().get(self._thread.ident or 0)  # noqa: SLF001  documented by Python
+        thread = " > ".join(each.name for each in traceback.extract_stack(frame)) if frame else "ended"
+        tasks = sorted(" > ".join(_awaited(task.get_coro())) for task in asyncio.all_tasks(self._loop))
+        return "\n".join([f"thread: {thread}", *(f"task: {task}" for task in tasks)])
 
     def close(self) -> None:
+        """End the thread. A blocked thread is left behind: as a daemon, it ends with the process."""
         self._loop.call_soon_threadsafe(self._loop.stop)
-        self._thread.join()
-        self._loop.close()
+        self._thread.join(_CLOSE_TIMEOUT_S)
+        if not self._thread.is_alive():
+            self._loop.close()
+
+
+def _awaited(coroutine: Any) -> Iterator[str]:
+    """Yield the name and line of a coroutine and of all that it awaits, outermost first."""
+    while frame := getattr(coroutine, "cr_frame", None):
+        yield f"{coroutine.__qualname__}:{frame.f_lineno}"
+        coroutine = coroutine.cr_await
