@@ -19,7 +19,7 @@ from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.streams import App
 from ottla.testing import broker
 from tests.client.running import run
-from tests.support.waiting import wait_until
+from tests.support.waiting import wait_until, wait_until_async
 
 
 async def retention_ms(admin: Admin, topic: ConfigResource) -> str | None:
@@ -61,11 +61,11 @@ def test_a_user_gets_a_password(apache_servers: str) -> None:
     async def work() -> None:
         async with Admin(bootstrap_servers=apache_servers) as admin:
             await admin.set_password("ana", "secret", mechanism="SCRAM-SHA-256", iterations=8192)
-            while await admin.describe_users(["ana"]) != {"ana": {"SCRAM-SHA-256": 8192}}:
-                pass
+            await wait_until_async(
+                lambda: admin.describe_users(["ana"]), equals={"ana": {"SCRAM-SHA-256": 8192}}
+            )
             await admin.delete_password("ana", mechanism="SCRAM-SHA-256")
-            while await admin.describe_users(["ana"]):
-                pass
+            await wait_until_async(lambda: admin.describe_users(["ana"]), equals={})
 
     run(work)
 

@@ -16,6 +16,7 @@ from ottla.client.schemas import JsonSchema, SchemaRegistry
 from ottla.protocol.errors import ApiError
 from ottla.testing import Kafka, broker
 from tests.client.schema_registry import schema_registry
+from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.quick
 
@@ -163,6 +164,8 @@ def test_a_read_waits_until_an_application_creates_the_topic(kafka: Kafka) -> No
 def test_several_brokers_can_run_with_different_configurations() -> None:
     with broker(num_partitions="3") as one, broker(auto_create_topics_enable="false") as other:
         assert one.bootstrap != other.bootstrap
+        producer = Producer({"bootstrap.servers": one.bootstrap})
+        wait_until(lambda: len(producer.list_topics("new", timeout=10).topics["new"].partitions), equals=3)
 
 
 def test_a_broker_stops_listening_also_after_an_exception() -> None:

@@ -48,6 +48,7 @@ def test_a_topic_gets_as_many_partitions_and_replicas_as_it_asks_for() -> None:
 def test_all_new_replicas_are_in_sync_and_the_first_leads_with_epoch_zero() -> None:
     cluster = Cluster().start_brokers(1, 2, 3)
     create(cluster, topic("foo", 3, 3))
+    assert len(partitions(cluster)) == 3
     for partition in partitions(cluster):
         assert partition.isr == partition.replicas
         assert (partition.leader, partition.leader_epoch, partition.partition_epoch) == (

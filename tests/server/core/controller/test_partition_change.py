@@ -256,10 +256,13 @@ def keeps_a_removed_replica(partition: PartitionRegistration, theirs: str) -> bo
 
 def test_a_built_change_can_always_be_replayed() -> None:
     random = Random(12)
+    changes = 0
     for _ in range(2000):
         partition, how = random_question(random)
         record = change_of(partition, **how).build()
         if record is not None:
+            changes += 1
             assert isinstance(record.message, PartitionChangeRecord)
             after = merged(partition, record.message)
             assert after.partition_epoch == partition.partition_epoch + 1
+    assert changes > 100

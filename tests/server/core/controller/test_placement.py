@@ -52,7 +52,9 @@ def clusters(draw: st.DrawFn) -> list[UsableBroker]:
 
 
 def spread(brokers: list[UsableBroker], partitions: int, factor: int, seed: int) -> list[tuple[int, ...]]:
-    return place_replicas(brokers, partitions, factor, SeededEntropy(seed))
+    placed = place_replicas(brokers, partitions, factor, SeededEntropy(seed))
+    assert len(placed) == partitions
+    return placed
 
 
 @given(clusters(), st.integers(1, 30), st.data(), st.integers(0, 99))

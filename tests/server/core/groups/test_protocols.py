@@ -100,8 +100,11 @@ def test_any_bytes_are_allowed_as_subscription(metadata: bytes) -> None:
     assert topics is None or all(isinstance(topic, str) for topic in topics)
 
 
-@given(st.lists(st.text(max_size=5), max_size=4), st.integers(0, 32767), st.binary(max_size=9))
+@given(
+    st.lists(st.text(st.characters(codec="ascii"), max_size=5), max_size=4),
+    st.integers(0, 32767),
+    st.binary(max_size=9),
+)
 def test_every_version_of_a_subscription_can_be_read(topics: list[str], version: int, more: bytes) -> None:
     metadata = version.to_bytes(2, "big") + subscription(*topics)[2:] + more
-    if all(topic.isascii() for topic in topics):
-        assert topics_subscribed_to(metadata) == topics
+    assert topics_subscribed_to(metadata) == topics

@@ -1,5 +1,7 @@
 """Records of `__consumer_offsets` in the version that Kafka 4.4 writes, and in older ones."""
 
+from contextlib import suppress
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -183,12 +185,40 @@ def test_the_error_for_an_unknown_version_names_it() -> None:
         decode_record(key, b"\x00\x09" + value[2:])
 
 
-@given(st.binary(max_size=30), st.none() | st.binary(max_size=30))
-def test_bytes_that_are_not_a_record_are_refused(key: bytes, value: bytes | None) -> None:
-    try:
-        decode_record(key, value)
-    except (ProtocolError, UnsupportedVersion):
-        return
+@given(generations)
+def test_an_incomplete_key_or_value_is_refused(metadata: GroupMetadata) -> None:
+    key, value = encode_record(group_metadata("g", metadata))
+    assert value is not None
+    for size in range(len(key)):
+        with pytest.raises(ProtocolError):
+            decode_record(key[:size], value)
+    for size in range(len(value)):
+        with pytest.raises(ProtocolError):
+            decode_record(key, value[:size])
+
+
+@given(st.binary(min_size=1, max_size=9))
+def test_bytes_after_a_key_or_value_are_refused(extra: bytes) -> None:
+    key, value = encode_record(group_metadata("g", GroupMetadata()))
+    assert value is not None
+    with pytest.raises(ProtocolError, match="bytes follow a GroupMetadataKey"):
+        decode_record(key + extra, value)
+    with pytest.raises(ProtocolError, match="bytes follow a GroupMetadataValue"):
+        decode_record(key, value + extra)
+
+
+@given(st.integers(100, 2**15 - 1), st.binary(max_size=30))
+def test_a_key_of_an_unknown_type_is_refused(type_: int, fields: bytes) -> None:
+    with pytest.raises(UnsupportedVersion):
+        decode_record(type_.to_bytes(2, "big") + fields, None)
+
+
+@given(st.integers(0, 30), st.binary(max_size=30), st.none() | st.binary(max_size=30))
+def test_random_bytes_raise_only_the_documented_errors(
+    type_: int, fields: bytes, value: bytes | None
+) -> None:
+    with suppress(ProtocolError, UnsupportedVersion):
+        decode_record(type_.to_bytes(2, "big") + fields, value)
 
 
 @pytest.mark.parametrize("instances", [(None, None), ("i", "i")], ids=["id", "instance"])

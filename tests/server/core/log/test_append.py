@@ -19,6 +19,7 @@ from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.control import ControlType, build_control_batch
 from ottla.protocol.records.records import Record, records
+from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended
 from tests.server.core.log.a_log import (
     START_MS,
@@ -256,7 +257,7 @@ def test_the_raft_leader_sets_offsets_and_epochs() -> None:
     assert appended is not None
     assert (appended.first_offset, appended.last_offset) == (0, 2)
     assert values(log) == [b"a", b"b"]
-    with pytest.raises(Exception, match="expected 3 but the batch has 2"):
+    with pytest.raises(AppendRefused, match="expected 3 but the batch has 2"):
         log.append_as_raft_leader(batch, LeaderEpoch(3), at())
 
 
