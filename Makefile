@@ -7,28 +7,45 @@ KAFKA := build/kafka/4.4.0
 KAFKA_PREVIOUS := build/kafka/4.3.1
 KAFKA_OLDEST := build/kafka/4.0.2
 NODE_MODULES := tests/system/clients/node/node_modules
+GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks
+PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: start test integration check messages docs site bench budgets simulate chaos fuzz proof oracle lock clean
+.PHONY: start test integration coverage check lint types wheel messages docs site bench budgets simulate chaos fuzz
+.PHONY: proof oracle peers lock clean
 
 start: $(VENV)/run
 	@$(RUN) -m ottla start $(ARGS)
 
 test: $(VENV)/test
-	$(RUN) -m pytest -n 2 --dist worksteal -q $(ARGS)
+	$(RUN) $(PYTEST) -n 3 $(ARGS)
 
-# Also tests that compare with Apache Kafka, use clients in other languages or kill nodes of clusters.
-integration: $(VENV)/test $(VENV)/kerberos oracle $(NODE_MODULES)/complete
-	$(RUN) -m pytest -n 2 --dist worksteal -q --integration $(ARGS)
+# Tests that compare with Apache Kafka, use clients in other languages or kill nodes of clusters. They often wait
+# for other processes, so more of them run at once.
+integration: $(VENV)/test $(VENV)/kerberos peers
+	$(RUN) $(PYTEST) -n 4 --integration $(ARGS)
 
-check: $(VENV)/test
+# Branch coverage of the quick tests by folder. `make coverage ARGS=--integration` measures the integration tests.
+coverage: $(VENV)/test
+	rm -rf build/coverage
+	$(RUN) -m coverage run $(PYTEST) -n 3 --timeout-factor 5 $(ARGS)
+	@$(RUN) -m tools.coverage_by_folder
+
+check: lint types
+
+lint: $(VENV)/test
 	$(RUN) -m ruff check .
 	$(RUN) -m ruff format --check .
-	$(RUN) -m mypy
 	$(VENV)/bin/lint-imports
+
+types: $(VENV)/test
+	$(RUN) -m mypy
+
+wheel: $(VENV)/test
+	$(RUN) -m build --outdir dist
 
 messages: $(VENV)/test $(KAFKA)/complete
 	$(RUN) -m tools.messages --jars $(KAFKA) --out src/ottla/protocol/wire
@@ -59,8 +76,8 @@ bench: $(VENV)/test $(KAFKA)/complete $(FRAMEWORKS)/frameworks
 budgets: $(VENV)/test
 	@$(RUN) -m bench.budgets $(ARGS)
 
-proof: $(VENV)/test $(VENV)/kerberos oracle $(KAFKA_OLDEST)/complete $(NODE_MODULES)/complete $(FRAMEWORKS)/frameworks
-	$(RUN) -m pytest -n 2 --dist worksteal -q --proof $(ARGS)
+proof: $(VENV)/test $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks
+	$(RUN) $(PYTEST) -n 3 --proof $(ARGS)
 
 # Update the lock files to the latest versions of all packages, with hashes.
 lock: $(VENV)/test
@@ -76,7 +93,7 @@ $(VENV)/test: requirements/test.lock
 	@$(call install,test)
 
 # This package is compiled during its installation. Without the files of the system's library, tests are skipped.
-$(VENV)/kerberos: requirements/kerberos.lock
+$(VENV)/kerberos: requirements/kerberos.lock | $(VENV)/test
 	@if command -v krb5-config >/dev/null 2>&1; then $(call install,kerberos); \
 	else echo "krb5-config is missing: tests of Kerberos are skipped"; fi
 
@@ -120,3 +137,11 @@ $(NODE_MODULES)/complete: tests/system/clients/node/package-lock.json
 	else echo "npm is missing: tests of JavaScript clients are skipped"; fi
 
 oracle: $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete build/kafka/streams-test-utils/complete
+
+# Download and compile the Go clients, so that no test has to. Without Go their tests are skipped.
+build/go/complete: $(GO_CLIENTS)/go.sum
+	@if command -v go >/dev/null 2>&1; then (cd $(GO_CLIENTS) && go build ./...) && mkdir -p $(@D) && touch $@; \
+	else echo "Go is missing: tests of Go clients are skipped"; fi
+
+# The other systems that integration tests run.
+peers: oracle $(NODE_MODULES)/complete build/go/complete

@@ -1,7 +1,11 @@
-"""Select the tests of a run: quick ones by default, others on request. The last lines list what was skipped.
+"""Select the suite of a run, and give each test its time limit.
 
-Integration tests compare Ottla with Apache Kafka, run clients in other languages, or start many processes.
-Tests that need a tool which the machine lacks are skipped, or fail if OTTLA_REQUIRE_ALL is set.
+- Quick tests need only Python. They run by default.
+- Integration tests (`--integration`) use Apache Kafka or other clients, or start many processes.
+- Proofs (`--proof`, which runs all three suites) take long.
+
+If the command line names files or folders, their quick and integration tests both run. A test that needs a
+missing tool is skipped, or fails the run if OTTLA_REQUIRE_ALL is set.
 """
 
 import importlib.util
@@ -10,6 +14,8 @@ import shutil
 import tempfile
 from collections import Counter
 from collections.abc import Iterator
+from enum import Enum
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -17,17 +23,23 @@ from hypothesis import settings
 
 from tests.docs.engine import missing_docker
 from tests.support.oracle.apache_kafka import LATEST, jars
-from tests.support.paths import ROOT
+from tests.support.paths import FRAMEWORKS, ROOT
 
-NODE_MODULES = ROOT / "tests/system/clients/node/node_modules"
-FRAMEWORKS = ROOT / "build/frameworks"
-REQUIRE_ALL = bool(os.environ.get("OTTLA_REQUIRE_ALL"))
-
-INTEGRATION = ("system", "docs", "testing", "cli/kafka")
-"""Folders of integration tests, except those marked `quick`. Others are marked `integration` or `needs`."""
+_TESTS = ROOT / "tests"
+_INTEGRATION_FOLDERS = (_TESTS / "system", _TESTS / "docs", _TESTS / "cli/kafka")
+"""In other folders, integration tests have the mark `integration` or `needs`."""
+_NODE_MODULES = _TESTS / "system/clients/node/node_modules"
 
 settings.register_profile("ottla", deadline=None)  # tests must not fail on a busy machine
 settings.load_profile("ottla")
+
+
+class Suite(Enum):
+    """A set of tests. The value is the time limit of one test with its fixtures, in seconds."""
+
+    QUICK = 120
+    INTEGRATION = 420
+    PROOF = 7200
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -43,37 +55,12 @@ def _own_temporary_directory(tmp_path_factory: pytest.TempPathFactory) -> Iterat
         yield
 
 
-def _missing(need: str) -> str | None:
-    """Return why the tool `need` can't be used on this machine, or None."""
-    if need.startswith("kafka"):
-        if shutil.which("java") is None:
-            return "Java is not installed"
-        version = need.removeprefix("kafka").lstrip("-") or LATEST
-        is_complete = (jars(version) / "complete").exists()
-        return None if is_complete else f"`make build/kafka/{version}/complete` was not run"
-    if need == "docker":
-        return missing_docker()
-    if need == "gssapi":
-        is_installed = importlib.util.find_spec(need) is not None
-        return None if is_installed else "`make .venv/kerberos` was not run"
-    if need == "rocksdict":
-        return None if importlib.util.find_spec(need) is not None else "`make .venv/test` was not run"
-    if need == "frameworks":
-        return None if (FRAMEWORKS / need).exists() else "`make build/frameworks/frameworks` was not run"
-    if need == "node" and shutil.which(need):
-        return (
-            None
-            if (NODE_MODULES / "complete").exists()
-            else "`make integration` installs the clients in JavaScript"
-        )
-    return None if shutil.which(need) else f"{need} is not installed"
-
-
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--integration", action="store_true", help="run the integration tests, not the quick ones"
     )
-    parser.addoption("--proof", action="store_true", help="run the long proofs too")
+    parser.addoption("--proof", action="store_true", help="run all tests, including the long proofs")
+    parser.addoption("--timeout-factor", type=float, default=1, help="multiply the time limits of tests")
     parser.addoption(
         "--seeds", default="1-30", help="seeds of the random directories, such as 17 or 31-60 (default: 1-30)"
     )
@@ -86,47 +73,25 @@ def pytest_configure(config: pytest.Config) -> None:
         " (kafka, kafka-VERSION, java, kcat, go, node, docker, frameworks, krb5kdc, gssapi, rocksdict)",
     )
     config.addinivalue_line("markers", "integration: run by `make integration`, not by `make test`")
-    config.addinivalue_line("markers", "quick: run by `make test`, though other tests of the folder are not")
     config.addinivalue_line("markers", "proof: takes long, run only by `make proof`")
 
 
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    if collection_path in _INTEGRATION_FOLDERS and Suite.INTEGRATION not in _selected_suites(config):
+        return True
+    return None
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    selected = _selected_suites(config)
+    items[:] = [item for item in items if _suite(item) in selected]
     for item in items:
-        reason = _left_out(config, item)
-        if reason is not None:
+        item.add_marker(pytest.mark.timeout(_suite(item).value * config.getoption("--timeout-factor")))
+        needs = (need for marker in item.iter_markers("needs") for need in marker.args)
+        for reason in filter(None, map(_why_missing, needs)):
+            if os.environ.get("OTTLA_REQUIRE_ALL"):
+                raise pytest.UsageError(f"{item.nodeid} can't run: {reason}")
             item.add_marker(pytest.mark.skip(reason=reason))
-            continue
-        for marker in item.iter_markers("needs"):
-            for need in marker.args:
-                missing = _missing(need)
-                if missing and REQUIRE_ALL:
-                    raise pytest.UsageError(f"{item.nodeid} can't run: {missing}")
-                if missing:
-                    item.add_marker(pytest.mark.skip(reason=f"left out: {missing}"))
-
-
-def _left_out(config: pytest.Config, item: pytest.Item) -> str | None:
-    """Return why `item` is skipped, or None. Long proofs are skipped even if the command line names them."""
-    if config.getoption("--proof"):
-        return None
-    if item.get_closest_marker("proof"):
-        return "long proofs, run by `make proof`"
-    if [Path(argument).absolute() for argument in config.args] != [ROOT / "tests"]:
-        return None
-    is_integration = _is_integration(item)
-    if is_integration == config.getoption("--integration"):
-        return None
-    return (
-        "integration tests, run by `make integration`"
-        if is_integration
-        else "quick tests, run by `make test`"
-    )
-
-
-def _is_integration(item: pytest.Item) -> bool:
-    marks = {mark.name for mark in item.iter_markers()}
-    is_in_folder = any(item.path.is_relative_to(ROOT / "tests" / folder) for folder in INTEGRATION)
-    return bool(marks & {"integration", "needs"}) or (is_in_folder and "quick" not in marks)
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
@@ -136,4 +101,47 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         if isinstance(report.longrepr, tuple)
     )
     for reason, count in sorted(reasons.items()):
-        terminalreporter.write_line(f"{count} left out: {reason.removeprefix('left out: ')}")
+        terminalreporter.write_line(f"{count} left out: {reason}")
+
+
+def _selected_suites(config: pytest.Config) -> set[Suite]:
+    if config.getoption("--proof"):
+        return set(Suite)
+    if [Path(argument).absolute() for argument in config.args] != [_TESTS]:
+        return {Suite.QUICK, Suite.INTEGRATION}
+    return {Suite.INTEGRATION if config.getoption("--integration") else Suite.QUICK}
+
+
+def _suite(item: pytest.Item) -> Suite:
+    marks = {mark.name for mark in item.iter_markers()}
+    if "proof" in marks:
+        return Suite.PROOF
+    if marks & {"integration", "needs"} or _is_in_integration_folder(item.path):
+        return Suite.INTEGRATION
+    return Suite.QUICK
+
+
+@cache
+def _is_in_integration_folder(path: Path) -> bool:
+    return any(path.is_relative_to(folder) for folder in _INTEGRATION_FOLDERS)
+
+
+@cache
+def _why_missing(need: str) -> str | None:
+    """Return why the tool `need` can't be used on this machine, or None."""
+    if need.startswith("kafka"):
+        version = need.removeprefix("kafka").lstrip("-") or LATEST
+        return _why_missing("java") or _why_not_made(jars(version) / "complete")
+    if need == "docker":
+        return missing_docker()
+    if need in ("gssapi", "rocksdict"):
+        return None if importlib.util.find_spec(need) else f"the Python package {need} is not installed"
+    if need == "frameworks":
+        return _why_not_made(FRAMEWORKS / need)
+    if shutil.which(need) is None:
+        return f"{need} is not installed"
+    return _why_not_made(_NODE_MODULES / "complete") if need == "node" else None
+
+
+def _why_not_made(target: Path) -> str | None:
+    return None if target.exists() else f"`make {target.relative_to(ROOT)}` was not run"

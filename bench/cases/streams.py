@@ -17,8 +17,8 @@ from threading import Thread
 from typing import NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
-from tests.conftest import FRAMEWORKS
 from tests.support.oracle.apache_kafka import KAFKA_LIB
+from tests.support.paths import FRAMEWORKS
 from tests.system.e2e.features import enable_streams_groups
 
 from bench.cases.case import Case

@@ -13,8 +13,6 @@ from tests.client.running import run
 from tests.support.oracle.ports import free_ports
 from tests.system.e2e.ottla_node import both_listeners, ottla_node
 
-pytestmark = pytest.mark.quick
-
 
 def error_of(client: Producer | Consumer) -> str:
     async def start() -> str:

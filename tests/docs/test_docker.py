@@ -9,12 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.conftest import FRAMEWORKS
 from tests.docs.page import Block, blocks
 from tests.docs.page_runner import PageRunner
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 from tests.support.oracle.ports import free_ports
-from tests.support.paths import ROOT
+from tests.support.paths import FRAMEWORKS, ROOT
 from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.proof, pytest.mark.needs("docker")]

@@ -7,9 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.conftest import FRAMEWORKS
 from tests.docs.page import Block, blocks
-from tests.support.paths import ROOT
+from tests.support.paths import FRAMEWORKS, ROOT
 
 EXAMPLES = [block for block in blocks(ROOT / "docs/testing.md") if block.language == "python"]
 

@@ -7,8 +7,11 @@ from ottla.sim.cluster.roles import Role
 from ottla.sim.cluster.scenario import ClusterOptions, run_cluster
 
 LEADER, FOLLOWER, OTHER = Role.LEADER, Role.FOLLOWER, Role.OTHER_FOLLOWER
-_SEEDS = (1, 2)
-"""The seed draws latencies and the clients' requests."""
+# The seed draws latencies and the clients' requests.
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.proof)]),
+]
 
 
 @pytest.fixture(autouse=True)
@@ -17,22 +20,23 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("CRITICAL")
 
 
-def simulate(*plan: Fault, flushes: bool = False) -> None:
-    for seed in _SEEDS:
-        run_cluster(seed, ClusterOptions(plan=plan, flushes=flushes))
+def simulate(seed: int, *plan: Fault, flushes: bool = False) -> None:
+    run_cluster(seed, ClusterOptions(plan=plan, flushes=flushes))
 
 
-def test_the_last_replica_in_sync_is_cut_off_and_dies() -> None:
+def test_the_last_replica_in_sync_is_cut_off_and_dies(seed: int) -> None:
     simulate(
+        seed,
         Fault(2.0, Kind.ISOLATE, FOLLOWER, 9.0),
         Fault(2.0, Kind.ISOLATE, OTHER, 9.0),
         Fault(8.0, Kind.KILL, LEADER, 6.0),
     )
 
 
-def test_a_follower_restarts_just_before_its_leader_dies() -> None:
+def test_a_follower_restarts_just_before_its_leader_dies(seed: int) -> None:
     """KIP-101: a follower that truncated to its high watermark lost committed records."""
     simulate(
+        seed,
         Fault(2.0, Kind.KILL, FOLLOWER, 0.05),
         Fault(2.3, Kind.KILL, LEADER, 4.0),
         Fault(9.0, Kind.KILL, FOLLOWER, 0.05),
@@ -40,9 +44,10 @@ def test_a_follower_restarts_just_before_its_leader_dies() -> None:
     )
 
 
-def test_leaders_die_one_after_the_other() -> None:
+def test_leaders_die_one_after_the_other(seed: int) -> None:
     """KIP-279: after two fast fail-overs, leader and follower compared epochs that only one of them had."""
     simulate(
+        seed,
         Fault(2.0, Kind.KILL, LEADER, 3.0),
         Fault(2.6, Kind.KILL, LEADER, 3.0),
         Fault(6.0, Kind.KILL, LEADER, 0.5),
@@ -50,26 +55,28 @@ def test_leaders_die_one_after_the_other() -> None:
     )
 
 
-def test_an_old_leader_does_not_know_that_it_was_replaced() -> None:
+def test_an_old_leader_does_not_know_that_it_was_replaced(seed: int) -> None:
     """KIP-320: consumers and replicas continued to fetch from the old leader."""
-    simulate(Fault(2.0, Kind.SPLIT, LEADER, 8.0), Fault(12.0, Kind.SPLIT, LEADER, 4.0))
+    simulate(seed, Fault(2.0, Kind.SPLIT, LEADER, 8.0), Fault(12.0, Kind.SPLIT, LEADER, 4.0))
 
 
-def test_a_leader_fails_before_it_learns_that_its_isr_has_grown() -> None:
+def test_a_leader_fails_before_it_learns_that_its_isr_has_grown(seed: int) -> None:
     simulate(
+        seed,
         Fault(2.0, Kind.FREEZE, FOLLOWER, 6.0),
         Fault(7.9, Kind.MUTE, Role.ACTIVE, 1.5),
         Fault(8.8, Kind.KILL, LEADER, 4.0),
     )
 
 
-def test_a_replica_that_has_lost_records_returns_before_the_controller_notices() -> None:
+def test_a_replica_that_has_lost_records_returns_before_the_controller_notices(seed: int) -> None:
     """KIP-903: it rejoined the ISR because of the records that it had before the restart."""
-    simulate(Fault(2.0, Kind.POWER, FOLLOWER, 0.05), Fault(2.5, Kind.KILL, LEADER, 4.0))
+    simulate(seed, Fault(2.0, Kind.POWER, FOLLOWER, 0.05), Fault(2.5, Kind.KILL, LEADER, 4.0))
 
 
-def test_the_last_replica_in_sync_loses_power() -> None:
+def test_the_last_replica_in_sync_loses_power(seed: int) -> None:
     simulate(
+        seed,
         Fault(2.0, Kind.POWER, OTHER, 12.0),
         Fault(4.0, Kind.POWER, FOLLOWER, 8.0),
         Fault(7.0, Kind.POWER, LEADER, 1.0),
@@ -77,22 +84,23 @@ def test_the_last_replica_in_sync_loses_power() -> None:
     )
 
 
-def test_controllers_lose_power_one_after_the_other() -> None:
+def test_controllers_lose_power_one_after_the_other(seed: int) -> None:
     """A voter that had lost unsynced records voted for a candidate without all committed records."""
-    simulate(*(Fault(2.0 + 0.4 * turn, Kind.POWER, Role.ACTIVE, 1.0) for turn in range(12)))
+    simulate(seed, *(Fault(2.0 + 0.4 * turn, Kind.POWER, Role.ACTIVE, 1.0) for turn in range(12)))
 
 
-def test_coordinators_move_while_offsets_are_committed() -> None:
-    simulate(*(Fault(2.0 + 3 * turn, Kind.KILL, Role.COORDINATOR, 1.0) for turn in range(5)))
+def test_coordinators_move_while_offsets_are_committed(seed: int) -> None:
+    simulate(seed, *(Fault(2.0 + 3 * turn, Kind.KILL, Role.COORDINATOR, 1.0) for turn in range(5)))
 
 
-def test_nodes_that_were_isolated_for_long_load_a_snapshot() -> None:
+def test_nodes_that_were_isolated_for_long_load_a_snapshot(seed: int) -> None:
     simulate(
+        seed,
         Fault(2.0, Kind.ISOLATE, "controller-1", 14.0),
         Fault(2.0, Kind.ISOLATE, "broker-1", 14.0),
         Fault(16.1, Kind.KILL, "controller-1", 0.5),
     )
 
 
-def test_a_broker_with_an_empty_disk_gets_everything_back() -> None:
-    simulate(Fault(3.0, Kind.WIPE, FOLLOWER, 4.0), Fault(12.0, Kind.WIPE, LEADER, 4.0))
+def test_a_broker_with_an_empty_disk_gets_everything_back(seed: int) -> None:
+    simulate(seed, Fault(3.0, Kind.WIPE, FOLLOWER, 4.0), Fault(12.0, Kind.WIPE, LEADER, 4.0))

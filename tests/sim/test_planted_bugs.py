@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import Run
+from ottla.sim.worlds import NODE, Run
 from tests.sim.planted.catalogue import ALL
 from tests.sim.planted.planting import PlantedBug
 
@@ -11,6 +11,23 @@ pytestmark = pytest.mark.integration
 
 _TRIES = 15
 _WITHOUT_BUG = {Invariant.DELETE_RECORDS, Invariant.NO_UNEXPECTED_ERRORS}
+_SHORT_FORM = {
+    "voters do not compare logs",
+    "a follower accepts any high watermark",
+    "`min.insync.replicas` is ignored",
+    "a new leader keeps the old epoch",
+    "a transaction is complete after its first marker",
+    "members of a chain start at unstable offsets",
+    "client: everyone gets all partitions",
+    "deleted ACLs stay valid",
+    "the changelog gets the first change of each key",
+    "a new leader finishes records that a member had",
+}
+"""Continuous integration plants these bugs, one or two for each subject, and all bugs of a single node."""
+_BUGS = [
+    pytest.param(bug, marks=() if bug.world == NODE or bug.name in _SHORT_FORM else pytest.mark.proof)
+    for bug in ALL
+]
 
 
 @pytest.fixture(autouse=True)
@@ -19,7 +36,7 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("CRITICAL")
 
 
-@pytest.mark.parametrize("bug", ALL, ids=str)
+@pytest.mark.parametrize("bug", _BUGS, ids=str)
 def test_the_simulation_finds_a_planted_bug(bug: PlantedBug) -> None:
     assert bug.first_find(_TRIES) is not None
 
@@ -33,3 +50,13 @@ def test_the_seed_succeeds_without_the_bug(world: str, seed: int) -> None:
 def test_every_invariant_has_a_planted_bug() -> None:
     assert {each for bug in ALL for each in bug.invariants} == set(Invariant) - _WITHOUT_BUG
     assert len(ALL) >= 40
+
+
+def test_the_short_form_names_only_existing_bugs() -> None:
+    assert {bug.name for bug in ALL} >= _SHORT_FORM
+
+
+@pytest.mark.parametrize("bug", ALL, ids=str)
+def test_the_code_that_a_bug_replaces_exists(bug: PlantedBug) -> None:
+    with bug.plant():
+        pass

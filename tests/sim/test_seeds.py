@@ -20,21 +20,21 @@ from ottla.sim.worlds import (
 pytestmark = pytest.mark.integration
 
 _REGRESSIONS = tomllib.loads((Path(__file__).parent / "regressions.toml").read_text())
-_CHUNKS = [
-    *((NODE, range(first, first + 20)) for first in range(1, 101, 20)),
-    *((CLUSTER, range(first, first + 10)) for first in range(1, 21, 10)),
-    (TRANSACTIONS, range(1, 11)),
-    (SECURITY, range(1, 11)),
-    (STREAMS, range(1, 6)),
-    (SHARES, range(1, 11)),
-    (NODE_CHAIN, range(1, 3)),
-    (CLUSTER_CHAIN, range(3, 5)),
-    *(pytest.param(NODE, range(first, first + 20), marks=pytest.mark.proof) for first in range(101, 201, 20)),
-    *(
-        pytest.param(CLUSTER, range(first, first + 10), marks=pytest.mark.proof)
-        for first in range(21, 151, 10)
-    ),
+_SHORT_FORM = [
+    (NODE, range(1, 11)),
+    *((world, range(1, 2)) for world in (TRANSACTIONS, SECURITY, SHARES, NODE_CHAIN)),
+    (CLUSTER_CHAIN, range(3, 4)),
 ]
+"""For the worlds `cluster` and `streams`, the short form is the seeds that have failed before."""
+_LONG_FORM = [
+    *((NODE, range(first, first + 10)) for first in range(11, 201, 10)),
+    *((CLUSTER, range(first, first + 10)) for first in range(1, 151, 10)),
+    *((world, range(2, 11)) for world in (TRANSACTIONS, SECURITY, SHARES)),
+    (STREAMS, range(1, 6)),
+    (NODE_CHAIN, range(2, 3)),
+    (CLUSTER_CHAIN, range(4, 5)),
+]
+_CHUNKS = [*_SHORT_FORM, *(pytest.param(*chunk, marks=pytest.mark.proof) for chunk in _LONG_FORM)]
 
 
 @pytest.fixture(autouse=True)

@@ -29,7 +29,9 @@ _PROPERTIES = {
 }
 
 
-@pytest.mark.parametrize("is_on_disk", [False, True], ids=["memory", "disk"])
+@pytest.mark.parametrize(
+    "is_on_disk", [pytest.param(False, marks=pytest.mark.proof), True], ids=["memory", "disk"]
+)
 def test_a_killed_application_counts_each_record_once(
     bootstrap: str, tmp_path: Path, *, is_on_disk: bool
 ) -> None:

@@ -33,6 +33,7 @@ def test_faults_do_not_change_the_results(name: str, seed: int) -> None:
     assert with_faults == without_faults
 
 
+@pytest.mark.proof
 def test_the_comparison_finds_tasks_that_forget_their_stream_time() -> None:
     with instead(Task, "saved_time", lambda self, name: SavedTime(-1)):
         results = (results_with_and_without_faults("suppress", seed) for seed in range(67, 80))

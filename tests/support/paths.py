@@ -3,6 +3,8 @@
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
+FRAMEWORKS = ROOT / "build/frameworks"
+"""The environment with other stream-processing frameworks."""
 
 
 def usage_file(command: str) -> Path:

@@ -18,8 +18,6 @@ from ottla.testing import Kafka, broker
 from tests.client.schema_registry import schema_registry
 from tests.support.waiting import wait_until
 
-pytestmark = pytest.mark.quick
-
 pytest_plugins = ["ottla.testing.plugin"]
 
 

@@ -9,6 +9,7 @@ from collections.abc import Hashable
 from struct import Struct
 from typing import Any, NamedTuple
 
+from ottla import __version__
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.catalogue import response_class
 from ottla.protocol.wire.frame_memory import FrameMemory
@@ -55,7 +56,7 @@ _OPENING = _OpeningToken()
 class LinkConnection:
     """Supported API versions, pending requests, and the partly received response of one connection."""
 
-    def __init__(self, client_id: str, *, software: tuple[str, str] = ("ottla", "0.1.0")) -> None:
+    def __init__(self, client_id: str, *, software: tuple[str, str] = ("ottla", __version__)) -> None:
         self._client_id = client_id
         self._software = software
         self._sent: deque[_Sent] = deque()

@@ -38,7 +38,7 @@ from tests.support.waiting import wait_until_async
 _SIZE = Struct(">i")
 _FETCH_BYTES_MAX = 1_000_000
 _SOURCE = Path(ottla.__file__).parent
-_GENERATED = _SOURCE / "wire/messages"
+_GENERATED = _SOURCE / "protocol/wire/messages"
 
 
 class RunningNode:

@@ -116,7 +116,7 @@ def test_repeated_produce_requests_are_counted_once() -> None:
             with called_files() as files:
                 await client.exchange(request)
                 await client.exchange(request, request, request)
-            assert "server/apis/data/produce.py" not in files
+            assert "server/requests/apis/data/produce.py" not in files
             assert (counts.requests, sum(counts.total_times)) == (5, 1 + 3)  # one of 16 repeats is timed
             assert (counts.request_bytes, counts.response_bytes) == (5 * size, 5 * response_size)
 
@@ -133,7 +133,7 @@ def test_produce_requests_that_are_gathered_are_counted_once() -> None:
             size = counts.request_bytes // 2
             with called_files() as files:
                 await asyncio.gather(one.exchange(request), other.exchange(request))
-            assert "server/fast/gathered_produce.py" in files
+            assert "server/requests/fast/gathered_produce.py" in files
             assert (counts.requests, counts.request_bytes) == (4, 4 * size)
 
     asyncio.run(run())
@@ -149,7 +149,7 @@ def test_repeated_fetch_requests_are_counted_once() -> None:
             size, response_size = counts.request_bytes, counts.response_bytes
             with called_files() as files:
                 await client.exchange(*[a_frame("fetch", 17, a_fetch_request(topic_id))] * 3)
-            assert "server/apis/data/fetch.py" not in files
+            assert "server/requests/apis/data/fetch.py" not in files
             assert (counts.requests, counts.request_bytes) == (4, 4 * size)
             assert counts.response_bytes == 4 * response_size
             waiting = a_fetch_request(topic_id, offset=1, max_wait_ms=WAIT_MS)

@@ -1,11 +1,13 @@
 """Run nodes and tools of Apache Kafka from the jars in build/kafka."""
 
+import hashlib
 import signal
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from ottla import KAFKA_VERSION
@@ -39,6 +41,12 @@ OTTLA_FEATURES = tuple(
     argument for name, level in _OTTLA_FEATURE_LEVELS.items() for argument in ("--feature", f"{name}={level}")
 )
 """Arguments of `kafka-storage format` for the same feature levels as in a new directory of Ottla."""
+_FAST_START = (
+    "-XX:TieredStopAtLevel=1",
+    "-XX:+UseSerialGC",
+    "-XX:+UnlockDiagnosticVMOptions",
+    "-XX:-BytecodeVerificationRemote",
+)
 LOG4J = """
 Configuration:
   Appenders:
@@ -52,17 +60,27 @@ Configuration:
 def java(
     main: str, *arguments: str, flags: Sequence[str] = ("-Xmx512m",), version: str = LATEST
 ) -> list[str]:
-    """Return the command that runs the Java class `main` with all of Kafka's jars."""
-    return [
-        "java",
-        *flags,
-        "-XX:TieredStopAtLevel=1",
-        "-XX:+UseSerialGC",
-        "-cp",
-        f"{jars(version)}/*",
-        main,
-        *arguments,
-    ]
+    """Return the command that runs `main`, a Java class or source file, with all of Kafka's jars."""
+    class_path = f"{jars(version)}/*"
+    if main.endswith(".java"):
+        class_path += f":{_compiled(Path(main), version)}"
+        main = Path(main).stem
+    return ["java", *flags, *_FAST_START, "-cp", class_path, main, *arguments]
+
+
+def _compiled(source: Path, version: str) -> Path:
+    """Return the folder with the classes of a source file. All runs and processes share one compilation."""
+    digest = hashlib.sha256(source.read_bytes()).hexdigest()[:16]
+    classes = ROOT / "build/java" / f"{source.stem}-{version}-{digest}"
+    if not classes.exists():
+        classes.parent.mkdir(exist_ok=True)
+        with TemporaryDirectory(dir=classes.parent) as temporary:
+            output = Path(temporary, "classes")
+            options = ["-proc:none", "-nowarn", "-cp", f"{jars(version)}/*", "-d", str(output)]
+            subprocess.run(["javac", *(f"-J{flag}" for flag in _FAST_START), *options, source], check=True)
+            with suppress(OSError):  # another process has compiled the file at the same time
+                output.rename(classes)
+    return classes
 
 
 def run_tool(

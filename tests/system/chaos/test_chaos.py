@@ -1,4 +1,4 @@
-"""Two kinds of faults for half a minute offset, different ones every day. `make chaos` runs all."""
+"""Half a minute of each kind of fault. Continuous integration runs one kind, a different one every day."""
 
 import datetime
 from pathlib import Path
@@ -12,6 +12,12 @@ TODAY = datetime.datetime.now(tz=datetime.UTC).toordinal()
 KINDS = [kind for kind in FAULTS if kind not in NEED_PRIVILEGES]
 
 
-@pytest.mark.parametrize("kind", [KINDS[(2 * TODAY + offset) % len(KINDS)] for offset in range(2)])
+@pytest.mark.parametrize(
+    "kind",
+    [
+        pytest.param(kind, marks=() if kind == KINDS[TODAY % len(KINDS)] else pytest.mark.proof)
+        for kind in KINDS
+    ],
+)
 def test_no_record_is_lost_or_duplicated_while_nodes_fail(kind: str, tmp_path: Path) -> None:
     assert run(kind, 30, TODAY, tmp_path).acknowledged

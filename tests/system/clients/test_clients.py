@@ -12,8 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.conftest import FRAMEWORKS
-from tests.support.paths import ROOT
+from tests.support.paths import FRAMEWORKS, ROOT
 from tests.system.e2e.ottla_node import ottla_node
 
 HERE = Path(__file__).parent

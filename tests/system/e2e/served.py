@@ -29,9 +29,9 @@ from ottla.protocol.wire.messages.produce_request import (
     ProduceRequest,
     TopicProduceData,
 )
+from tests.cli.test_start import started
 from tests.server.requests.configs.conversation import TOPIC, describe
 from tests.support.oracle.ports import free_ports
-from tests.system.e2e.test_start import started
 
 
 class Served:

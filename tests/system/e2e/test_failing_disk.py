@@ -13,9 +13,9 @@ import pytest
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
+from tests.cli.test_start import environment
 from tests.support.waiting import wait_until
 from tests.system.e2e.served import Served, serving
-from tests.system.e2e.test_start import environment
 
 BIG, LIMIT = 300_000, 200_000
 

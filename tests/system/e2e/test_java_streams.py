@@ -16,7 +16,7 @@ from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.admin.streams_groups import DescribedStreamsGroup, describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, TimeWindows, Topic, Windowed
-from tests.support.oracle.apache_kafka import KAFKA_LIB, run_tool
+from tests.support.oracle.apache_kafka import KAFKA_LIB, java, run_tool
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
@@ -58,7 +58,7 @@ def application(
     """Run one process of the application, and wait until it has its tasks."""
     directory.mkdir()
     output = directory / "output"
-    command = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{KAFKA_LIB}/*", str(PROGRAMS / f"{program}.java")]
+    command = java(str(PROGRAMS / f"{program}.java"))
     arguments = [node.bootstrap, str(directory / "state")]
     with (
         output.open("wb") as file,
@@ -181,6 +181,7 @@ def streams_groups(node: OttlaNode, *arguments: str) -> str:
     return subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=60).stdout
 
 
+@pytest.mark.proof
 def test_the_tool_prints_the_same_as_that_of_kafka(node: OttlaNode, tmp_path: Path) -> None:
     def assert_same(*arguments: str) -> None:
         ours, theirs = streams_groups(node, *arguments), tool(node, COMMAND, *arguments)
@@ -204,6 +205,7 @@ def test_the_tool_prints_the_same_as_that_of_kafka(node: OttlaNode, tmp_path: Pa
     assert streams_groups(node, "--list") == tool(node, COMMAND, "--list") == ""
 
 
+@pytest.mark.proof
 def test_an_application_is_reset_like_by_the_tool_of_kafka(node: OttlaNode) -> None:
     def assert_same(*arguments: str) -> None:
         common = ["--application-id", "words", "--input-topics", "lines,nowhere", *arguments]

@@ -94,8 +94,8 @@ def kill_repeatedly(directory: Path, times: int) -> None:
         node.kill()
 
 
-def test_twenty_kills_lose_and_duplicate_no_record(tmp_path: Path) -> None:
-    kill_repeatedly(tmp_path, 20)
+def test_five_kills_lose_and_duplicate_no_record(tmp_path: Path) -> None:
+    kill_repeatedly(tmp_path, 5)
 
 
 @pytest.mark.proof

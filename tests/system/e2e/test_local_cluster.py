@@ -6,8 +6,8 @@ from pathlib import Path
 
 from confluent_kafka.admin import AdminClient
 
+from tests.cli.test_start import refused, started, stop
 from tests.support.waiting import wait_until
-from tests.system.e2e.test_start import refused, started, stop
 
 
 def test_three_nodes_form_a_cluster_and_stop_with_one_ctrl_c(tmp_path: Path) -> None:

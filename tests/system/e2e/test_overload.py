@@ -11,10 +11,10 @@ from statistics import quantiles
 import pytest
 from bench.frames import produce_frame
 
+from tests.cli.test_start import environment
 from tests.support.paths import ROOT
 from tests.system.differential.recorder import Connection
 from tests.system.e2e.served import Served, serving
-from tests.system.e2e.test_start import environment
 
 USUAL, FLOOD = 20, 200
 SECONDS = 30

@@ -14,10 +14,10 @@ from ottla.protocol.wire.messages.describe_topic_partitions_request import (
     TopicRequest,
 )
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from tests.cli.test_start import refused, started, stop
 from tests.server.requests.configs.conversation import BROKER, SET, change
 from tests.support.waiting import wait_until
 from tests.system.e2e.served import Served, serving
-from tests.system.e2e.test_start import refused, started, stop
 
 _SOON_S = 15
 """Shorter than the defaults of the intervals under test, so that an ignored configuration fails."""

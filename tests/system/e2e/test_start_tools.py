@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.kafka.server_stop.main import RunningNode, properties_of, running_nodes
+from tests.cli.test_start import STARTED, properties, refused, started, stop
 from tests.support.oracle.apache_kafka import run_tool
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
-from tests.system.e2e.test_start import STARTED, properties, refused, started, stop
 
 CLUSTER_ID = "T0ttlaTestClusterIdAAA"
 NODE_ID = "73519"

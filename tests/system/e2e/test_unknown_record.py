@@ -8,9 +8,9 @@ from ottla.protocol.records.batch import batches
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from tests.cli.test_start import started
 from tests.support.waiting import wait_until
 from tests.system.e2e.served import serving
-from tests.system.e2e.test_start import started
 
 GROUP_KEY_OF_TYPE_99 = b"\x00\x63\x00\x02g"
 METADATA_OF_TYPE_99 = b"\x01\x63\x00"

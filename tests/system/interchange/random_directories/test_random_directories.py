@@ -16,6 +16,7 @@ def test_ottla_recovers_what_apache_kafka_wrote(seed: int, kafka: KafkaNodes) ->
         _check(seed, "apache_kafka_wrote", apache_kafka_writes(seed, kafka, Path(directory)))
 
 
+@pytest.mark.proof
 def test_apache_kafka_recovers_what_ottla_wrote(seed: int, kafka: KafkaNodes) -> None:
     with TemporaryDirectory() as directory:
         _check(seed, "ottla_wrote", ottla_writes(seed, kafka, Path(directory)))

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from enum import IntEnum
 from typing import NamedTuple
 
+from ottla import __version__
 from ottla.client.core.call import ANYONE, CONTROLLER, Call, Node, error_code, raise_error
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
@@ -12,7 +13,7 @@ from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKe
 from ottla.protocol.wire.messages.update_features_response import UpdateFeaturesResponse
 
 _TIMEOUT_MS = 30_000
-_SOFTWARE = ("ottla", "0.1.0")
+_SOFTWARE = ("ottla", __version__)
 
 
 class Direction(IntEnum):

@@ -1,13 +1,21 @@
 """Persistent maps. Keeping an old state costs nothing, and restoring it is one assignment.
 
-`immutables` orders its entries by hash, which differs between processes. So the only iteration is
+The library orders its entries by hash, which differs between processes. So the only iteration is
 `sorted_items`: the results of a core must not depend on the process.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Any, Generic, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
-from immutables import Map
+try:
+    from immutables import Map
+
+    _set, _delete = Map.set, Map.delete
+except ModuleNotFoundError:  # it has no wheels for Python 3.14; rpds has, but takes four times as long
+    if not TYPE_CHECKING:
+        from rpds import HashTrieMap as Map
+
+        _set, _delete = Map.insert, Map.remove
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -39,7 +47,7 @@ class PersistentMap(Generic[K, V]):
         return len(self._map)
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, PersistentMap) and self._map == other._map
+        return self is other or (isinstance(other, PersistentMap) and self._map == other._map)
 
     def __hash__(self) -> int:
         return hash(self._map)
@@ -48,11 +56,11 @@ class PersistentMap(Generic[K, V]):
         return f"PersistentMap({self.sorted_items()!r})"
 
     def set(self, key: K, value: V) -> "PersistentMap[K, V]":
-        return PersistentMap(self._map.set(key, value))
+        return PersistentMap(_set(self._map, key, value))
 
     def remove(self, key: K) -> "PersistentMap[K, V]":
         """Return the map without `key`, or this map if it does not have it."""
-        return PersistentMap(self._map.delete(key)) if key in self._map else self
+        return PersistentMap(_delete(self._map, key)) if key in self._map else self
 
     def updated(self, items: Iterable[tuple[K, V]]) -> "PersistentMap[K, V]":
         """Return the map with all `items` set. Faster than single calls of `set`."""

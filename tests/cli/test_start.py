@@ -20,8 +20,6 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_for_output, wait_until
 
-pytestmark = pytest.mark.quick
-
 STARTED = "Kafka Server started"
 
 

@@ -21,7 +21,6 @@ from tests.support.paths import ROOT
 with warnings.catch_warnings(action="ignore"):  # about its own use of the standard library
     import kafka as kafka_python
 
-pytestmark = pytest.mark.quick
 pytest_plugins = ["ottla.testing.plugin"]
 
 PAGE = (ROOT / "docs/python-migration.md").read_text(encoding="utf-8")

@@ -23,8 +23,6 @@ from ottla.testing import Kafka, broker
 from tests.system.clients.python.shared import BIG, MANY
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 
-pytestmark = pytest.mark.quick
-
 LATEST = OffsetSpec.latest()  # type: ignore[no-untyped-call]
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
