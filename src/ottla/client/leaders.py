@@ -78,31 +78,31 @@ async def _call_with_retries(
             found = call.read(await cluster.request(call.to, call.request))
         except Disconnected:
             return  # retried after the next metadata request
-        for name, result in found.items():
+        for partition, result in found.items():
             if result.error is ErrorCode.NONE or not result.error.retriable:
-                outcome.results[name] = result
-                del pending[name]
+                outcome.results[partition] = result
+                del pending[partition]
 
     while pending:
-        view = await cluster.refresh({name.topic for name in pending})
+        view = await cluster.refresh({partition.topic for partition in pending})
         attempt.tries += 1
         by_leader: dict[int, dict[TopicPartition, Wanted]] = {}
-        for name, asked in list(pending.items()):
-            error = _final_error(name, view)
+        for partition, asked in list(pending.items()):
+            error = _final_error(partition, view)
             if error is not None:
-                outcome.errors[name] = error
-                del pending[name]
-            elif view.leader(name) != NO_LEADER:
-                by_leader.setdefault(view.leader(name), {})[name] = asked
+                outcome.errors[partition] = error
+                del pending[partition]
+            elif view.leader(partition) != NO_LEADER:
+                by_leader.setdefault(view.leader(partition), {})[partition] = asked
         await asyncio.gather(*(call_leader(create_call(leader, led)) for leader, led in by_leader.items()))
         if pending:
             await cluster.back_off(attempt.tries)
 
 
-def _final_error(name: TopicPartition, view: ClusterView) -> ApiError | None:
+def _final_error(partition: TopicPartition, view: ClusterView) -> ApiError | None:
     """Return the error that the metadata has for the topic, or None if there is none or it is retriable."""
-    topic = view.topics.get(name.topic)
+    topic = view.topics.get(partition.topic)
     if topic is None or not topic.error or (code := error_code(topic.error)).retriable:
         return None
-    reason = _FINAL.get(code, "unexpected error for topic `{}`").format(name.topic)
-    return ApiError(code, f"Failed to fetch metadata for partition {name} due to {reason}")
+    reason = _FINAL.get(code, "unexpected error for topic `{}`").format(partition.topic)
+    return ApiError(code, f"Failed to fetch metadata for partition {partition} due to {reason}")

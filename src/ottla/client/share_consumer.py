@@ -247,10 +247,10 @@ class ShareConsumer(Generic[Key, Value]):
                 self._arrived.extendleft(reversed(renewed))
             offsets = [offset for offset, kind in kinds.items() if kind is not Acknowledgement.GAP]
             if offsets:
-                name = TopicPartition(
+                topic_partition = TopicPartition(
                     self.cluster.view.name_of(partition.topic_id) or "", partition.partition
                 )
-                outcomes.append(AcknowledgedOffsets(name, offsets, error))
+                outcomes.append(AcknowledgedOffsets(topic_partition, offsets, error))
         if outcomes and self.on_acknowledged is not None:
             self.on_acknowledged(outcomes)
 

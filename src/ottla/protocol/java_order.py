@@ -24,9 +24,9 @@ def string_hash(text: str) -> int:
     return value - (1 << 32) if value & 0x80000000 else value
 
 
-def partition_hash(name: TopicPartition) -> int:
+def partition_hash(partition: TopicPartition) -> int:
     """Return the same as `TopicPartition.hashCode`."""
-    return 31 * (31 + name.partition) + string_hash(name.topic)
+    return 31 * (31 + partition.partition) + string_hash(partition.topic)
 
 
 def integer_hash(number: int) -> int:

@@ -88,7 +88,7 @@ class NodeFaults:
     def _synced_ends(self) -> dict[TopicPartition, int]:
         """Return the recovery point of each log: a power loss must keep all records below it."""
         return {
-            partition.name: int(partition.log.recovery_point)
+            partition.topic_partition: int(partition.log.recovery_point)
             for partition in partitions_of(self._machine.running)
         }
 
@@ -97,15 +97,16 @@ class NodeFaults:
         history = self._history
         history.lose_power()
         for partition in partitions_of(self._machine.running):
-            end, synced = int(partition.log.log_end_offset), synced_ends.get(partition.name, 0)
+            end, synced = int(partition.log.log_end_offset), synced_ends.get(partition.topic_partition, 0)
             if end < synced:
                 raise Violation(
-                    Invariant.RECOVERY_POINT, f"{partition.name} ends at {end}, but was synced up to {synced}"
+                    Invariant.RECOVERY_POINT,
+                    f"{partition.topic_partition} ends at {end}, but was synced up to {synced}",
                 )
-            if partition.name in history.partitions:
+            if partition.topic_partition in history.partitions:
                 for lost in _lost(partition.log, synced):
-                    history.of(partition.name).forget(lost)
-                    if partition.name.topic == TRANSACTED:
+                    history.of(partition.topic_partition).forget(lost)
+                    if partition.topic_partition.topic == TRANSACTED:
                         history.forget_decisions(lost)
 
 

@@ -53,71 +53,75 @@ class History:
     """How many times the node was restarted."""
     operations: int = 0
 
-    def of(self, name: TopicPartition) -> PartitionHistory:
-        return self.partitions.setdefault(name, PartitionHistory())
+    def of(self, partition: TopicPartition) -> PartitionHistory:
+        return self.partitions.setdefault(partition, PartitionHistory())
 
-    def acknowledge(self, name: TopicPartition, offset: int, record: Acknowledged) -> None:
+    def acknowledge(self, partition: TopicPartition, offset: int, record: Acknowledged) -> None:
         """Record that a produce response gave `offset` to this record."""
         self.operations += 1
-        known = self.of(name).acknowledged.setdefault(offset, record)
+        known = self.of(partition).acknowledged.setdefault(offset, record)
         if known.value != record.value:
             raise Violation(
                 Invariant.IDEMPOTENCE,
-                f"{name}@{offset} was acknowledged for {short(known.value)} and {short(record.value)}",
+                f"{partition}@{offset} was acknowledged for {short(known.value)} and {short(record.value)}",
             )
 
-    def note_read(self, name: TopicPartition, offset: int, value: bytes | None, high_watermark: int) -> None:
+    def note_read(
+        self, topic_partition: TopicPartition, offset: int, value: bytes | None, high_watermark: int
+    ) -> None:
         """Record a value that a fetch response had at `offset`."""
         self.operations += 1
-        partition = self.of(name)
+        partition = self.of(topic_partition)
         if offset >= high_watermark:
             raise Violation(
-                Invariant.ISOLATION, f"{name}@{offset} was read above the high watermark {high_watermark}"
+                Invariant.ISOLATION,
+                f"{topic_partition}@{offset} was read above the high watermark {high_watermark}",
             )
         known = partition.read.setdefault(offset, value)
         if known != value:
             raise Violation(
                 Invariant.CONSISTENT_READS,
-                f"{name}@{offset} was read as {short(known)} and then as {short(value)}",
+                f"{topic_partition}@{offset} was read as {short(known)} and then as {short(value)}",
             )
         acknowledged = partition.acknowledged.get(offset)
         if acknowledged is not None and acknowledged.value != value:
             raise Violation(
                 Invariant.CONSISTENT_READS,
-                f"{name}@{offset} was acknowledged as {short(acknowledged.value)}, read as {short(value)}",
+                f"{topic_partition}@{offset} was acknowledged as {short(acknowledged.value)}, "
+                f"read as {short(value)}",
             )
 
-    def note_high_watermark(self, client: str, name: TopicPartition, high_watermark: int) -> None:
+    def note_high_watermark(self, client: str, partition: TopicPartition, high_watermark: int) -> None:
         """Record the high watermark of a fetch response. For one client it decreases only by a power loss."""
-        known = self.of(name).high_watermarks
+        known = self.of(partition).high_watermarks
         if high_watermark < known.get(client, 0):
             raise Violation(
                 Invariant.HIGH_WATERMARK,
-                f"the high watermark of {name} fell from {known[client]} to {high_watermark}",
+                f"the high watermark of {partition} fell from {known[client]} to {high_watermark}",
             )
         known[client] = high_watermark
 
-    def note_commit(self, group: str, name: TopicPartition, offset: int) -> None:
+    def note_commit(self, group: str, partition: TopicPartition, offset: int) -> None:
         self.operations += 1
-        self.committed.setdefault((group, name), []).append(offset)
+        self.committed.setdefault((group, partition), []).append(offset)
 
-    def check_commit(self, group: str, name: TopicPartition, offset: int) -> None:
+    def check_commit(self, group: str, partition: TopicPartition, offset: int) -> None:
         """Check an offset that OffsetFetch returned."""
-        commits = self.committed.get((group, name), [])
+        commits = self.committed.get((group, partition), [])
         if commits and offset < commits[-1]:
             raise Violation(
                 Invariant.COMMITTED_OFFSETS,
-                f"{group} had committed {commits[-1]} for {name}, but OffsetFetch returned {offset}",
+                f"{group} had committed {commits[-1]} for {partition}, but OffsetFetch returned {offset}",
             )
 
-    def note_owner(self, group: str, generation: int, name: TopicPartition, member: str) -> None:
+    def note_owner(self, group: str, generation: int, partition: TopicPartition, member: str) -> None:
         """Record that a member got the partition in this generation."""
         self.operations += 1
-        owner = self.owners.setdefault((group, generation, name), member)
+        owner = self.owners.setdefault((group, generation, partition), member)
         if owner != member:
             raise Violation(
                 Invariant.EXCLUSIVE_ASSIGNMENT,
-                f"{name} belongs to {owner} and {member} in generation {generation} of {group}",
+                f"{partition} belongs to {owner} and {member} in generation {generation} of {group}",
             )
 
     def lose_power(self) -> None:

@@ -155,13 +155,13 @@ class NodeRun:
             ReadCommittedConsumer(transacted, history, random),
         ]
 
-    def _find(self, name: TopicPartition) -> Partition | None:
+    def _find(self, topic_partition: TopicPartition) -> Partition | None:
         """Return the partition of the running node, if the node leads it."""
         node = self._machine.node
         services = None if node is None else node.services
         if services is None or services.broker is None:
             return None
-        partition = services.broker.partitions.find(name.topic, name.partition)
+        partition = services.broker.partitions.find(topic_partition.topic, topic_partition.partition)
         return partition if partition is not None and partition.leader is not None else None
 
     async def _inject_faults(self, tasks: Sequence[asyncio.Future[None]]) -> None:

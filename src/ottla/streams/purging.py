@@ -29,10 +29,10 @@ async def purge_repartition_topics(
     topics = set(map(topology.topic, topology.repartition_topics))
     while True:
         inputs = [
-            name
+            partition
             for task in tasks()
-            for name in set(task.inputs()) - set(task.changelogs())
-            if name.topic in topics
+            for partition in set(task.inputs()) - set(task.changelogs())
+            if partition.topic in topics
         ]
         try:
             await _delete_processed(cluster, topology.application_id, inputs)
@@ -52,6 +52,6 @@ async def _delete_processed(cluster: Cluster, group_id: str, inputs: list[TopicP
     if not inputs:
         return
     committed = await cluster.call(fetch_offsets(group_id, inputs))
-    deleted = await delete_before(cluster, {name: each.offset for name, each in committed.items()})
+    deleted = await delete_before(cluster, {partition: each.offset for partition, each in committed.items()})
     for each in deleted.complete().values():
         raise_error(each.error)

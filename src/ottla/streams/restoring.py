@@ -45,7 +45,7 @@ _log = logging.getLogger("ottla.streams")
 
 def changelog_ids(cluster: Cluster, changelogs: Iterable[TopicPartition]) -> str:
     """Return the topic ids of changelogs, from cached metadata. A topic that is recreated has a new id."""
-    return " ".join(sorted({cluster.view.topic_id(name.topic).hex() for name in changelogs}))
+    return " ".join(sorted({cluster.view.topic_id(partition.topic).hex() for partition in changelogs}))
 
 
 class StateCopy:
@@ -137,7 +137,9 @@ class Restorer:
     def remove(self, id_: TaskId) -> StateCopy:
         """Stop reading the changelogs of a task, and return its state."""
         copy = self.copies.pop(id_)
-        self._by_changelog = {name: each for name, each in self._by_changelog.items() if each is not copy}
+        self._by_changelog = {
+            partition: each for partition, each in self._by_changelog.items() if each is not copy
+        }
         self._consumer.assign(self._by_changelog)
         self._update_progress()
         return copy
@@ -182,8 +184,11 @@ class Restorer:
         ends = (await find_offsets(cluster, dict.fromkeys(changelogs, LATEST))).complete()
         if self.copies.get(copy.id) is not copy or copy.becomes_active != becomes_active:
             return  # the assignment has changed meanwhile
-        limits = {name: min(end.offset, copy.limits.get(name, end.offset)) for name, end in ends.items()}
-        is_ahead = any(copy.state.offsets.get(name, 0) > limit for name, limit in limits.items())
+        limits = {
+            partition: min(end.offset, copy.limits.get(partition, end.offset))
+            for partition, end in ends.items()
+        }
+        is_ahead = any(copy.state.offsets.get(partition, 0) > limit for partition, limit in limits.items())
         ids = changelog_ids(cluster, changelogs)
         if ids != copy.state.changelog_ids or (becomes_active and is_ahead):
             if any(copy.state.offsets.values()):
@@ -193,7 +198,7 @@ class Restorer:
                 self.add(self.remove(copy.id), becomes_active=becomes_active)
                 return
         copy.first_ends = copy.first_ends or limits
-        self._assign(copy, {name: first.offset for name, first in firsts.items()})
+        self._assign(copy, {partition: first.offset for partition, first in firsts.items()})
         if becomes_active:
             copy.limits, copy.has_final_limits = limits, True
             copy.offsets_to_restore = self._missing_offsets(copy)
@@ -202,17 +207,17 @@ class Restorer:
 
     def _assign(self, copy: StateCopy, start_offsets: Mapping[TopicPartition, int]) -> None:
         """Let the consumer read the changelogs of a copy, from the offsets that its state has reached."""
-        new = [name for name in copy.stores if name not in self._by_changelog]
+        new = [partition for partition in copy.stores if partition not in self._by_changelog]
         self._by_changelog |= dict.fromkeys(copy.stores, copy)
         self._consumer.assign(self._by_changelog)
-        for name in new:
-            known = copy.state.offsets.get(name, 0)
-            copy.has_records |= known > 0 and name not in copy.inputs
-            self._consumer.seek(name, max(start_offsets[name], known))
+        for partition in new:
+            known = copy.state.offsets.get(partition, 0)
+            copy.has_records |= known > 0 and partition not in copy.inputs
+            self._consumer.seek(partition, max(start_offsets[partition], known))
         self._consumer.resume(copy.stores)
 
     def _missing_offsets(self, copy: StateCopy) -> int:
-        return sum(max(0, limit - self._position(name)) for name, limit in copy.limits.items())
+        return sum(max(0, limit - self._position(partition)) for partition, limit in copy.limits.items())
 
     def _report_progress(self, copy: StateCopy) -> None:
         """Log the progress and call the listener, if the task waits for its state."""
@@ -238,27 +243,33 @@ class Restorer:
             self._consumer.resume(self._consumer.paused())
 
     async def _update_limits(self, copies: Sequence[StateCopy], *, require_stable: bool = False) -> None:
-        inputs = [name for copy in copies for name in copy.inputs if copy.stores or require_stable]
+        inputs = [partition for copy in copies for partition in copy.inputs if copy.stores or require_stable]
         if not inputs:
             return
         call = fetch_offsets(self._group_id, inputs, require_stable=require_stable)
         found = await self._cluster.call(call)
-        committed = {name: each.offset for name, each in found.items()}
+        committed = {partition: each.offset for partition, each in found.items()}
         for copy in copies:
             if copy.has_final_limits:
                 continue
-            copy.committed = {name: committed[name] for name in copy.inputs if name in committed}
-            copy.metadata = decode_metadata(found[name].metadata for name in copy.committed)
+            copy.committed = {
+                partition: committed[partition] for partition in copy.inputs if partition in committed
+            }
+            copy.metadata = decode_metadata(found[partition].metadata for partition in copy.committed)
             # Processes with other steps may have committed since this one has started.
             check_formats(copy.topology, copy.metadata)
-            copy.limits = {name: committed.get(name, 0) for name in copy.inputs if name in copy.stores}
+            copy.limits = {
+                partition: committed.get(partition, 0)
+                for partition in copy.inputs
+                if partition in copy.stores
+            }
 
     def _update_progress(self) -> None:
         progress = {}
         for copy in dict.fromkeys(self._by_changelog.values()):
-            ends = [self._end(copy, name) for name in copy.stores]
+            ends = [self._end(copy, partition) for partition in copy.stores]
             if None not in ends:
-                restored = sum(copy.state.offsets.get(name, 0) for name in copy.stores)
+                restored = sum(copy.state.offsets.get(partition, 0) for partition in copy.stores)
                 progress[copy.id] = Progress(restored, sum(filter(None, ends)))
         self.progress = progress
 
@@ -273,7 +284,9 @@ class Restorer:
 
     def _is_restored(self, copy: StateCopy) -> bool:
         """Return whether all records were applied. The position of the consumer can be ahead of them."""
-        return all(copy.state.offsets.get(name, 0) >= copy.limits[name] for name in copy.stores)
+        return all(
+            copy.state.offsets.get(partition, 0) >= copy.limits[partition] for partition in copy.stores
+        )
 
     # --- records -----------------------------------------------------------------------------------
 
@@ -281,19 +294,24 @@ class Restorer:
         by_changelog = defaultdict[TopicPartition, list[RawRecord]](list)
         for partition, records in groupby(await self._consumer.poll(timeout_ms=_POLL_MS), partition_of):
             by_changelog[TopicPartition(*partition)] += records
-        for name in by_changelog:
-            if name in self._by_changelog:
-                self._apply(self._by_changelog[name], name, by_changelog[name])
+        for topic_partition in by_changelog:
+            if topic_partition in self._by_changelog:
+                self._apply(
+                    self._by_changelog[topic_partition], topic_partition, by_changelog[topic_partition]
+                )
         for copy in dict.fromkeys(self._by_changelog.values()):
             # The consumer skips transaction markers, so its position can be beyond the limit.
             offsets = {
-                name: min(self._position(name), copy.limits.get(name, maxsize)) for name in copy.stores
+                topic_partition: min(
+                    self._position(topic_partition), copy.limits.get(topic_partition, maxsize)
+                )
+                for topic_partition in copy.stores
             }
             copy.state.commit(
                 {
-                    name: offset
-                    for name, offset in offsets.items()
-                    if offset > copy.state.offsets.get(name, -1)
+                    topic_partition: offset
+                    for topic_partition, offset in offsets.items()
+                    if offset > copy.state.offsets.get(topic_partition, -1)
                 }
             )
         self._update_progress()

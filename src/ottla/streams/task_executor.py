@@ -65,7 +65,9 @@ class TaskExecutor:
         self._by_input = {
             partition: waiting for task, waiting in self._waiting.items() for partition in task.inputs()
         }
-        self._versioned_changelogs = {name for task in self._waiting for name in task.versioned_changelogs()}
+        self._versioned_changelogs = {
+            topic_partition for task in self._waiting for topic_partition in task.versioned_changelogs()
+        }
         self._metrics.set_tasks(self._waiting)
 
     async def poll(self, timeout_ms: int) -> bool:
@@ -109,7 +111,9 @@ class TaskExecutor:
         # If the process ends here, the next start restores the missing changes from the changelogs.
         for task in self._changed_tasks:
             ends = self._changelog_ends | task.offsets
-            task.state.commit({name: ends[name] for name in task.changelogs() if name in ends})
+            task.state.commit(
+                {partition: ends[partition] for partition in task.changelogs() if partition in ends}
+            )
         self._metrics.measure("commit", self._now_s() - began_s)
         self._changed_tasks.clear()
         self._changelog_ends.clear()

@@ -144,4 +144,4 @@ class TaskManager:
         return task
 
     def _read_inputs(self) -> None:
-        self._consumer.assign([name for task in self.tasks.values() for name in task.inputs()])
+        self._consumer.assign([partition for task in self.tasks.values() for partition in task.inputs()])

@@ -160,7 +160,7 @@ class TopologyTestDriver(Driver):
         outputs, changes = task.take_results()
         task.state.commit({})
         return [*map(Output._make, outputs)] + [
-            Output(name.topic, 0, key, value, time) for name, key, value, time in changes
+            Output(partition.topic, 0, key, value, time) for partition, key, value, time in changes
         ]
 
     def query(

@@ -36,17 +36,22 @@ class WaitingRecords:
         A partition can have older records that were not fetched yet. Until then, the records of the other
         partitions wait (KIP-695). `is_at_end` returns whether all records of a partition were fetched.
         """
-        if any(not records and not is_at_end(name) for name, records in self._waiting.items()):
+        if any(
+            not records and not is_at_end(topic_partition)
+            for topic_partition, records in self._waiting.items()
+        ):
             return [], {}
-        filled = [name for name, records in self._waiting.items() if records]
+        filled = [topic_partition for topic_partition, records in self._waiting.items() if records]
         if len(filled) == 1:  # the usual case needs no work for each record
             taken, self._waiting[filled[0]] = self._waiting[filled[0]], []
             return taken, {filled[0]: taken[-1].offset + 1}
-        unfinished = [self._waiting[name] for name in filled if not is_at_end(name)]
+        unfinished = [
+            self._waiting[topic_partition] for topic_partition in filled if not is_at_end(topic_partition)
+        ]
         taken = self._until({id(records[-1]) for records in unfinished})
         offsets = {}
-        for name, count in Counter(map(partition_of, taken)).items():
-            partition = TopicPartition(*name)
+        for topic_partition, count in Counter(map(partition_of, taken)).items():
+            partition = TopicPartition(*topic_partition)
             offsets[partition] = self._waiting[partition][count - 1].offset + 1
             del self._waiting[partition][:count]
         return taken, offsets

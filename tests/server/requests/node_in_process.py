@@ -69,7 +69,10 @@ class RunningNode:
             response = await client.ask("create_topics", 7, request)
         assert not response.topics[0].error_code, response
         await wait_until_async(
-            lambda: sum(partition.name.topic == name for partition in partitions_of(self.node)) >= partitions,
+            lambda: (
+                sum(partition.topic_partition.topic == name for partition in partitions_of(self.node))
+                >= partitions
+            ),
             interval_s=0.001,
         )
         return bytes(response.topics[0].topic_id)

@@ -95,11 +95,11 @@ class FetchSender:
 
     async def _look_up(self, unknown: dict[TopicPartition, int]) -> None:
         by_leader: dict[int, dict[TopicPartition, int]] = {}
-        for name, timestamp in unknown.items():
-            by_leader.setdefault(self._cluster.view.leader(name), {})[name] = timestamp
+        for partition, timestamp in unknown.items():
+            by_leader.setdefault(self._cluster.view.leader(partition), {})[partition] = timestamp
         for leader, timestamps in by_leader.items():
-            for name in timestamps:
-                self._fetcher.set_looked_up(name, None, self._now_ms())
+            for partition in timestamps:
+                self._fetcher.set_looked_up(partition, None, self._now_ms())
             if leader == NO_LEADER:
                 self.metadata_is_stale.set()
             else:
@@ -112,12 +112,12 @@ class FetchSender:
         except (Disconnected, RetriableError):
             self.metadata_is_stale.set()
             return
-        for name, result in found.items():
+        for partition, result in found.items():
             if result.error is ErrorCode.NONE and result.offset < 0:
-                self._fetcher.seek_to_time(name, LATEST)  # all records are older
+                self._fetcher.seek_to_time(partition, LATEST)  # all records are older
             elif result.error is ErrorCode.NONE:
-                if self._fetcher.set_looked_up(name, result.offset, self._now_ms()):
-                    self.stream.set_position(name, CommittedOffset(result.offset))
+                if self._fetcher.set_looked_up(partition, result.offset, self._now_ms()):
+                    self.stream.set_position(partition, CommittedOffset(result.offset))
             elif result.error.retriable:
                 self.metadata_is_stale.set()
             else:

@@ -77,7 +77,9 @@ class TransactionalProcessor(Generic[Key, Value]):
                 TopicPartition(each.topic, each.partition): each.offset for each in reversed(records)
             }
             owned = self._stream.polled_partitions
-            self._stream.read_again({name: unprocessed[name] for name in unprocessed.keys() & owned})
+            self._stream.read_again(
+                {partition: unprocessed[partition] for partition in unprocessed.keys() & owned}
+            )
 
     async def _transact_with_retries(self, records: list[RawRecord]) -> int:
         """Process the first records in one transaction, and return their number.

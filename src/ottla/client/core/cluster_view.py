@@ -68,16 +68,16 @@ class ClusterView:
         known = self.topics.get(topic)
         return [] if known is None else sorted(known.partitions)
 
-    def leader(self, name: TopicPartition) -> int:
+    def leader(self, topic_partition: TopicPartition) -> int:
         """Return the node id of the leader, or NO_LEADER."""
-        topic = self.topics.get(name.topic)
-        partition = None if topic is None else topic.partitions.get(name.partition)
+        topic = self.topics.get(topic_partition.topic)
+        partition = None if topic is None else topic.partitions.get(topic_partition.partition)
         return NO_LEADER if partition is None else partition.leader
 
-    def leader_epoch(self, name: TopicPartition) -> int:
+    def leader_epoch(self, topic_partition: TopicPartition) -> int:
         """Return the leader epoch, or -1 if unknown."""
-        topic = self.topics.get(name.topic)
-        partition = None if topic is None else topic.partitions.get(name.partition)
+        topic = self.topics.get(topic_partition.topic)
+        partition = None if topic is None else topic.partitions.get(topic_partition.partition)
         return -1 if partition is None else partition.leader_epoch
 
     def topic_id(self, topic: str) -> bytes:

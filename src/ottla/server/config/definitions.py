@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from ottla.protocol.config_exception import ConfigException, invalid
-from ottla.server.config import authorizer_keys, kafka_definitions, own_definitions
+from ottla.server.config import authorizer_keys, kafka_definitions
 from ottla.server.config.kafka_definitions import INTERNAL, REQUIRED, Row
 from ottla.server.config.validators import ensure_valid
 from ottla.server.config.value_types import Value, parse_type
@@ -92,8 +92,13 @@ class Definitions:
 
 BROKER: Final = Definitions(kafka_definitions.BROKER)
 """Kafka's keys in server.properties."""
-OWN_BROKER: Final = Definitions(own_definitions.BROKER)
-"""Additional keys of Ottla in server.properties."""
+OWN_BROKER: Final = Definitions(
+    (
+        ("ottla.audit.log.file", "STRING", "", "MEDIUM", None, "read-only"),
+        ("ottla.dead.process.detection.enable", "BOOLEAN", "true", "MEDIUM", None, "read-only"),
+    )
+)
+"""Keys that only Ottla has. Each enables or disables a difference from Kafka's behaviour."""
 AUTHORIZER: Final = Definitions(authorizer_keys.ROWS)
 """Keys that only the authorizer reads."""
 DYNAMIC_BROKER: Final = Definitions(

@@ -52,7 +52,9 @@ class BrokerServer:
         await lifecycle.caught_up.wait()
         self._configs.publish(broker.image, between(EMPTY, broker.image))
         await self._logs.load(
-            lambda name, topic_id: _is_assigned(broker.image, self._node.config.node_id, name, topic_id)
+            lambda partition, topic_id: _is_assigned(
+                broker.image, self._node.config.node_id, partition, topic_id
+            )
         )
         self._publisher.publish(broker.image, between(EMPTY, broker.image))
         broker.metadata.subscribe(self._publisher.publish)
@@ -97,10 +99,12 @@ class BrokerServer:
                 await self._node.listen(listener, apis, self._services)
 
 
-def _is_assigned(image: MetadataImage, broker: int, name: TopicPartition, topic_id: Uuid | None) -> bool:
+def _is_assigned(
+    image: MetadataImage, broker: int, topic_partition: TopicPartition, topic_id: Uuid | None
+) -> bool:
     """Return whether the metadata assigns this log to this broker."""
-    topic = image.topics.by_name(name.topic)
+    topic = image.topics.by_name(topic_partition.topic)
     if topic is None or topic_id not in (None, topic.id):
         return False
-    partition = topic.partitions.get(name.partition)
+    partition = topic.partitions.get(topic_partition.partition)
     return partition is not None and broker in partition.replicas

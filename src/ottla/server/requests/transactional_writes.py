@@ -38,7 +38,7 @@ def when_verified(
     """
     verifier = context.broker.transaction_verifier
     unverified = {
-        partition.name: (partition, entry)
+        partition.topic_partition: (partition, entry)
         for partition in partitions
         if not _is_open(entry := partition.log.producer(producer.id), producer)
     }
@@ -57,10 +57,10 @@ def when_verified(
         if not add:
             # The transaction may have ended meanwhile. The log does not notice, because older clients use one
             # epoch for all their transactions.
-            for name, (partition, before) in unverified.items():
+            for topic_partition, (partition, before) in unverified.items():
                 after = partition.log.producer(producer.id)
                 if after != before and not _is_open(after, producer):
-                    refused[name] = ErrorCode.INVALID_TXN_STATE
+                    refused[topic_partition] = ErrorCode.INVALID_TXN_STATE
         try:
             response = write(refused)
         except ProtocolError as error:

@@ -36,18 +36,20 @@ class LevelReader:
     async def read(self) -> None:
         """Check the next records, if there are any. Raises Violation."""
         for record in await self._consumer.poll(timeout_ms=_POLL_MS):
-            name, key = TopicPartition(record.topic, record.partition), int(record.key or b"")
-            if key != self._next_keys[name]:
-                text = f"{name}@{record.offset} has key {key} instead of {self._next_keys[name]}"
+            partition, key = TopicPartition(record.topic, record.partition), int(record.key or b"")
+            if key != self._next_keys[partition]:
+                text = f"{partition}@{record.offset} has key {key} instead of {self._next_keys[partition]}"
                 raise Violation(Invariant.EXACTLY_ONCE, text)
-            self._next_keys[name] += PARTITIONS
+            self._next_keys[partition] += PARTITIONS
 
     async def finish(self, key_count: int) -> None:
         """Check the rest of all logs, and close. This waits for open transactions. Raises Violation."""
-        for name in self._next_keys:
-            end = await end_offset(self._consumer, name)
-            while (self._consumer.position(name) or 0) < end:
+        for partition in self._next_keys:
+            end = await end_offset(self._consumer, partition)
+            while (self._consumer.position(partition) or 0) < end:
                 await self.read()
-            if self._next_keys[name] < key_count:
-                raise Violation(Invariant.EXACTLY_ONCE, f"{name} ends before key {self._next_keys[name]}")
+            if self._next_keys[partition] < key_count:
+                raise Violation(
+                    Invariant.EXACTLY_ONCE, f"{partition} ends before key {self._next_keys[partition]}"
+                )
         await self._consumer.close()

@@ -10,7 +10,9 @@ _SLACK_S = 60
 """A producer may get the acknowledgement long after the broker wrote the record."""
 
 
-def check_compacted(name: TopicPartition, history: PartitionHistory, log: PartitionLog, now_s: float) -> None:
+def check_compacted(
+    partition: TopicPartition, history: PartitionHistory, log: PartitionLog, now_s: float
+) -> None:
     """Check that a compacted log has the newest acknowledged record of each key. Raises Violation."""
     held = records_of(log)
     latest: dict[bytes, int] = {record.key or b"": offset for offset, record in sorted(held.items())}
@@ -20,7 +22,7 @@ def check_compacted(name: TopicPartition, history: PartitionHistory, log: Partit
         if offset in held and held[offset].value != acknowledged.value:
             raise Violation(
                 Invariant.COMPACTION,
-                f"{name}@{offset} was acknowledged as {short(acknowledged.value)}, "
+                f"{partition}@{offset} was acknowledged as {short(acknowledged.value)}, "
                 f"the log has {short(held[offset].value)}",
             )
     retention_s = log.config.delete_retention_ms / 1000
@@ -30,5 +32,6 @@ def check_compacted(name: TopicPartition, history: PartitionHistory, log: Partit
         if latest.get(key, -1) < offset and not expired:
             raise Violation(
                 Invariant.COMPACTION,
-                f"{name}@{offset} is the newest record of {key!r}, {short(record.value)}, but it is missing",
+                f"{partition}@{offset} is the newest record of {key!r}, {short(record.value)}, "
+                "but it is missing",
             )

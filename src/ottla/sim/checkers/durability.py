@@ -20,7 +20,7 @@ def records_of(log: PartitionLog) -> dict[int, Record]:
     }
 
 
-def check_survival(name: TopicPartition, history: PartitionHistory, log: PartitionLog) -> None:
+def check_survival(partition: TopicPartition, history: PartitionHistory, log: PartitionLog) -> None:
     """Check that acknowledged and read records are in the log, unchanged. Raises Violation."""
     held = records_of(log)
     acknowledged = {offset: record.value for offset, record in history.acknowledged.items()}
@@ -31,5 +31,6 @@ def check_survival(name: TopicPartition, history: PartitionHistory, log: Partiti
             if offset not in held or held[offset].value != value:
                 has = short(held[offset].value) if offset in held else "nothing"
                 raise Violation(
-                    Invariant.DURABILITY, f"{name}@{offset} was {kind} as {short(value)}, the log has {has}"
+                    Invariant.DURABILITY,
+                    f"{partition}@{offset} was {kind} as {short(value)}, the log has {has}",
                 )

@@ -43,10 +43,11 @@ def check_bounds(machine: SimMachine, connections: int) -> None:
 def check_nothing_is_kept(broker: Broker) -> None:
     """Check that nothing is left after clients have stopped and timeouts are over. Raises Violation."""
     for partition in broker.partitions:
-        if partition.waiting and not is_internal(partition.name.topic):
+        if partition.waiting and not is_internal(partition.topic_partition.topic):
             raise Violation(
                 Invariant.BOUNDED_RESOURCES,
-                f"{partition.waiting} requests still wait for {partition.name}, but no client is connected",
+                f"{partition.waiting} requests still wait for {partition.topic_partition}, "
+                "but no client is connected",
             )
     for group in _groups_in_memory(broker):
         kept = len(group.members) + len(group.pending_join)
@@ -71,7 +72,9 @@ def _object_counts_of_broker(broker: Broker, connections: int) -> Iterator[Objec
     yield ObjectCount("fetch sessions", len(broker.fetch_sessions), FETCH_SESSIONS_MAX)
     for partition in broker.partitions:
         yield ObjectCount(
-            f"requests that wait for {partition.name}", partition.waiting, connections + _PRODUCING_MAX
+            f"requests that wait for {partition.topic_partition}",
+            partition.waiting,
+            connections + _PRODUCING_MAX,
         )
     for group in _groups_in_memory(broker):
         yield ObjectCount(

@@ -31,20 +31,20 @@ def check_node(node: Node, history: History, now_s: float) -> None:
         if partition.high_watermark > partition.log.log_end_offset:
             raise Violation(
                 Invariant.HIGH_WATERMARK,
-                f"{partition.name} ends at {partition.log.log_end_offset}, "
+                f"{partition.topic_partition} ends at {partition.log.log_end_offset}, "
                 f"its high watermark is {partition.high_watermark}",
             )
-        known = history.partitions.get(partition.name)
+        known = history.partitions.get(partition.topic_partition)
         if known is None:
             continue
         if partition.log.config.compacts:
-            check_compacted(partition.name, known, partition.log, now_s)
+            check_compacted(partition.topic_partition, known, partition.log, now_s)
         else:
-            check_survival(partition.name, known, partition.log)
+            check_survival(partition.topic_partition, known, partition.log)
 
 
 def _check_topics(partitions: Partitions, history: History) -> None:
-    led = [partition.name.topic for partition in partitions]
+    led = [partition.topic_partition.topic for partition in partitions]
     for topic, count in history.topics.items():
         if led.count(topic) != count:
             raise Violation(

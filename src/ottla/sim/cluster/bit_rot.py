@@ -26,7 +26,7 @@ _CHECK_INTERVAL_S, _LEFT_WITHIN_S = 1.0, 10
 class _Batch(NamedTuple):
     """File position of a committed batch."""
 
-    name: TopicPartition
+    partition: TopicPartition
     path: str
     position: int
     size: int
@@ -46,7 +46,8 @@ class BitRot:
         return [
             batch
             for partition in partitions_of(machine.running)
-            if partition.name.topic == ORDERS and len(self._isr(partition.name)) == everybody
+            if partition.topic_partition.topic == ORDERS
+            and len(self._isr(partition.topic_partition)) == everybody
             for batch in _committed(partition)
         ]
 
@@ -55,7 +56,7 @@ class BitRot:
 
         The node continues, or is stopped or killed first.
         """
-        name, path, position, size = self._random.choice(self.corruptible_batches(machine))
+        topic_partition, path, position, size = self._random.choice(self.corruptible_batches(machine))
         at = position + self._random.randrange(HEADER_SIZE, size)
         machine.disk.flip(path, at, self._random.randrange(8))
         what_next = self._random.randrange(3)
@@ -65,49 +66,49 @@ class BitRot:
             machine.kill()
         if machine.node is None:
             await self._start(machine)
-        return name
+        return topic_partition
 
-    async def repair(self, machine: SimMachine, name: TopicPartition) -> None:
+    async def repair(self, machine: SimMachine, topic_partition: TopicPartition) -> None:
         """Stop the node, remove the corrupted replica and start the node again, which copies the replica."""
         directory = machine.config.log_dirs[0]
-        while not _is_sound(machine, name):
-            if len(self._isr(name)) > 1 and await self._stop(machine, name):
-                machine.disk.remove_tree(f"{directory}/{name.topic}-{name.partition}")
+        while not _is_sound(machine, topic_partition):
+            if len(self._isr(topic_partition)) > 1 and await self._stop(machine, topic_partition):
+                machine.disk.remove_tree(f"{directory}/{topic_partition.topic}-{topic_partition.partition}")
                 machine.disk.sync_dir(directory)
             await asyncio.sleep(_CHECK_INTERVAL_S)
             if machine.node is None:
                 await self._start(machine)
         machine.disk.is_corrupted = False
 
-    async def _stop(self, machine: SimMachine, name: TopicPartition) -> bool:
+    async def _stop(self, machine: SimMachine, topic_partition: TopicPartition) -> bool:
         """Stop the node, and return whether the ISR continues without it."""
         await machine.stop()
         for _ in range(_LEFT_WITHIN_S):
-            isr = self._isr(name)
+            isr = self._isr(topic_partition)
             if isr and machine.config.node_id not in isr:
                 return True
             await asyncio.sleep(_CHECK_INTERVAL_S)
         return False
 
-    def _isr(self, name: TopicPartition) -> tuple[int, ...]:
+    def _isr(self, topic_partition: TopicPartition) -> tuple[int, ...]:
         """Return the ISR that the active controller knows, or () without a controller."""
         image = newest_image(self._members.controllers)
-        topic = None if image is None else image.topics.by_name(name.topic)
-        return () if topic is None else topic.partitions[name.partition].isr
+        topic = None if image is None else image.topics.by_name(topic_partition.topic)
+        return () if topic is None else topic.partitions[topic_partition.partition].isr
 
 
 def _committed(partition: Partition) -> list[_Batch]:
     return [
-        _Batch(partition.name, segment.file.path, position, header.size)
+        _Batch(partition.topic_partition, segment.file.path, position, header.size)
         for segment in partition.log.segments
         for position, header in segment.batches_from(0)
         if header.last_offset < partition.high_watermark
     ]
 
 
-def _is_sound(machine: SimMachine, name: TopicPartition) -> bool:
+def _is_sound(machine: SimMachine, topic_partition: TopicPartition) -> bool:
     """Return whether the replica's log is valid, or the broker no longer has the replica."""
-    partition = partitions_of(machine.running).find(*name)
+    partition = partitions_of(machine.running).find(*topic_partition)
     try:
         if partition is not None:
             check_log(partition.log)

@@ -22,7 +22,7 @@ class CompactedRecords:
     """Records of open transactions, by producer id."""
 
     def compare(
-        self, name: TopicPartition, host: str, offsets: range, held: Iterable[tuple[BatchHeader, bytes]]
+        self, partition: TopicPartition, host: str, offsets: range, held: Iterable[tuple[BatchHeader, bytes]]
     ) -> None:
         """Check `held`, the batches that a replica has within `offsets`. Raises Violation."""
         newest_held: dict[bytes | None, int] = {}
@@ -35,7 +35,8 @@ class CompactedRecords:
                     self._add(header, record)
                 elif self._records[record.offset] != record:
                     raise Violation(
-                        Invariant.LOG_MATCHING, f"{host} has a different record at {name}@{record.offset}"
+                        Invariant.LOG_MATCHING,
+                        f"{host} has a different record at {partition}@{record.offset}",
                     )
                 newest_held[record.key] = record.offset
         for key, offset in self._newest.items():
@@ -43,7 +44,7 @@ class CompactedRecords:
             is_deleted = self._records[offset].value is None and key not in newest_held
             if offset in offsets and newest_held.get(key, -1) < offset and not is_deleted:
                 raise Violation(
-                    Invariant.COMPACTION, f"{host} lacks {name}@{offset}, the newest record of {key!r}"
+                    Invariant.COMPACTION, f"{host} lacks {partition}@{offset}, the newest record of {key!r}"
                 )
 
     def _add(self, header: BatchHeader, record: Record) -> None:

@@ -39,13 +39,13 @@ class ContinuousProducer:
             await asyncio.sleep(self._random.expovariate(15))
         await producer.close()
 
-    async def _send(self, producer: Producer, name: TopicPartition) -> None:
-        self._numbers[name] += 1
-        number = self._numbers[name]
-        value = f"{self._name} {name} {number}".encode()
-        self._delivery.send(value, Sent(name, self._name, number))
+    async def _send(self, producer: Producer, partition: TopicPartition) -> None:
+        self._numbers[partition] += 1
+        number = self._numbers[partition]
+        value = f"{self._name} {partition} {number}".encode()
+        self._delivery.send(value, Sent(partition, self._name, number))
         note = partial(self._note, value)
-        await producer.enqueue(name.topic, value, partition=name.partition, on_delivery=note)
+        await producer.enqueue(partition.topic, value, partition=partition.partition, on_delivery=note)
 
     def _note(self, value: bytes, result: RecordMetadata | ApiError) -> None:
         """Note the result of a record. After an error it may still have been written."""

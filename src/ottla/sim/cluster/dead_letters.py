@@ -23,8 +23,10 @@ async def read_dead_letters(settings: dict[str, Any]) -> dict[Place, bytes | Non
     found: dict[Place, bytes | None] = {}
     async with consumer:
         consumer.assign(DEAD_LETTERS)
-        ends = {name: await end_offset(consumer, name) for name in DEAD_LETTERS}
-        while any((consumer.position(name) or 0) < end for name, end in ends.items()):
+        ends = {
+            topic_partition: await end_offset(consumer, topic_partition) for topic_partition in DEAD_LETTERS
+        }
+        while any((consumer.position(topic_partition) or 0) < end for topic_partition, end in ends.items()):
             record = await next_record(consumer)
             if record is not None:
                 topic, partition, offset = [(value or b"").decode() for _, value in record.headers[:3]]

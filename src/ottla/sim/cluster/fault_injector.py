@@ -98,9 +98,9 @@ class FaultInjector:
     async def _corrupt(self, fault: Fault, machine: SimMachine) -> None:
         self._down.add(machine.host)
         self._delivery.has_corruption = True
-        name = await self._bit_rot.corrupt(machine)
+        partition = await self._bit_rot.corrupt(machine)
         await asyncio.sleep(fault.lasts_s)
-        await self._bit_rot.repair(machine, name)
+        await self._bit_rot.repair(machine, partition)
         self._down.remove(machine.host)
 
     async def _stop_and_restart(self, fault: Fault, machine: SimMachine) -> None:

@@ -22,19 +22,19 @@ class GroupChecker:
     def __init__(self, partitions: Iterable[TopicPartition], coordinator: Callable[[], str | None]) -> None:
         """`coordinator` returns the host of the group's newest coordinator."""
         self._coordinator = coordinator
-        self.committed = {name: Register() for name in partitions}
+        self.committed = {partition: Register() for partition in partitions}
         self.values: set[bytes] = set()
         """All values that members have read."""
         self._owners: dict[tuple[int, TopicPartition], str] = {}
 
     def record_owner(self, member: str, generation: int, partitions: Iterable[TopicPartition]) -> None:
         """Record that a member owns these partitions in this generation. Raises Violation."""
-        for name in partitions:
-            owner = self._owners.setdefault((generation, name), member)
+        for partition in partitions:
+            owner = self._owners.setdefault((generation, partition), member)
             if owner != member:
                 raise Violation(
                     Invariant.EXCLUSIVE_ASSIGNMENT,
-                    f"{name} belongs to {owner} and {member} in generation {generation}",
+                    f"{partition} belongs to {owner} and {member} in generation {generation}",
                 )
 
     async def knows_newest_coordinator(self, client: Cluster) -> bool:
@@ -44,12 +44,13 @@ class GroupChecker:
         except (Disconnected, RetriableError):
             return False
 
-    def check_commit(self, name: TopicPartition, offset: int | None, asked_s: float) -> None:
+    def check_commit(self, partition: TopicPartition, offset: int | None, asked_s: float) -> None:
         """Check the committed offset that a client got after `asked_s`. Raises Violation."""
-        register = self.committed[name]
+        register = self.committed[partition]
         if not register.may_be_read(offset, asked_s):
             acknowledged = [write.value for write in register.writes if write.acknowledged_s < asked_s]
             raise Violation(
                 Invariant.COMMITTED_OFFSETS,
-                f"offset-loss: the committed offset of {name} was {offset} after commits {acknowledged[-3:]}",
+                f"offset-loss: the committed offset of {partition} was {offset} "
+                f"after commits {acknowledged[-3:]}",
             )

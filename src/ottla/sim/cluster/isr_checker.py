@@ -58,25 +58,26 @@ def _state_of(partition: Partition, leader: LeaderReplica) -> _LeaderState:
 
 
 def _check_high_watermark(host: str, partition: Partition, last: _LeaderState, seen: _LeaderState) -> None:
-    name = partition.name
+    topic_partition = partition.topic_partition
     if seen.high_watermark < last.high_watermark:
         raise Violation(
             Invariant.HIGH_WATERMARK,
-            f"{host} decreased the high watermark of {name} "
+            f"{host} decreased the high watermark of {topic_partition} "
             f"from {last.high_watermark} to {seen.high_watermark}",
         )
     unchanged = seen.partition_epoch == last.partition_epoch and seen.is_short and last.is_short
     if unchanged and seen.high_watermark > last.high_watermark:
         raise Violation(
             Invariant.HIGH_WATERMARK,
-            f"{host} committed {name}@{last.high_watermark} with fewer replicas in sync than required",
+            f"{host} committed {topic_partition}@{last.high_watermark} "
+            "with fewer replicas in sync than required",
         )
 
 
 def _check_isr(host: str, partition: Partition, leader: LeaderReplica, image: MetadataImage) -> None:
     """Check that the leader's ISR, with its proposed change, includes the controller's ISR."""
     topic = image.topics.by_id(partition.topic_id)
-    state = None if topic is None else topic.partitions.get(partition.name.partition)
+    state = None if topic is None else topic.partitions.get(partition.topic_partition.partition)
     if state is None or state.leader_epoch != leader.epoch or state.partition_epoch < leader.partition_epoch:
         return
     proposal = leader._proposal  # noqa: SLF001  only this checker needs it
@@ -84,5 +85,6 @@ def _check_isr(host: str, partition: Partition, leader: LeaderReplica, image: Me
     if not known.issuperset(state.isr):
         raise Violation(
             Invariant.MAXIMAL_ISR,
-            f"{host} waits for {sorted(known)} of {partition.name}, but {sorted(state.isr)} can be elected",
+            f"{host} waits for {sorted(known)} of {partition.topic_partition}, "
+            f"but {sorted(state.isr)} can be elected",
         )

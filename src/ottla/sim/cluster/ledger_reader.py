@@ -29,8 +29,8 @@ class LedgerReader:
         consumer.assign(LEDGER)
         while not self.stopping:
             await self._read(consumer)
-        ends = {name: await end_offset(consumer, name) for name in LEDGER}
-        while any((consumer.position(name) or 0) < end for name, end in ends.items()):
+        ends = {partition: await end_offset(consumer, partition) for partition in LEDGER}
+        while any((consumer.position(partition) or 0) < end for partition, end in ends.items()):
             await self._read(consumer)
         await consumer.close()
 

@@ -83,24 +83,24 @@ class LimitedUser:
                 raise Violation(Invariant.QUOTAS, observation)
 
     async def _write(self, channel: Channel, number: int) -> None:
-        name, writer = (
+        partition, writer = (
             self._random.choice(self._partitions),
             f"{self._name}-{self._broker.host}-{self._logins}",
         )
-        value = f"{writer} {name} {number} ".encode().ljust(_BATCH_BYTES, b".")
-        self._delivery.send(value, Sent(name, writer, number))
+        value = f"{writer} {partition} {number} ".encode().ljust(_BATCH_BYTES, b".")
+        self._delivery.send(value, Sent(partition, writer, number))
         batch = bytes(build_batch([Record(0, 1_700_000_000_000, None, value)]))
-        data = PartitionProduceData(index=name.partition, records=batch)
-        topics = [TopicProduceData(name=name.topic, partition_data=[data])]
+        data = PartitionProduceData(index=partition.partition, records=batch)
+        topics = [TopicProduceData(name=partition.topic, partition_data=[data])]
         request = ProduceRequest(acks=-1, timeout_ms=int(REQUEST_TIMEOUT_S * 1000), topic_data=topics)
         result = (await self._ask(channel, request)).partition_responses[0]
         if result.error_code == ErrorCode.NONE:
             self._delivery.acknowledge(value, result.base_offset)
 
     async def _read(self, channel: Channel) -> None:
-        name = self._random.choice(self._partitions)
-        partition = FetchPartition(partition=name.partition, partition_max_bytes=_BATCH_BYTES)
-        topics = [FetchTopic(topic=name.topic, partitions=[partition])]
+        topic_partition = self._random.choice(self._partitions)
+        partition = FetchPartition(partition=topic_partition.partition, partition_max_bytes=_BATCH_BYTES)
+        topics = [FetchTopic(topic=topic_partition.topic, partitions=[partition])]
         await self._ask(channel, FetchRequest(max_wait_ms=0, session_epoch=-1, topics=topics))
 
     async def _ask(self, channel: Channel, request: ProduceRequest | FetchRequest) -> Any:

@@ -18,42 +18,43 @@ class LogStartChecker:
         self._deleted_below = dict.fromkeys(partitions, 0)
         self._may_retention_delete = False
 
-    def allow(self, name: TopicPartition, offset: int) -> None:
+    def allow(self, topic_partition: TopicPartition, offset: int) -> None:
         """Allow deletion of the records below `offset`."""
-        self._allowed[name] = max(offset, self._allowed[name])
+        self._allowed[topic_partition] = max(offset, self._allowed[topic_partition])
 
     def allow_retention(self) -> None:
         """Allow retention to delete any committed record."""
         self._may_retention_delete = True
 
-    def deleted_below(self, name: TopicPartition) -> int:
+    def deleted_below(self, topic_partition: TopicPartition) -> int:
         """Return the offset below which records may be missing. Raises Violation."""
         self.check()
-        return self._deleted_below[name]
+        return self._deleted_below[topic_partition]
 
     def check(self) -> None:
         """Check all replicas. Raises Violation."""
-        for name, allowed in self._allowed.items():
-            for host, partition in self.replicas(name):
+        for topic_partition, allowed in self._allowed.items():
+            for host, partition in self.replicas(topic_partition):
                 start = partition.log.log_start_offset
                 if start > allowed and not self._may_retention_delete:
                     raise Violation(
                         Invariant.DURABILITY,
-                        f"{name} starts at {start} on {host}, but only records below {allowed} were deleted",
+                        f"{topic_partition} starts at {start} on {host}, "
+                        f"but only records below {allowed} were deleted",
                     )
                 if partition.leader is not None and start > partition.high_watermark:
                     raise Violation(
                         Invariant.HIGH_WATERMARK,
-                        f"{name} starts at {start} on {host}, "
+                        f"{topic_partition} starts at {start} on {host}, "
                         f"but its high watermark is {partition.high_watermark}",
                     )
-                self._deleted_below[name] = max(start, self._deleted_below[name])
+                self._deleted_below[topic_partition] = max(start, self._deleted_below[topic_partition])
 
-    def replicas(self, name: TopicPartition) -> Iterator[tuple[str, Partition]]:
+    def replicas(self, topic_partition: TopicPartition) -> Iterator[tuple[str, Partition]]:
         """Yield host and partition for each replica that is online."""
         for machine in self._brokers:
             if machine.node is None or machine.node.services is None or machine.node.services.broker is None:
                 continue
-            partition = partitions_of(machine.node).find(*name)
+            partition = partitions_of(machine.node).find(*topic_partition)
             if partition is not None and not partition.is_offline:
                 yield machine.host, partition

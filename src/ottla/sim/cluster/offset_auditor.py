@@ -26,8 +26,8 @@ class OffsetAuditor:
             except CallTimedOut:
                 continue
             if await self._group.knows_newest_coordinator(self._cluster):
-                for name in self._group.committed:
-                    offset = found[name].offset if name in found else None
-                    self._group.check_commit(name, offset, asked_s)
+                for partition in self._group.committed:
+                    offset = found[partition].offset if partition in found else None
+                    self._group.check_commit(partition, offset, asked_s)
             await asyncio.sleep(self._random.expovariate(1))
         await self._cluster.close()

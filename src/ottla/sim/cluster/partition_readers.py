@@ -45,7 +45,7 @@ class PartitionReader:
             if self._pause_s:
                 await asyncio.sleep(self._pause_s)
         ends = await self._ends(consumer)
-        while any(self._positions[name] < end for name, end in ends.items()):
+        while any(self._positions[partition] < end for partition, end in ends.items()):
             await self._read(consumer)
         await consumer.close()
 
@@ -61,13 +61,19 @@ class PartitionReader:
 
     def _skip_deleted_records(self) -> None:
         """Advance over deleted records, which cannot arrive any more."""
-        for name in self._partitions:
-            self._positions[name] = max(self._positions[name], self._delivery.deleted_below(name))
+        for partition in self._partitions:
+            self._positions[partition] = max(
+                self._positions[partition], self._delivery.deleted_below(partition)
+            )
 
     async def _ends(self, consumer: Consumer) -> dict[TopicPartition, int]:
         while True:
             found = await find_offsets(consumer.cluster, dict.fromkeys(self._partitions, LATEST))
-            ends = {name: each.offset for name, each in found.results.items() if each.error is ErrorCode.NONE}
+            ends = {
+                partition: each.offset
+                for partition, each in found.results.items()
+                if each.error is ErrorCode.NONE
+            }
             if len(ends) == len(self._partitions):
                 return ends
 

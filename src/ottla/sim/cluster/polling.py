@@ -27,9 +27,9 @@ async def next_record(consumer: Consumer, delivery: DeliveryChecker | None = Non
         return None
 
 
-async def end_offset(consumer: Consumer, name: TopicPartition) -> int:
+async def end_offset(consumer: Consumer, partition: TopicPartition) -> int:
     """Return the offset after the last record, whether it is committed or not."""
     while True:
-        found = (await find_offsets(consumer.cluster, {name: LATEST})).results.get(name)
+        found = (await find_offsets(consumer.cluster, {partition: LATEST})).results.get(partition)
         if found is not None and found.error is ErrorCode.NONE:
             return found.offset

@@ -26,31 +26,31 @@ class Reassigner:
     async def run(self) -> None:
         while not self.stopping:
             await asyncio.sleep(self._random.expovariate(1 / _MEAN_PAUSE_S))
-            name = self._random.choice(self._partitions)
+            partition = self._random.choice(self._partitions)
             if self._random.random() < 0.5:
-                await self._elect(name)
+                await self._elect(partition)
             else:
-                await self._place(name, self._random.choice([2, 3]))
-        for name in self._partitions:
-            while not await self._place(name, len(self._brokers)):
+                await self._place(partition, self._random.choice([2, 3]))
+        for partition in self._partitions:
+            while not await self._place(partition, len(self._brokers)):
                 pass
         await self._cluster.close()
 
-    async def _elect(self, name: TopicPartition) -> None:
+    async def _elect(self, partition: TopicPartition) -> None:
         """Elect the preferred leader."""
         try:
-            await self._cluster.call(elect_leaders(ElectionType.PREFERRED, [name], _ELECT_MS))
+            await self._cluster.call(elect_leaders(ElectionType.PREFERRED, [partition], _ELECT_MS))
         except (ApiError, CallTimedOut):
             return
 
-    async def _place(self, name: TopicPartition, replicas: int) -> bool:
+    async def _place(self, partition: TopicPartition, replicas: int) -> bool:
         """Assign the partition to this number of random brokers.
 
         Return whether the reassignment was accepted.
         """
         chosen = self._random.sample(self._brokers, replicas)
         try:
-            results = await self._cluster.call(alter_reassignments({name: chosen}))
+            results = await self._cluster.call(alter_reassignments({partition: chosen}))
         except (ApiError, CallTimedOut):
             return False
-        return results[name] is None
+        return results[partition] is None

@@ -88,7 +88,7 @@ def _replicas(machines: Sequence[SimMachine]) -> dict[bytes, list[_Replica]]:
             continue
         for partition in services.broker.partitions:
             if not partition.is_offline:
-                key = partition.topic_id + partition.name.partition.to_bytes(4)
+                key = partition.topic_id + partition.topic_partition.partition.to_bytes(4)
                 found.setdefault(key, []).append(
                     _Replica(machine.host, machine.disk.life, partition, machine.disk.is_corrupted)
                 )
@@ -100,7 +100,7 @@ def _check_high_watermark(replica: _Replica) -> None:
     if partition.high_watermark > partition.log.log_end_offset:
         raise Violation(
             Invariant.HIGH_WATERMARK,
-            f"{partition.name} ends at {partition.log.log_end_offset} on {replica.host}, "
+            f"{partition.topic_partition} ends at {partition.log.log_end_offset} on {replica.host}, "
             f"its high watermark is {partition.high_watermark}",
         )
 
@@ -111,7 +111,7 @@ def _check_leader(known: _Known, replica: _Replica) -> None:
     if leader != replica.host:
         raise Violation(
             Invariant.ELECTION_SAFETY,
-            f"{leader} and {replica.host} lead {replica.partition.name} in epoch {epoch}",
+            f"{leader} and {replica.host} lead {replica.partition.topic_partition} in epoch {epoch}",
         )
 
 
@@ -121,7 +121,8 @@ def _check_complete(known: _Known, replica: _Replica) -> None:
     if log.log_end_offset < known.end:
         raise Violation(
             Invariant.LEADER_COMPLETENESS,
-            f"{replica.host} leads {replica.partition.name} with log end offset {log.log_end_offset}, "
+            f"{replica.host} leads {replica.partition.topic_partition} "
+            f"with log end offset {log.log_end_offset}, "
             f"but {known.end} is committed",
         )
     _compare(known, replica, known.end)
@@ -129,7 +130,7 @@ def _check_complete(known: _Known, replica: _Replica) -> None:
 
 def _compare(known: _Known, replica: _Replica, end: int) -> None:
     """Compare the replica's batches below `end` with the committed ones."""
-    log, name = replica.partition.log, replica.partition.name
+    log, topic_partition = replica.partition.log, replica.partition.topic_partition
     key = replica.host, replica.life
     known.end = max(known.end, end)
     if log.config.compacts and known.first_segments.get(replica.host) is not log.segments.first:
@@ -138,13 +139,14 @@ def _compare(known: _Known, replica: _Replica, end: int) -> None:
     if start >= end or replica.is_corrupted:
         return
     if log.config.compacts:
-        known.compacted.compare(name, replica.host, range(start, end), _batches(log, start, end))
+        known.compacted.compare(topic_partition, replica.host, range(start, end), _batches(log, start, end))
         known.checked[key] = end
         return
     for header, data in _batches(log, start, end):
         if known.committed.setdefault(header.base_offset, data) != data:
             raise Violation(
-                Invariant.LOG_MATCHING, f"{replica.host} has a different batch at {name}@{header.base_offset}"
+                Invariant.LOG_MATCHING,
+                f"{replica.host} has a different batch at {topic_partition}@{header.base_offset}",
             )
         known.checked[key] = header.last_offset + 1
 

@@ -60,13 +60,14 @@ def _active_controller(members: Members) -> SimMachine | None:
     return max(leading, key=lambda each: each[0], default=(0, None))[1]
 
 
-def _leader(members: Members, name: TopicPartition) -> SimMachine | None:
+def _leader(members: Members, topic_partition: TopicPartition) -> SimMachine | None:
     """Return the leader in the newest epoch that a running broker knows."""
     leading = [
         (partition.replica.epoch, machine)
         for machine in members.brokers
         if machine.node is not None and machine.node.services is not None
-        if (partition := partitions_of(machine.node).find(name.topic, name.partition)) is not None
+        if (partition := partitions_of(machine.node).find(topic_partition.topic, topic_partition.partition))
+        is not None
         if partition.leader is not None
     ]
     return max(leading, key=lambda each: each[0], default=(0, None))[1]

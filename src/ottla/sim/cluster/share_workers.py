@@ -118,7 +118,7 @@ class ShareAuditor:
             offsets = await self._cluster.call(fetch_share_offsets(GROUP))
         except _FAILURES:
             return False
-        found = [offsets.get(name) for name in self._partitions]
+        found = [offsets.get(partition) for partition in self._partitions]
         return all(each is not None and each.lag == 0 for each in found)
 
 

@@ -59,7 +59,7 @@ def _state(machine: SimMachine) -> dict[str, str]:
     states = {"life": "up", "quorum": f"epoch {core.epoch}" if isinstance(core.replica.state, Leader) else ""}
     if node.services is not None and node.services.broker is not None:
         for partition in broker_of(node).partitions:
-            if partition.name.topic == ORDERS:
+            if partition.topic_partition.topic == ORDERS:
                 led = partition.leader is not None
-                states[str(partition.name)] = f"epoch {partition.replica.epoch}" if led else ""
+                states[str(partition.topic_partition)] = f"epoch {partition.replica.epoch}" if led else ""
     return states

@@ -47,8 +47,8 @@ class Observer:
             # The offsets are fetched first, so that the results of all records below them are read next.
             committed = await self._consumer.cluster.call(call)
             await self._read_to_end()
-            offsets = {name: each.offset for name, each in committed.items()}
-            if all(self.is_at_end(name, offsets) for name in self._inputs):
+            offsets = {partition: each.offset for partition, each in committed.items()}
+            if all(self.is_at_end(partition, offsets) for partition in self._inputs):
                 return
             await self._poll()
 
@@ -63,7 +63,7 @@ class Observer:
         if set(partitions) != set(consumer.assignment):
             consumer.assign(partitions)
         ends = (await find_offsets(consumer.cluster, dict.fromkeys(partitions, LATEST))).complete()
-        while any((consumer.position(name) or 0) < end.offset for name, end in ends.items()):
+        while any((consumer.position(partition) or 0) < end.offset for partition, end in ends.items()):
             await self._poll()
 
     async def _poll(self) -> None:

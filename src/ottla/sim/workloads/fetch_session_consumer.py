@@ -45,14 +45,16 @@ class FetchSessionConsumer:
     async def _fetch(self) -> None:
         if self._random.random() < 0.05:
             self._start_over()
-        changed = {name: at for name, at in self._positions.items() if self._known.get(name) != at}
+        changed = {
+            partition: at for partition, at in self._positions.items() if self._known.get(partition) != at
+        }
         request = FetchRequest(
             max_wait_ms=self._random.choice([0, 500, 10_000]),
             min_bytes=1,
             max_bytes=3_000,
             session_id=self._session,
             session_epoch=self._epoch,
-            topics=[_topic(name, at) for name, at in changed.items()],
+            topics=[_topic(partition, at) for partition, at in changed.items()],
         )
         asked_s = asyncio.get_running_loop().time()
         response = await self._client.ask(request, _FETCH_VERSION)
@@ -69,12 +71,12 @@ class FetchSessionConsumer:
                 self._take(TopicPartition(topic.topic, result.partition_index), result)
         return None
 
-    def _take(self, name: TopicPartition, result: Any) -> None:
+    def _take(self, partition: TopicPartition, result: Any) -> None:
         if result.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
-            self._positions[name] = 0 if self._positions[name] else max(0, result.log_start_offset)
+            self._positions[partition] = 0 if self._positions[partition] else max(0, result.log_start_offset)
         elif result.error_code == ErrorCode.NONE:
-            at = self._positions[name]
-            self._positions[name] = check_records(self._history, self._name, name, result, at)
+            at = self._positions[partition]
+            self._positions[partition] = check_records(self._history, self._name, partition, result, at)
 
     def _check_empty_response(self, response: Any, asked_s: float) -> None:
         """Check that the response is empty only if no partition had new records."""
@@ -82,15 +84,17 @@ class FetchSessionConsumer:
             result.records or result.error_code for each in response.responses for result in each.partitions
         ):
             return
-        for name, at in self._positions.items():
-            record = self._history.of(name).acknowledged.get(at)
+        for partition, at in self._positions.items():
+            record = self._history.of(partition).acknowledged.get(at)
             if record is not None and record.at_s < asked_s:
                 raise Violation(
                     Invariant.LIVENESS,
-                    f"{name}@{at} was written, but fetch session {self._session} returned nothing",
+                    f"{partition}@{at} was written, but fetch session {self._session} returned nothing",
                 )
 
 
-def _topic(name: TopicPartition, offset: int) -> FetchTopic:
-    partition = FetchPartition(partition=name.partition, fetch_offset=offset, partition_max_bytes=1_000)
-    return FetchTopic(topic=name.topic, partitions=[partition])
+def _topic(topic_partition: TopicPartition, offset: int) -> FetchTopic:
+    partition = FetchPartition(
+        partition=topic_partition.partition, fetch_offset=offset, partition_max_bytes=1_000
+    )
+    return FetchTopic(topic=topic_partition.topic, partitions=[partition])

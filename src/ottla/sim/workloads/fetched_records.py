@@ -11,32 +11,38 @@ from ottla.sim.invariants import Invariant, Violation
 
 
 def check_records(
-    history: History, reader: str, name: TopicPartition, result: Any, offset: int, *, thinned: bool = False
+    history: History,
+    reader: str,
+    partition: TopicPartition,
+    result: Any,
+    offset: int,
+    *,
+    thinned: bool = False,
 ) -> int:
     """Check the records of a fetch at `offset`, and return the next offset. Raises Violation.
 
     `thinned` allows gaps between offsets, for compacted topics. After a power loss all topics may have gaps.
     """
     thinned = thinned or history.power_cuts > 0
-    history.note_high_watermark(reader, name, result.high_watermark)
+    history.note_high_watermark(reader, partition, result.high_watermark)
     for position, header in batches(result.records or b""):
         if header.last_offset < offset or (header.base_offset > offset and not thinned):
             raise Violation(
                 Invariant.CONSISTENT_READS,
-                f"{name} returned the batch at {header.base_offset} for offset {offset}",
+                f"{partition} returned the batch at {header.base_offset} for offset {offset}",
             )
-        _check_bytes(name, result.records, position, header)
+        _check_bytes(partition, result.records, position, header)
         for record in records(result.records, position, header):
-            history.note_read(name, record.offset, record.value, result.high_watermark)
+            history.note_read(partition, record.offset, record.value, result.high_watermark)
         offset = header.last_offset + 1
     return offset
 
 
-def _check_bytes(name: TopicPartition, data: bytes, position: int, header: BatchHeader) -> None:
+def _check_bytes(partition: TopicPartition, data: bytes, position: int, header: BatchHeader) -> None:
     """Check the batch's checksum."""
     try:
         validate(data, position, header)
     except CorruptBatch as error:
         raise Violation(
-            Invariant.DATA_INTEGRITY, f"{name}@{header.base_offset} is corrupt: {error}"
+            Invariant.DATA_INTEGRITY, f"{partition}@{header.base_offset} is corrupt: {error}"
         ) from error

@@ -92,8 +92,8 @@ class GroupMember:
             return
         self._generation, self._power_cuts = joined.generation_id, power_cuts
         self._owned = [TopicPartition(*pair) for pair in json.loads(response.assignment or b"[]")]
-        for name in self._owned:
-            self._history.note_owner(self._group, self._generation, name, self._member)
+        for partition in self._owned:
+            self._history.note_owner(self._group, self._generation, partition, self._member)
 
     def _assign(self, members: list[str]) -> list[SyncGroupRequestAssignment]:
         """Return the assignment by range. `members` is empty unless this member is the group's leader."""
@@ -125,17 +125,17 @@ class GroupMember:
         await self._client.ask(request)
         self._generation, self._member, self._owned = -1, "", []
 
-    async def _commit(self, name: TopicPartition) -> None:
+    async def _commit(self, partition: TopicPartition) -> None:
         """Commit the next offset.
 
         Sometimes use the previous generation, which the coordinator must refuse.
         """
         stale = self._random.random() < 0.2
-        generation, offset = self._generation - stale, self._next_offset(name) if not stale else 0
+        generation, offset = self._generation - stale, self._next_offset(partition) if not stale else 0
         topic = OffsetCommitRequestTopic(
-            name=name.topic,
+            name=partition.topic,
             partitions=[
-                OffsetCommitRequestPartition(partition_index=name.partition, committed_offset=offset)
+                OffsetCommitRequestPartition(partition_index=partition.partition, committed_offset=offset)
             ],
         )
         request = OffsetCommitRequest(
@@ -156,12 +156,14 @@ class GroupMember:
                 f"{self._group} accepted a commit of generation {generation} after {self._generation}",
             )
         else:
-            self._history.note_commit(self._group, name, offset)
+            self._history.note_commit(self._group, partition, offset)
 
-    def _next_offset(self, name: TopicPartition) -> int:
+    def _next_offset(self, partition: TopicPartition) -> int:
         """Return a higher offset than any member of the group has committed."""
-        self._history.attempted[self._group, name] = self._history.attempted.get((self._group, name), 0) + 1
-        return self._history.attempted[self._group, name]
+        self._history.attempted[self._group, partition] = (
+            self._history.attempted.get((self._group, partition), 0) + 1
+        )
+        return self._history.attempted[self._group, partition]
 
     def _handle_error(self, error: ErrorCode) -> None:
         if error in (ErrorCode.ILLEGAL_GENERATION, ErrorCode.REBALANCE_IN_PROGRESS):

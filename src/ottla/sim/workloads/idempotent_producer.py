@@ -40,7 +40,7 @@ Content = tuple[bytes, bytes | None]
 class _Batch:
     """A batch that was not acknowledged yet."""
 
-    name: TopicPartition
+    partition: TopicPartition
     content: list[Content]
     sequence: int
     power_cuts: int
@@ -100,10 +100,10 @@ class IdempotentProducer:
         if dice < 0.6:
             return [[self._batch(self._random.choice(self._partitions))]]
         if dice < 0.8:
-            return [[self._batch(name) for name in self._random.sample(self._partitions, 2)]]
-        name = self._random.choice(self._partitions)
+            return [[self._batch(partition) for partition in self._random.sample(self._partitions, 2)]]
+        partition = self._random.choice(self._partitions)
         lives = self._history.lives
-        return [[self._batch(name, lives)] for _ in range(self._random.randint(2, 4))]
+        return [[self._batch(partition, lives)] for _ in range(self._random.randint(2, 4))]
 
     async def _write(self, requests: list[list[_Batch]]) -> None:
         """Send until every batch is acknowledged, or until the node has lost this producer's state."""
@@ -133,7 +133,7 @@ class IdempotentProducer:
         }
         waiting, lost = [], []
         for batch in batches:
-            result = results[batch.name]
+            result = results[batch.partition]
             error = ErrorCode(result.error_code)
             if error is ErrorCode.NONE:
                 self._acknowledged(batch, result.base_offset)
@@ -144,7 +144,8 @@ class IdempotentProducer:
             else:
                 raise Violation(
                     Invariant.NO_UNEXPECTED_ERRORS,
-                    f"a valid batch for {batch.name} was refused with {error.name}: {result.error_message}",
+                    f"a valid batch for {batch.partition} was refused "
+                    f"with {error.name}: {result.error_message}",
                 )
         return waiting, lost
 
@@ -157,20 +158,20 @@ class IdempotentProducer:
         if batch.sequence > 0 and batch.power_cuts == self._history.power_cuts and not one_of_several:
             raise Violation(
                 Invariant.IDEMPOTENCE,
-                f"{batch.name} has lost the producer's batches before sequence {batch.sequence}",
+                f"{batch.partition} has lost the producer's batches before sequence {batch.sequence}",
             )
 
     def _acknowledged(self, batch: _Batch, base_offset: int) -> None:
-        sequence, _ = self._next[batch.name]
-        self._next[batch.name] = sequence, self._history.power_cuts
+        sequence, _ = self._next[batch.partition]
+        self._next[batch.partition] = sequence, self._history.power_cuts
         for index, (key, value) in enumerate(batch.content):
             record = Acknowledged(key, value, asyncio.get_running_loop().time())
-            self._history.acknowledge(batch.name, base_offset + index, record)
+            self._history.acknowledge(batch.partition, base_offset + index, record)
 
-    def _batch(self, name: TopicPartition, lives: int | None = None) -> _Batch:
+    def _batch(self, partition: TopicPartition, lives: int | None = None) -> _Batch:
         content = [self.content() for _ in range(self._random.randint(1, 5))]
-        sequence, power_cuts = self._next.get(name, (0, self._history.power_cuts))
-        self._next[name] = sequence + len(content), power_cuts
+        sequence, power_cuts = self._next.get(partition, (0, self._history.power_cuts))
+        self._next[partition] = sequence + len(content), power_cuts
         now_ms = self._clock.now().wall_ms
         data = build_batch(
             [Record(index, now_ms, key, value) for index, (key, value) in enumerate(content)],
@@ -180,13 +181,13 @@ class IdempotentProducer:
             producer_epoch=0,
             base_sequence=sequence,
         )
-        return _Batch(name, content, sequence, power_cuts, lives, bytes(data))
+        return _Batch(partition, content, sequence, power_cuts, lives, bytes(data))
 
 
 def _request(batches: list[_Batch]) -> ProduceRequest:
     topics: dict[str, list[PartitionProduceData]] = {}
     for batch in batches:
-        data = PartitionProduceData(index=batch.name.partition, records=batch.data)
-        topics.setdefault(batch.name.topic, []).append(data)
+        data = PartitionProduceData(index=batch.partition.partition, records=batch.data)
+        topics.setdefault(batch.partition.topic, []).append(data)
     topic_data = [TopicProduceData(name=name, partition_data=data) for name, data in topics.items()]
     return ProduceRequest(acks=-1, timeout_ms=5_000, topic_data=topic_data)

@@ -55,21 +55,23 @@ class PollingConsumer:
         self._client.close()
 
     async def _round(self) -> None:
-        name = self._random.choice(self._partitions)
+        partition = self._random.choice(self._partitions)
         dice = self._random.random()
         if dice < 0.05:
-            self._positions[name] = self._random.choice([0, self._random.randint(0, self._positions[name])])
+            self._positions[partition] = self._random.choice(
+                [0, self._random.randint(0, self._positions[partition])]
+            )
         elif dice < 0.25:
-            await self._commit(name)
+            await self._commit(partition)
         elif dice < 0.35:
-            await self._check_committed(name)
+            await self._check_committed(partition)
         else:
-            await self._fetch(name)
+            await self._fetch(partition)
 
-    async def _fetch(self, name: TopicPartition) -> None:
-        offset = self._positions[name]
+    async def _fetch(self, topic_partition: TopicPartition) -> None:
+        offset = self._positions[topic_partition]
         partition = FetchPartition(
-            partition=name.partition,
+            partition=topic_partition.partition,
             fetch_offset=offset,
             partition_max_bytes=self._random.choice([200, 5_000]),
         )
@@ -78,47 +80,50 @@ class PollingConsumer:
             min_bytes=1,
             max_bytes=10_000,
             session_epoch=-1,
-            topics=[FetchTopic(topic=name.topic, partitions=[partition])],
+            topics=[FetchTopic(topic=topic_partition.topic, partitions=[partition])],
         )
         response = await self._client.ask(request, _FETCH_VERSION)
-        self._check_promptness(name, offset)
+        self._check_promptness(topic_partition, offset)
         result = response.responses[0].partitions[0]
         if result.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
-            self._positions[name] = max(0, result.log_start_offset)
+            self._positions[topic_partition] = max(0, result.log_start_offset)
         elif result.error_code == ErrorCode.NONE:
-            thinned = name in self._thinned
-            self._positions[name] = check_records(
-                self._history, self._group, name, result, offset, thinned=thinned
+            thinned = topic_partition in self._thinned
+            self._positions[topic_partition] = check_records(
+                self._history, self._group, topic_partition, result, offset, thinned=thinned
             )
 
-    def _check_promptness(self, name: TopicPartition, offset: int) -> None:
+    def _check_promptness(self, partition: TopicPartition, offset: int) -> None:
         """Check that the fetch returned when the record was written, not when `max_wait_ms` was over."""
-        record = self._history.of(name).acknowledged.get(offset)
+        record = self._history.of(partition).acknowledged.get(offset)
         now_s = asyncio.get_running_loop().time()
         if record is not None and now_s - max(record.at_s, self._client.asked_s) > _RETURNED_WITHIN_S:
             raise Violation(
                 Invariant.LIVENESS,
-                f"{name}@{offset} was written at {record.at_s:.3f} s, but returned only at {now_s:.3f} s",
+                f"{partition}@{offset} was written at {record.at_s:.3f} s, "
+                f"but returned only at {now_s:.3f} s",
             )
 
-    async def _commit(self, name: TopicPartition) -> None:
-        offset = self._positions[name]
-        known = self._history.committed.get((self._group, name), [0])
+    async def _commit(self, topic_partition: TopicPartition) -> None:
+        offset = self._positions[topic_partition]
+        known = self._history.committed.get((self._group, topic_partition), [0])
         if offset < known[-1]:
             return  # commits must not decrease: `check_commit` relies on it
-        partition = OffsetCommitRequestPartition(partition_index=name.partition, committed_offset=offset)
+        partition = OffsetCommitRequestPartition(
+            partition_index=topic_partition.partition, committed_offset=offset
+        )
         request = OffsetCommitRequest(
             group_id=self._group,
-            topics=[OffsetCommitRequestTopic(name=name.topic, partitions=[partition])],
+            topics=[OffsetCommitRequestTopic(name=topic_partition.topic, partitions=[partition])],
         )
         response = await self._client.ask(request, _COMMIT_VERSION)
         if response.topics[0].partitions[0].error_code == ErrorCode.NONE:
-            self._history.note_commit(self._group, name, offset)
+            self._history.note_commit(self._group, topic_partition, offset)
 
-    async def _check_committed(self, name: TopicPartition) -> None:
-        topic = OffsetFetchRequestTopics(name=name.topic, partition_indexes=[name.partition])
+    async def _check_committed(self, partition: TopicPartition) -> None:
+        topic = OffsetFetchRequestTopics(name=partition.topic, partition_indexes=[partition.partition])
         request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id=self._group, topics=[topic])])
         response = await self._client.ask(request, _COMMITTED_VERSION)
         group = response.groups[0]
         if group.error_code == ErrorCode.NONE and group.topics[0].partitions[0].error_code == ErrorCode.NONE:
-            self._history.check_commit(self._group, name, group.topics[0].partitions[0].committed_offset)
+            self._history.check_commit(self._group, partition, group.topics[0].partitions[0].committed_offset)

@@ -21,8 +21,8 @@ _FETCH_VERSION, _READ_COMMITTED = 12, 1
 class ReadCommittedConsumer:
     """Reads one partition repeatedly with isolation level `read_committed`."""
 
-    def __init__(self, name: TopicPartition, history: History, random: Random) -> None:
-        self._name, self._history, self._random = name, history, random
+    def __init__(self, partition: TopicPartition, history: History, random: Random) -> None:
+        self._name, self._history, self._random = partition, history, random
         self._client = SimClient("isolated")
         self._position = 0
         self.stopping = False

@@ -25,15 +25,15 @@ class TransactionWriter:
 
     def __init__(
         self,
-        name: TopicPartition,
+        topic_partition: TopicPartition,
         find: Callable[[TopicPartition], Partition | None],
         history: History,
         random: Random,
         clock: Clock,
     ) -> None:
-        self._name, self._find, self._history = name, find, history
+        self._name, self._find, self._history = topic_partition, find, history
         self._random, self._clock = random, clock
-        self._producer_id = _FIRST_PRODUCER_ID + name.partition
+        self._producer_id = _FIRST_PRODUCER_ID + topic_partition.partition
         self._transaction = 0
         self.stopping = False
 

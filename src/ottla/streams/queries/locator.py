@@ -33,7 +33,9 @@ class Locator:
         """Return the address of a partition's owner. With `allow_stale`, those of its standbys follow."""
         inputs = [TopicPartition(topic, partition) for topic in self._topics[store]]
         owners, standbys = self._membership.endpoints, self._membership.standby_endpoints
-        found = [owners[name] for name in inputs if name in owners]
+        found = [owners[topic_partition] for topic_partition in inputs if topic_partition in owners]
         if allow_stale:
-            found += [endpoint for name in inputs for endpoint in standbys.get(name, ())]
+            found += [
+                endpoint for topic_partition in inputs for endpoint in standbys.get(topic_partition, ())
+            ]
         return list(dict.fromkeys(found))

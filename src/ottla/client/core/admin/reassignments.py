@@ -102,18 +102,18 @@ def _list(targets: Mapping[TopicPartition, Sequence[int] | None], topic: str, in
 def alter_log_dirs(broker: int, directories: Mapping[TopicPartition, str]) -> Call[Results]:
     """Move replicas of a broker to other log directories of the same broker."""
     by_path: dict[str, list[TopicPartition]] = {}
-    for name, path in directories.items():
-        by_path.setdefault(path, []).append(name)
+    for partition, path in directories.items():
+        by_path.setdefault(path, []).append(partition)
     request = log_dirs.AlterReplicaLogDirsRequest(
         dirs=[
             log_dirs.AlterReplicaLogDir(
                 path=path,
                 topics=[
                     log_dirs.AlterReplicaLogDirTopic(name=topic, partitions=indexes)
-                    for topic, indexes in by_topic(names).items()
+                    for topic, indexes in by_topic(partitions).items()
                 ],
             )
-            for path, names in by_path.items()
+            for path, partitions in by_path.items()
         ]
     )
     return Call("alterReplicaLogDirs", Node(broker), request, _moved)

@@ -160,7 +160,9 @@ class ClassicMember:
         assert self._state is _State.LEADING, "only a leader assigns"
         self._led_partitions = dict(partitions)
         assignment = ASSIGNORS[self._protocol](self._members, partitions)
-        self._assignments = {id_: encode_assignment(names) for id_, names in assignment.items()}
+        self._assignments = {
+            id_: encode_assignment(topic_partitions) for id_, topic_partitions in assignment.items()
+        }
         self._state = _State.JOINED
 
     def leave(self, reason: str = "the consumer is being closed") -> Message | None:
@@ -258,12 +260,12 @@ class ClassicMember:
         self._heartbeat_ms = now_ms + self._settings.heartbeat_interval_ms
         before, self.owned, self._owned_before = self.owned, assigned, ()
         events: list[MemberEvent] = []
-        given_up = tuple(name for name in before if name not in assigned)
+        given_up = tuple(topic_partition for topic_partition in before if topic_partition not in assigned)
         if given_up:
             # The next join reports that these partitions are free, so that other members can get them.
             events.append(Revoked(given_up))
             self._state = _State.UNJOINED
-        added = tuple(name for name in assigned if name not in before)
+        added = tuple(topic_partition for topic_partition in assigned if topic_partition not in before)
         return [*events, Assigned(added)]
 
     # --- errors ----------------------------------------------------------------------------------

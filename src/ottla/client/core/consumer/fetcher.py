@@ -103,10 +103,10 @@ class Fetcher:
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
         """Read exactly these partitions. New ones have no position yet."""
         wanted = set(partitions)
-        for name in [name for name in self._positions if name not in wanted]:
-            del self._positions[name]
-        for name in sorted(wanted):
-            self._positions.setdefault(name, _Position())
+        for partition in [partition for partition in self._positions if partition not in wanted]:
+            del self._positions[partition]
+        for partition in sorted(wanted):
+            self._positions.setdefault(partition, _Position())
 
     def seek(self, partition: TopicPartition, offset: int) -> None:
         self._move(partition, _Position(offset))
@@ -143,15 +143,15 @@ class Fetcher:
     def positions_to_look_up(self, now_ms: int, wall_ms: int) -> dict[TopicPartition, int]:
         """Return partitions whose offsets must be looked up, with timestamps. Raises NoOffsetForPartition."""
         found = {}
-        for name, position in self._positions.items():
+        for partition, position in self._positions.items():
             if position.offset is None and position.not_before_ms <= now_ms:
                 timestamp = position.reset_to
                 if timestamp is None:
                     timestamp = self._settings.reset_to(wall_ms)
                 if timestamp is None:
-                    text = f"Undefined offset with no reset policy for partitions: [{name}]"
+                    text = f"Undefined offset with no reset policy for partitions: [{partition}]"
                     raise NoOffsetForPartition(text)
-                found[name] = timestamp
+                found[partition] = timestamp
         return found
 
     def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
@@ -171,10 +171,10 @@ class Fetcher:
     def fetches(self, now_ms: int) -> list[Fetch]:
         """Return the fetch requests to send now."""
         by_node: dict[int, dict[TopicPartition, int]] = {}
-        for name, position in self._positions.items():
+        for partition, position in self._positions.items():
             if not position.may_fetch or position.offset is None or position.not_before_ms > now_ms:
                 continue
-            node, position.not_before_ms = self._view.leader(name), 0
+            node, position.not_before_ms = self._view.leader(partition), 0
             if node == NO_LEADER:
                 self.needs_metadata = True
                 position.not_before_ms = now_ms + self._settings.retry_backoff_ms
@@ -182,7 +182,7 @@ class Fetcher:
             if position.nearest_replica in self._view.nodes:
                 node = position.nearest_replica
             if node not in self._busy_nodes:
-                by_node.setdefault(node, {})[name] = position.offset
+                by_node.setdefault(node, {})[partition] = position.offset
         return [self._fetch(node, offsets) for node, offsets in by_node.items()]
 
     def next_deadline(self) -> int | None:
@@ -220,8 +220,8 @@ class Fetcher:
         self._finish(fetch)
         self._sessions[fetch.node].reset()
         self.needs_metadata = True
-        for name in fetch.offsets:
-            self._retry_later(name, now_ms)
+        for partition in fetch.offsets:
+            self._retry_later(partition, now_ms)
 
     def is_current(self, fetched: FetchedPartition) -> bool:
         """Return whether the data is still valid: no revocation and no seek since the fetch."""
@@ -241,15 +241,20 @@ class Fetcher:
 
     def _fetch(self, node: int, offsets: dict[TopicPartition, int]) -> Fetch:
         self._busy_nodes.add(node)
-        for name in offsets:
-            self._positions[name].is_in_flight = True
+        for partition in offsets:
+            self._positions[partition].is_in_flight = True
         session = self._sessions.setdefault(node, FetchSession())
-        if any(self._positions[name].end_offset is None and name in session for name in offsets):
+        if any(
+            self._positions[partition].end_offset is None and partition in session for partition in offsets
+        ):
             session.reset()  # within a session, the node sends the end of a partition only when it changes
         # With the epoch, a new leader without current metadata returns a retriable error instead of
         # OFFSET_OUT_OF_RANGE.
         changed, forgotten = session.update(
-            {name: Position(offset, self._view.leader_epoch(name)) for name, offset in offsets.items()}
+            {
+                partition: Position(offset, self._view.leader_epoch(partition))
+                for partition, offset in offsets.items()
+            }
         )
         topics = [
             FetchTopic(
@@ -291,8 +296,8 @@ class Fetcher:
 
     def _finish(self, fetch: Fetch) -> None:
         self._busy_nodes.discard(fetch.node)
-        for name, offset in fetch.offsets.items():
-            position = self._positions.get(name)
+        for partition, offset in fetch.offsets.items():
+            position = self._positions.get(partition)
             if position is not None and position.offset == offset:
                 position.is_in_flight = False
 

@@ -83,8 +83,8 @@ def decode_assignment(data: bytes) -> list[TopicPartition]:
 def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
     """Group partition numbers by topic, in the given order."""
     topics: dict[str, list[int]] = {}
-    for name in partitions:
-        topics.setdefault(name.topic, []).append(name.partition)
+    for partition in partitions:
+        topics.setdefault(partition.topic, []).append(partition.partition)
     return topics
 
 

@@ -136,7 +136,9 @@ class ShareSession:
         self._partitions.clear()
         self._acknowledgements.clear()
 
-    def acquired(self, name: TopicPartition, id_: TopicIdPartition, data: PartitionData) -> list[RawRecord]:
+    def acquired(
+        self, partition: TopicPartition, id_: TopicIdPartition, data: PartitionData
+    ) -> list[RawRecord]:
         """Return the records that this consumer may process. Acknowledges offsets without a record.
 
         Damaged batches are neither returned nor acknowledged. So the broker delivers them again after the
@@ -153,9 +155,9 @@ class ShareSession:
                 continue
             try:
                 validate(data.records, at, header)
-                records = [*chain(*decoded(record_bytes(data.records, at, header), header, name))]
+                records = [*chain(*decoded(record_bytes(data.records, at, header), header, partition))]
             except (CorruptBatch, InvalidRecord, UnsupportedCompression) as damage:
-                self._warn(f"{name} has a damaged batch at offset {header.base_offset}: {damage}")
+                self._warn(f"{partition} has a damaged batch at offset {header.base_offset}: {damage}")
                 for offset in range(header.base_offset, header.last_offset + 1):
                     counts.pop(offset, None)
                 continue

@@ -37,7 +37,7 @@ def read_offsets(disk: Disk, path: str) -> dict[TopicPartition, int]:
 def offsets_text(offsets: Mapping[TopicPartition, int]) -> bytes:
     """Return the content of the file that `read_offsets` reads."""
     return checkpoint_text(
-        [f"{name.topic} {name.partition} {offset}" for name, offset in sorted(offsets.items())]
+        [f"{partition.topic} {partition.partition} {offset}" for partition, offset in sorted(offsets.items())]
     )
 
 

@@ -213,7 +213,7 @@ def remember(frame: memoryview, request: FetchRequest, context: RequestContext) 
     offset_at = _offset_at(frame, request, context)
     if partition is None or offset_at is None:
         return None
-    if not context.authorize_topic(Operation.READ, partition.name.topic):
+    if not context.authorize_topic(Operation.READ, partition.topic_partition.topic):
         return None
     return RepeatedFetch(frame, offset_at, request, context, partition)
 

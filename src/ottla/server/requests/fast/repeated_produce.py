@@ -280,14 +280,14 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
     partition, _ = context.broker.partitions.find_leader(
         topic.name, topic.topic_id, topic.partition_data[0].index
     )
-    if not records or partition is None or is_internal(partition.name.topic):
+    if not records or partition is None or is_internal(partition.topic_partition.topic):
         return None
     transactional_id = request.transactional_id
     if transactional_id is not None and not context.authorize(
         Operation.WRITE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
     ):
         return None
-    if not context.authorize_topic(Operation.WRITE, partition.name.topic):
+    if not context.authorize_topic(Operation.WRITE, partition.topic_partition.topic):
         return None
     flexible = context.version >= _FLEXIBLE_FROM
     if flexible and frame[-3:] != _TAGS:

@@ -86,7 +86,9 @@ class Coordinator(Generic[State, Soft, Record]):
 
     def _load(self) -> None:
         """Start to replay the partition in the next event-loop iteration."""
-        _log.info("Loading of metadata from %s with epoch %d.", self.partition.name, self.leader_epoch)
+        _log.info(
+            "Loading of metadata from %s with epoch %d.", self.partition.topic_partition, self.leader_epoch
+        )
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         self._loader = CoordinatorLoader(self._machine, self.partition, self._type.load_buffer_size)
         asyncio.get_running_loop().call_soon(self._load_step, self._loader, self._loader.steps())
@@ -102,10 +104,12 @@ class Coordinator(Generic[State, Soft, Record]):
             self._on_commit()
         except BAD_LOG as error:
             self._loader, self.error = None, ErrorCode.NOT_COORDINATOR
-            _log.exception("Failed to load metadata from %s", self.partition.name)
+            _log.exception("Failed to load metadata from %s", self.partition.topic_partition)
             if isinstance(error, UnsupportedVersion):
                 # A node that continued would write over records that it does not understand.
-                self._halt(f"{self.partition.name} holds records that this version does not know. {error}")
+                self._halt(
+                    f"{self.partition.topic_partition} holds records that this version does not know. {error}"
+                )
         else:
             asyncio.get_running_loop().call_soon(self._load_step, loader, steps)
 
@@ -137,7 +141,7 @@ class Coordinator(Generic[State, Soft, Record]):
             self._carry_out(effect, runner)
         _log.info(
             "Finished loading of metadata from %s with epoch %d: %d records.",
-            self.partition.name,
+            self.partition.topic_partition,
             self.leader_epoch,
             loaded.record_count,
         )

@@ -69,10 +69,10 @@ class CoordinatorLog(Generic[Record]):
                 batch, now, Origin.COORDINATOR, ALL_IN_SYNC, transaction_version=transaction_version
             )
         except AppendRefused as refused:
-            _log.warning("Could not append to %s: %s", self._partition.name, refused.message)
+            _log.warning("Could not append to %s: %s", self._partition.topic_partition, refused.message)
             raise ApiError(_to_coordinator_error(refused.error)) from refused
         except OSError as failure:
-            _log.exception("Could not append to %s", self._partition.name)
+            _log.exception("Could not append to %s", self._partition.topic_partition)
             raise ApiError(ErrorCode.NOT_COORDINATOR) from failure
 
     def _batches(self, records: Sequence[Record], wall_ms: int) -> Iterator[tuple[bytearray, int]]:

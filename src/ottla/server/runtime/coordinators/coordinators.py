@@ -50,7 +50,7 @@ class Coordinators(Generic[Config]):
 
     def elect(self, partition: Partition, leader_epoch: LeaderEpoch) -> None:
         """Load `partition` after this broker has become its leader. Does nothing if it was leader before."""
-        index = partition.name.partition
+        index = partition.topic_partition.partition
         present = self._coordinators.get(index)
         if self._is_closed or (present is not None and present.partition is partition):
             return

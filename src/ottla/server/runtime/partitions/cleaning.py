@@ -48,7 +48,7 @@ class Cleaner:
             if partition.is_offline or log.directory in self._given_up:
                 continue
             if log.config.compacts and len(log.segments) > 1:
-                checkpoint = self._directories.cleaned_offset(partition.name)
+                checkpoint = self._directories.cleaned_offset(partition.topic_partition)
                 # Records that are not on disk must not replace others: a power cut could remove both.
                 durable = min(partition.high_watermark, log.recovery_point)
                 yield cleanable(log, checkpoint, durable, now)

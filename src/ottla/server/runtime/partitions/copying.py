@@ -37,7 +37,9 @@ def carry_out(
                 return effect
             _change(partition, replica, effect, now)
     except _UNSOUND as error:
-        _log.error("Found invalid messages during fetch for partition %s: %s", partition.name, error)
+        _log.error(
+            "Found invalid messages during fetch for partition %s: %s", partition.topic_partition, error
+        )
         replica.step(AppendFailed(), now)
     except OSError as error:
         partition.disk_failed("appending records to", error)
@@ -53,12 +55,12 @@ def _change(partition: Partition, replica: FollowerReplica, effect: Effect, now:
             append_copied(log, records, replica.epoch, now)
         case TruncateTo(offset):
             if offset < log.log_end_offset:
-                _log.info("Truncating partition %s to local offset %d", partition.name, offset)
+                _log.info("Truncating partition %s to local offset %d", partition.topic_partition, offset)
             partition.truncate_to(offset, now)
         case TruncateFullyAndStartAt(offset):
             _log.warning(
                 "Reset fetch offset for partition %s from %d to current leader's start offset %d",
-                partition.name,
+                partition.topic_partition,
                 log.log_end_offset,
                 offset,
             )

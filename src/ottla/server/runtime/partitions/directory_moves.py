@@ -45,16 +45,16 @@ class DirectoryMoves:
 
     def start(self, partition: Partition, target: LogDirectory) -> None:
         """Move the partition to `target`. If it is there already, only cancel the move in progress."""
-        self.cancel(partition.name)
-        if self._directories.directory_of(partition.name) is not target:
-            task = self._running[partition.name] = self._tasks.start(self._move(partition, target))
-            task.add_done_callback(lambda done: self._ended(partition.name, done))
+        self.cancel(partition.topic_partition)
+        if self._directories.directory_of(partition.topic_partition) is not target:
+            task = self._running[partition.topic_partition] = self._tasks.start(self._move(partition, target))
+            task.add_done_callback(lambda done: self._ended(partition.topic_partition, done))
 
     def resume(self) -> None:
         """Restart the moves that the last stop interrupted."""
         for directory in self._directories.all():
-            for name in directory.interrupted:
-                partition = self._partitions.find(*name)
+            for topic_partition in directory.interrupted:
+                partition = self._partitions.find(*topic_partition)
                 if partition is not None and not partition.is_offline:
                     self.start(partition, directory)
 
@@ -63,42 +63,42 @@ class DirectoryMoves:
         for task in self._running.values():
             task.cancel()
 
-    def cancel(self, name: TopicPartition) -> None:
-        task = self._running.pop(name, None)
+    def cancel(self, topic_partition: TopicPartition) -> None:
+        task = self._running.pop(topic_partition, None)
         if task is not None:
             task.cancel()
-            self._directories.drop_future(name)
+            self._directories.drop_future(topic_partition)
 
-    def _ended(self, name: TopicPartition, task: "asyncio.Task[None]") -> None:
-        if self._running.get(name) is task:
-            del self._running[name]
+    def _ended(self, topic_partition: TopicPartition, task: "asyncio.Task[None]") -> None:
+        if self._running.get(topic_partition) is task:
+            del self._running[topic_partition]
 
     async def _move(self, partition: Partition, target: LogDirectory) -> None:
-        name = partition.name
+        topic_partition = partition.topic_partition
         try:
-            future = target.create_future(name, partition.topic_id, self._clock.now())
+            future = target.create_future(topic_partition, partition.topic_id, self._clock.now())
             future.truncate_fully_and_start_at(partition.log.log_start_offset, self._clock.now())
             await self._copy(partition, future)
             await _synced(future)
             while self._copy_slice(partition, future):
                 pass  # Copy what was appended during the sync. No other task runs from here on.
             if self._is_moot(partition):
-                return self._directories.drop_future(name)
+                return self._directories.drop_future(topic_partition)
             future.advance_log_start(partition.log.log_start_offset)
-            log = self._directories.replace_log(name, target, self._clock.now())
+            log = self._directories.replace_log(topic_partition, target, self._clock.now())
         except OSError as error:
-            return target.fail(f"Error while moving {name}", error)
+            return target.fail(f"Error while moving {topic_partition}", error)
         except UNREADABLE as damage:
-            _log.error("Partition %s can't be moved to %s: %s", name, target.path, damage)
-            return self._directories.drop_future(name)
+            _log.error("Partition %s can't be moved to %s: %s", topic_partition, target.path, damage)
+            return self._directories.drop_future(topic_partition)
         self._partitions.replace_log(partition, log)
-        _log.info("Partition %s has moved to %s", name, target.path)
+        _log.info("Partition %s has moved to %s", topic_partition, target.path)
         self._on_moved(partition)
         return None
 
     def _is_moot(self, partition: Partition) -> bool:
         """Return whether the partition was deleted or its directory has failed."""
-        return partition.is_offline or self._partitions.find(*partition.name) is not partition
+        return partition.is_offline or self._partitions.find(*partition.topic_partition) is not partition
 
     async def _copy(self, partition: Partition, future: PartitionLog) -> None:
         while self._copy_slice(partition, future):

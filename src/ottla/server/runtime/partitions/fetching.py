@@ -228,7 +228,7 @@ class PendingFetch:
                 "Error processing fetch with max size %d from %s on partition %s: %s",
                 max_bytes,
                 "consumer" if follower is None else f"replica [{follower.broker}]",
-                partition.name,
+                partition.topic_partition,
                 damage,
             )
             result.error = ErrorCode.CORRUPT_MESSAGE

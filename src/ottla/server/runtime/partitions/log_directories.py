@@ -57,26 +57,26 @@ class LogDirectories:
                     len(directory),
                     directory.found,
                 )
-        for name in directory.names():
-            if self.directory_of(name) is not directory:
+        for partition in directory.partitions():
+            if self.directory_of(partition) is not directory:
                 _log.warning(
-                    "%s is in two directories, because a move was interrupted. Deleting one copy.", name
+                    "%s is in two directories, because a move was interrupted. Deleting one copy.", partition
                 )
-                directory.delete(name, self._clock.now())
-            elif not keep(name, directory.topic_id(name)):
-                directory.mark_stray(name, self._clock.now())
+                directory.delete(partition, self._clock.now())
+            elif not keep(partition, directory.topic_id(partition)):
+                directory.mark_stray(partition, self._clock.now())
 
     def open_log(
-        self, name: TopicPartition, topic_id: bytes, now: Now, *, is_new: bool
+        self, partition: TopicPartition, topic_id: bytes, now: Now, *, is_new: bool
     ) -> tuple[PartitionLog, Offset] | None:
         """Return the log of a partition and its checkpointed high watermark. Create it if there is none.
 
         Return None if a failed directory may contain the log, or if all directories have failed.
         """
         for directory in self._directories:
-            if name in directory:
-                return None if directory.offline else directory.loaded_log(name)
-        preferred = self._preferred.pop(name, None)
+            if partition in directory:
+                return None if directory.offline else directory.loaded_log(partition)
+        preferred = self._preferred.pop(partition, None)
         online = sorted(
             (each for each in self._directories if not each.offline),
             key=lambda each: (each is not preferred, len(each)),
@@ -85,64 +85,64 @@ class LogDirectories:
             return None
         for directory in online:
             try:
-                return directory.create(name, topic_id, now), Offset(0)
+                return directory.create(partition, topic_id, now), Offset(0)
             except OSError as error:
-                directory.fail(f"Error while creating log for {name}", error)
+                directory.fail(f"Error while creating log for {partition}", error)
         return None
 
-    def delete_log(self, name: TopicPartition, now: Now) -> None:
+    def delete_log(self, partition: TopicPartition, now: Now) -> None:
         """Delete the log of a partition. If its directory has failed, a later start deletes it."""
-        directory = self.directory_of(name)
+        directory = self.directory_of(partition)
         if directory is None or directory.offline:
             return
         try:
-            directory.delete(name, now)
+            directory.delete(partition, now)
         except OSError as error:
-            directory.fail(f"Error while renaming dir for {name}", error)
+            directory.fail(f"Error while renaming dir for {partition}", error)
 
-    def replace_log(self, name: TopicPartition, target: LogDirectory, now: Now) -> PartitionLog:
+    def replace_log(self, partition: TopicPartition, target: LogDirectory, now: Now) -> PartitionLog:
         """Replace the log by its copy in `target`. Raises OSError.
 
         The copy gets its name before the old log loses it. A crash in between leaves two equal logs.
         """
-        before = self.directory_of(name)
+        before = self.directory_of(partition)
         assert before is not None, "only an existing log is replaced by a copy"
-        log = target.promote_future(name, now)
-        cleaned = before.cleaned_offset(name)
-        before.delete(name, now)
+        log = target.promote_future(partition, now)
+        cleaned = before.cleaned_offset(partition)
+        before.delete(partition, now)
         if cleaned is not None:
-            target.set_cleaned_offset(name, cleaned)
+            target.set_cleaned_offset(partition, cleaned)
         return log
 
-    def drop_future(self, name: TopicPartition) -> None:
+    def drop_future(self, partition: TopicPartition) -> None:
         """Delete the copy of a log that is no longer needed."""
         for directory in self._directories:
-            directory.drop_future(name)
+            directory.drop_future(partition)
 
     def find(self, path: str) -> LogDirectory | None:
         return next((each for each in self._directories if each.path == path), None)
 
-    def prefer(self, name: TopicPartition, directory: LogDirectory) -> None:
+    def prefer(self, partition: TopicPartition, directory: LogDirectory) -> None:
         """Set the directory for a partition that may be assigned to this broker later."""
-        self._preferred[name] = directory
+        self._preferred[partition] = directory
 
-    def directory_of(self, name: TopicPartition) -> LogDirectory | None:
-        return next((each for each in self._directories if name in each), None)
+    def directory_of(self, partition: TopicPartition) -> LogDirectory | None:
+        return next((each for each in self._directories if partition in each), None)
 
-    def checkpoint_recovery_point(self, name: TopicPartition) -> None:
+    def checkpoint_recovery_point(self, partition: TopicPartition) -> None:
         """Write the recovery points of the partition's directory before returning. Raises OSError."""
         for directory in self._directories:
-            if name in directory:
+            if partition in directory:
                 directory.checkpoint_recovery_points()
 
-    def cleaned_offset(self, name: TopicPartition) -> int | None:
+    def cleaned_offset(self, partition: TopicPartition) -> int | None:
         """Return the offset up to which the partition is compacted, according to the checkpoint."""
-        return next((each.cleaned_offset(name) for each in self._directories if name in each), None)
+        return next((each.cleaned_offset(partition) for each in self._directories if partition in each), None)
 
-    def set_cleaned_offset(self, name: TopicPartition, offset: int) -> None:
+    def set_cleaned_offset(self, partition: TopicPartition, offset: int) -> None:
         for directory in self._directories:
-            if name in directory:
-                directory.set_cleaned_offset(name, offset)
+            if partition in directory:
+                directory.set_cleaned_offset(partition, offset)
 
     def all(self) -> Sequence[LogDirectory]:
         return self._directories

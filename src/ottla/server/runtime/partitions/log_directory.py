@@ -111,22 +111,22 @@ class LogDirectory:
         self._high_watermarks = self._read_checkpoint(HIGH_WATERMARKS)
         folders = self._partition_folders()
         self.found = len(folders)
-        for name in folders:
-            folder = f"{self.path}/{name}"
+        for partition in folders:
+            folder = f"{self.path}/{partition}"
             loading = open_log(
                 self._disk,
                 folder,
-                name,
-                self._config_of(name.topic),
+                partition,
+                self._config_of(partition.topic),
                 entropy=self._entropy,
                 now=now,
                 clean=clean,
-                log_start_offset=starts.get(name, 0),
-                recovery_point=recovery_points.get(name, 0),
+                log_start_offset=starts.get(partition, 0),
+                recovery_point=recovery_points.get(partition, 0),
                 producer_expiration_ms=self._producer_expiration_ms,
             )
-            self._logs[name] = yield from _log_steps(name, loading)
-            self._topic_ids[name] = read_partition_metadata(self._disk, folder)
+            self._logs[partition] = yield from _log_steps(partition, loading)
+            self._topic_ids[partition] = read_partition_metadata(self._disk, folder)
 
     def _read_checkpoint(self, name: str) -> dict[TopicPartition, int]:
         """Return the offsets in a checkpoint file, or none if it is damaged. Logs can be opened without."""
@@ -145,58 +145,58 @@ class LogDirectory:
             self._files[name].found(offsets)
         return offsets
 
-    def create(self, name: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
+    def create(self, partition: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
         """Create the log of a new partition."""
-        self._forget_deleted(name)
-        folder = f"{self.path}/{name}"
-        log = self._new_log(folder, name, now)
+        self._forget_deleted(partition)
+        folder = f"{self.path}/{partition}"
+        log = self._new_log(folder, partition, now)
         content = partition_metadata(topic_id)
         self._disk.replace_later(
             f"{folder}/{PARTITION_METADATA}", content, partial(self._topic_id_written, log)
         )
-        self._logs[name], self._topic_ids[name] = log, Uuid(topic_id)
+        self._logs[partition], self._topic_ids[partition] = log, Uuid(topic_id)
         return log
 
-    def _forget_deleted(self, name: TopicPartition) -> None:
-        """Remove the offsets of an earlier log called `name` from the checkpoint files."""
+    def _forget_deleted(self, partition: TopicPartition) -> None:
+        """Remove the offsets of an earlier log of `partition` from the checkpoint files."""
         for file in self._files.values():
-            file.forget_deleted(name, self._logs)
+            file.forget_deleted(partition, self._logs)
 
-    def create_future(self, name: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
+    def create_future(self, partition: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
         """Create an empty copy of a partition in another directory. A start does not load it as the log."""
-        folder = f"{self.path}/{marked_folder_name(name, self._entropy.uuid().hex(), FUTURE)}"
-        log = self.futures[name] = self._new_log(folder, name, now)
+        folder = f"{self.path}/{marked_folder_name(partition, self._entropy.uuid().hex(), FUTURE)}"
+        log = self.futures[partition] = self._new_log(folder, partition, now)
         self._disk.replace(f"{folder}/{PARTITION_METADATA}", partition_metadata(topic_id))
         return log
 
-    def _new_log(self, folder: str, name: TopicPartition, now: Now) -> PartitionLog:
+    def _new_log(self, folder: str, partition: TopicPartition, now: Now) -> PartitionLog:
         return PartitionLog.create(
             self._disk,
             folder,
-            name,
-            self._config_of(name.topic),
+            partition,
+            self._config_of(partition.topic),
             entropy=self._entropy,
             now=now,
             producer_expiration_ms=self._producer_expiration_ms,
         )
 
-    def drop_future(self, name: TopicPartition) -> None:
+    def drop_future(self, partition: TopicPartition) -> None:
         """Delete a copy that is no longer needed."""
-        future = self.futures.pop(name, None)
+        future = self.futures.pop(partition, None)
         if future is not None and not self.offline:
             self._disk.remove_later([future.directory])
 
-    def promote_future(self, name: TopicPartition, now: Now) -> PartitionLog:
+    def promote_future(self, partition: TopicPartition, now: Now) -> PartitionLog:
         """Use a complete copy as the log of the partition."""
-        future, folder = self.futures.pop(name), f"{self.path}/{name}"
+        future, folder = self.futures.pop(partition), f"{self.path}/{partition}"
         future.close(now)
-        self._forget_deleted(name)
+        self._forget_deleted(partition)
         self._disk.rename(future.directory, folder)
         loading = open_log(
             self._disk,
             folder,
-            name,
-            self._config_of(name.topic),
+            partition,
+            self._config_of(partition.topic),
             entropy=self._entropy,
             now=now,
             clean=True,
@@ -204,8 +204,8 @@ class LogDirectory:
             recovery_point=future.recovery_point,
             producer_expiration_ms=self._producer_expiration_ms,
         )
-        log = self._logs[name] = _run_all(_log_steps(name, loading))
-        self._topic_ids[name] = read_partition_metadata(self._disk, folder)
+        log = self._logs[partition] = _run_all(_log_steps(partition, loading))
+        self._topic_ids[partition] = read_partition_metadata(self._disk, folder)
         return log
 
     def _topic_id_written(self, log: PartitionLog, error: OSError | None) -> None:
@@ -213,56 +213,56 @@ class LogDirectory:
         if error is not None and self._logs.get(log.partition) is log:
             log.fail(error)
 
-    def loaded_log(self, name: TopicPartition) -> tuple[PartitionLog, Offset]:
+    def loaded_log(self, partition: TopicPartition) -> tuple[PartitionLog, Offset]:
         """Return a loaded log and its checkpointed high watermark."""
-        log = self._logs[name]
-        high_watermark = min(self._high_watermarks.get(name, 0), log.log_end_offset)
+        log = self._logs[partition]
+        high_watermark = min(self._high_watermarks.get(partition, 0), log.log_end_offset)
         return log, Offset(max(high_watermark, log.log_start_offset))
 
-    def topic_id(self, name: TopicPartition) -> Uuid | None:
+    def topic_id(self, partition: TopicPartition) -> Uuid | None:
         """Return the topic id of a partition, or None if unknown."""
-        return self._topic_ids[name]
+        return self._topic_ids[partition]
 
     def sizes(self) -> dict[TopicPartition, int]:
         """Return the size in bytes of each partition."""
-        return {name: self._logs[name].size for name in self.names()}
+        return {partition: self._logs[partition].size for partition in self.partitions()}
 
     def usage(self) -> tuple[int, int]:
         """Return the total and usable bytes of the volume."""
         return self._disk.usage(self.path)
 
-    def names(self) -> list[TopicPartition]:
+    def partitions(self) -> list[TopicPartition]:
         return sorted(self._logs)
 
-    def delete(self, name: TopicPartition, now: Now) -> None:
+    def delete(self, partition: TopicPartition, now: Now) -> None:
         """Rename the folder of a log immediately, and delete its files in the background."""
-        to_delete = self._forget(name).rename_for_deletion(now)
-        _log.info("Log for partition %s is renamed to %s and is scheduled for deletion", name, to_delete)
+        to_delete = self._forget(partition).rename_for_deletion(now)
+        _log.info("Log for partition %s is renamed to %s and is scheduled for deletion", partition, to_delete)
         self._disk.remove_later([to_delete])
 
-    def mark_stray(self, name: TopicPartition, now: Now) -> None:
+    def mark_stray(self, partition: TopicPartition, now: Now) -> None:
         """Rename the folder of a partition that is not assigned to this broker, and keep its files.
 
         Only the operator knows whether the files are still needed.
         """
-        log = self._forget(name)
+        log = self._forget(partition)
         log.close(now)
-        folder = f"{self.path}/{marked_folder_name(name, self._entropy.uuid().hex(), STRAY)}"
+        folder = f"{self.path}/{marked_folder_name(partition, self._entropy.uuid().hex(), STRAY)}"
         self._disk.rename(log.directory, folder)
         _log.warning("Log in %s marked stray and renamed to %s", log.directory, folder)
 
-    def _forget(self, name: TopicPartition) -> PartitionLog:
-        self._topic_ids.pop(name)
-        self._high_watermarks.pop(name, None)
-        self._cleaned_offsets.pop(name, None)
-        return self._logs.pop(name)
+    def _forget(self, partition: TopicPartition) -> PartitionLog:
+        self._topic_ids.pop(partition)
+        self._high_watermarks.pop(partition, None)
+        self._cleaned_offsets.pop(partition, None)
+        return self._logs.pop(partition)
 
-    def cleaned_offset(self, name: TopicPartition) -> int | None:
+    def cleaned_offset(self, partition: TopicPartition) -> int | None:
         """Return the offset up to which the partition is compacted, according to the checkpoint."""
-        return self._cleaned_offsets.get(name)
+        return self._cleaned_offsets.get(partition)
 
-    def set_cleaned_offset(self, name: TopicPartition, offset: int) -> None:
-        self._cleaned_offsets[name] = offset
+    def set_cleaned_offset(self, partition: TopicPartition, offset: int) -> None:
+        self._cleaned_offsets[partition] = offset
         self._files[CLEANED_OFFSETS].write_later(dict(self._cleaned_offsets))
 
     def set_producer_expiration(self, expiration_ms: int) -> None:
@@ -286,16 +286,16 @@ class LogDirectory:
         """Write the recovery points before returning. Raises OSError."""
         self._files[RECOVERY_POINTS].write_now(self._recovery_points())
 
-    def lower_checkpoints(self, name: TopicPartition) -> None:
+    def lower_checkpoints(self, partition: TopicPartition) -> None:
         """Lower the recovery point and the cleaned offset in the checkpoints after a log was truncated.
 
         Otherwise, the records that are appended next would count as flushed and compacted. Raises OSError.
         """
-        log = self._logs[name]
-        if self._files[RECOVERY_POINTS].may_exceed(name, log.log_end_offset):
+        log = self._logs[partition]
+        if self._files[RECOVERY_POINTS].may_exceed(partition, log.log_end_offset):
             self.checkpoint_recovery_points()
-        if self._cleaned_offsets.get(name, 0) > log.segments.active.base_offset:
-            self.set_cleaned_offset(name, log.segments.active.base_offset)
+        if self._cleaned_offsets.get(partition, 0) > log.segments.active.base_offset:
+            self.set_cleaned_offset(partition, log.segments.active.base_offset)
 
     def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
         """Close all logs and mark the clean stop, unless the disk has failed. Raises OSError."""
@@ -309,16 +309,16 @@ class LogDirectory:
         write_clean_shutdown(self._disk, self.path, broker_epoch)
 
     def _in_this_directory(self, offsets: dict[TopicPartition, int]) -> dict[TopicPartition, int]:
-        return {name: offset for name, offset in offsets.items() if name in self._logs}
+        return {partition: offset for partition, offset in offsets.items() if partition in self._logs}
 
     def _recovery_points(self) -> dict[TopicPartition, int]:
-        return {name: log.recovery_point for name, log in self._logs.items()}
+        return {partition: log.recovery_point for partition, log in self._logs.items()}
 
     def _starts(self) -> dict[TopicPartition, int]:
         """Return the start offsets of logs that start inside their first segment."""
         return {
-            name: int(log.log_start_offset)
-            for name, log in self._logs.items()
+            partition: int(log.log_start_offset)
+            for partition, log in self._logs.items()
             if log.log_start_offset > log.segments.first.base_offset
         }
 
@@ -353,7 +353,7 @@ def _run_all(steps: Generator[None, None, PartitionLog]) -> PartitionLog:
 
 
 def _log_steps(
-    name: TopicPartition, loading: Generator[LoadingStep | None, None, PartitionLog]
+    partition: TopicPartition, loading: Generator[LoadingStep | None, None, PartitionLog]
 ) -> Generator[None, None, PartitionLog]:
     """Log what opening a log has found, with Kafka's messages."""
     while True:
@@ -366,19 +366,21 @@ def _log_steps(
             case RecoveringSegment(base_offset, remaining):
                 _log.info(
                     "[LogLoader partition=%s] Recovering unflushed segment %d. %d remaining.",
-                    name,
+                    partition,
                     base_offset,
                     remaining,
                 )
             case TruncatedSegment(base_offset, _, end_offset):
                 _log.warning(
                     "[LogLoader partition=%s] Corruption found in segment %d, truncating to offset %d",
-                    name,
+                    partition,
                     base_offset,
                     end_offset,
                 )
             case RebuiltEpochs(damage):
-                _log.warning("[LogLoader partition=%s] Reading leader epochs from the log: %s", name, damage)
+                _log.warning(
+                    "[LogLoader partition=%s] Reading leader epochs from the log: %s", partition, damage
+                )
             case _:
                 pass
         yield

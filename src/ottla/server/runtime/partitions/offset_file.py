@@ -21,18 +21,18 @@ class OffsetFile:
         """Set the offsets that were read from the file."""
         self._written = self._requested = offsets
 
-    def may_exceed(self, name: TopicPartition, offset: int) -> bool:
-        """Return whether the file may have a larger offset for `name`, now or after the pending writes."""
+    def may_exceed(self, partition: TopicPartition, offset: int) -> bool:
+        """Return whether the file may have a larger offset for `partition`, now or after pending writes."""
         versions = self._written, self._under_way, self._requested
-        return any(offsets and offsets.get(name, 0) > offset for offsets in versions)
+        return any(offsets and offsets.get(partition, 0) > offset for offsets in versions)
 
-    def forget_deleted(self, name: TopicPartition, logs: Container[TopicPartition]) -> None:
-        """Remove all partitions but `logs` from the file, if it may have an offset for `name`.
+    def forget_deleted(self, partition: TopicPartition, logs: Container[TopicPartition]) -> None:
+        """Remove all partitions but `logs` from the file, if it may have an offset for `partition`.
 
         Call it before a new log gets that name: after a crash, the offset would count for that log.
         Raises OSError.
         """
-        if self.may_exceed(name, 0):
+        if self.may_exceed(partition, 0):
             self.write_now({other: offset for other, offset in self._requested.items() if other in logs})
 
     def write_later(self, offsets: Mapping[TopicPartition, int]) -> None:

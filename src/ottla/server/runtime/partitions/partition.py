@@ -54,21 +54,21 @@ class Partition:
         "is_offline",
         "leader",
         "log",
-        "name",
         "replica",
         "topic_id",
+        "topic_partition",
     )
 
     def __init__(
         self,
-        name: TopicPartition,
+        topic_partition: TopicPartition,
         topic_id: bytes,
         log: PartitionLog,
         replica: FollowerReplica,
         host: Host,
     ) -> None:
         """`replica` follows no leader until the metadata is applied."""
-        self.name, self.topic_id, self.log = name, topic_id, log
+        self.topic_partition, self.topic_id, self.log = topic_partition, topic_id, log
         self._host = host
         self.is_offline = False
         self._acks = AckWaiters(replica.high_watermark)
@@ -173,7 +173,7 @@ class Partition:
             raise AppendRefused(
                 ErrorCode.NOT_ENOUGH_REPLICAS,
                 f"The size of the current ISR {len(leader.isr)} is insufficient to satisfy the min.isr "
-                f"requirement of {leader.min_isr} for partition {self.name}",
+                f"requirement of {leader.min_isr} for partition {self.topic_partition}",
             )
         return leader
 

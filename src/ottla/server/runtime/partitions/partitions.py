@@ -164,15 +164,15 @@ class Partitions:
         found = self.find(topic.name, index)
         if found is not None:
             return found
-        name = TopicPartition(topic.name, index)
+        topic_partition = TopicPartition(topic.name, index)
         self._names[topic.id] = topic.name
-        opened = self._directories.open_log(name, topic.id, now, is_new=state.partition_epoch == 0)
+        opened = self._directories.open_log(topic_partition, topic.id, now, is_new=state.partition_epoch == 0)
         if opened is None:
-            self._out_of_reach.add(name)
+            self._out_of_reach.add(topic_partition)
             return None
         log, high_watermark = opened
         replica = self._follower(log, high_watermark, NO_LEADER, -1)
-        partition = Partition(name, topic.id, log, replica, self)
+        partition = Partition(topic_partition, topic.id, log, replica, self)
         log.on_disk_failure(partial(partition.disk_failed, "flushing log for"))
         self._by_name.setdefault(topic.name, {})[index] = partition
         return partition
@@ -200,17 +200,17 @@ class Partitions:
     def leader_throttle(self, partition: Partition) -> Throttle | None:
         """Return the throttle for followers that copy the partition from this broker, or None."""
         replicas = partition.log.config.leader_replication_throttled_replicas
-        is_named = is_throttled(replicas, partition.name.partition, self._broker)
+        is_named = is_throttled(replicas, partition.topic_partition.partition, self._broker)
         return self.throttles.leader if is_named else None
 
     def is_throttled_follower(self, partition: Partition) -> bool:
         """Return whether the throttle applies to this broker's copy of the partition."""
         replicas = partition.log.config.follower_replication_throttled_replicas
-        return is_throttled(replicas, partition.name.partition, self._broker)
+        return is_throttled(replicas, partition.topic_partition.partition, self._broker)
 
     def high_watermarks(self) -> dict[TopicPartition, int]:
         """Return the high watermark of each partition."""
-        return {partition.name: int(partition.high_watermark) for partition in self}
+        return {partition.topic_partition: int(partition.high_watermark) for partition in self}
 
     def remove(self, topic: Topic, index: int, now: Now) -> None:
         """Remove a partition and delete its log. Requests that wait get an error."""
@@ -236,6 +236,6 @@ class Partitions:
         self._on_proposal(partition, proposal)
 
     def log_truncated(self, partition: Partition) -> None:
-        directory = self._directories.directory_of(partition.name)
+        directory = self._directories.directory_of(partition.topic_partition)
         assert directory is not None, "only an existing log is truncated"
-        directory.lower_checkpoints(partition.name)
+        directory.lower_checkpoints(partition.topic_partition)

@@ -41,9 +41,9 @@ class StorageFailures:
 
     def partition_failed(self, partition: Partition, operation: str, error: OSError) -> None:
         """Handle a failed operation on a partition's files. `operation` describes the operation."""
-        directory = self._directories.directory_of(partition.name)
+        directory = self._directories.directory_of(partition.topic_partition)
         if directory is not None:
-            self.failed(directory, f"Error while {operation} {partition.name}", error)
+            self.failed(directory, f"Error while {operation} {partition.topic_partition}", error)
 
     def failed(self, directory: LogDirectory, what: str, error: OSError) -> None:
         """Take the directory offline after a failed operation, which `what` describes."""
@@ -57,7 +57,7 @@ class StorageFailures:
             uuid_text(directory.directory_id),
         )
         for each in list(self._partitions):
-            if each.name in directory:
+            if each.topic_partition in directory:
                 each.take_offline(self._now())
         if path == self._metadata_directory:
             self._halt(f"Shutdown broker because the metadata log dir {path} has failed")

@@ -86,7 +86,7 @@ class Upkeep:
         for deletion in log.delete_expired(self._clock.now(), partition.high_watermark):
             _log.info(
                 "[UnifiedLog partition=%s, dir=%s] Deleting segments due to %s: %s",
-                partition.name,
+                partition.topic_partition,
                 log.directory,
                 deletion.reason.value,
                 deletion.base_offsets,
@@ -116,7 +116,7 @@ class Upkeep:
     async def _walk(self, work: Callable[[Partition], None]) -> None:
         began_ms = self._clock.mono_ms()
         for partition in list(self._partitions):
-            if self._partitions.find(*partition.name) is partition and not partition.is_offline:
+            if self._partitions.find(*partition.topic_partition) is partition and not partition.is_offline:
                 try:
                     work(partition)
                 except OSError as error:

@@ -53,9 +53,9 @@ class DirectoryAssignments:
 
     def moved(self, partition: Partition) -> None:
         """Report that a partition is in another directory."""
-        held = self._directories.directory_of(partition.name)
+        held = self._directories.directory_of(partition.topic_partition)
         if self._is_supported and held is not None:
-            self._due[Uuid(partition.topic_id), partition.name.partition] = held.directory_id
+            self._due[Uuid(partition.topic_id), partition.topic_partition.partition] = held.directory_id
             self._start_sending()
 
     def publish(self, image: MetadataImage, changes: LocalChanges) -> None:

@@ -44,7 +44,7 @@ class IsrProposals:
         self._sending = False
 
     def propose(self, partition: Partition, proposal: ProposeIsr) -> None:
-        self._waiting[partition.topic_id, partition.name.partition] = partition, proposal
+        self._waiting[partition.topic_id, partition.topic_partition.partition] = partition, proposal
         if not self._sending:
             self._sending = True
             self._tasks.start(self._send())
@@ -107,8 +107,10 @@ class IsrProposals:
 def _log_result(partition: Partition, response: IsrResponse) -> None:
     if response.error is ErrorCode.NONE:
         isr = ",".join(map(str, response.isr))
-        _log.info("[Partition %s] ISR updated to %s", partition.name, isr)
+        _log.info("[Partition %s] ISR updated to %s", partition.topic_partition, isr)
     else:
         _log.info(
-            "[Partition %s] The controller refused the proposed ISR: %s", partition.name, response.error.name
+            "[Partition %s] The controller refused the proposed ISR: %s",
+            partition.topic_partition,
+            response.error.name,
         )

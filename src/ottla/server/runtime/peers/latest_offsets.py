@@ -40,16 +40,16 @@ class LatestOffsets:
         self._channels, self._timeout_s = channels, timeout_s
         self._outbox: Outbox[_Item] = Outbox(self._send, tasks)
 
-    def find(self, name: TopicPartition) -> Deferred[int | None]:
+    def find(self, topic_partition: TopicPartition) -> Deferred[int | None]:
         """Return the offset after the last committed record, or None if the leader does not respond."""
-        partition, _ = self._partitions.find_leader(name.topic, ZERO, name.partition)
+        partition, _ = self._partitions.find_leader(topic_partition.topic, ZERO, topic_partition.partition)
         if partition is not None:
             return settled(partition.high_watermark)
-        found = self._image().topics.partition(*name)
+        found = self._image().topics.partition(*topic_partition)
         if found is None or found.leader < 0:
             return settled(None)
         offset: Deferred[int | None] = Deferred()
-        self._outbox.add(found.leader, (name, offset))
+        self._outbox.add(found.leader, (topic_partition, offset))
         return offset
 
     async def _send(self, broker_id: int, items: list[_Item]) -> None:
@@ -71,5 +71,5 @@ class LatestOffsets:
                 for each in topic.partitions
                 if not each.error_code
             }
-        for name, offset in items:
-            offset.settle(offsets.get(name))
+        for partition, offset in items:
+            offset.settle(offsets.get(partition))

@@ -124,13 +124,13 @@ class ReplicaFetcher:
     async def _locate(self, partition: Partition, replica: FollowerReplica, locate: Locate) -> Located:
         """Request the start or end offset of the leader's log."""
         requested = ListOffsetsPartition(
-            partition_index=partition.name.partition,
+            partition_index=partition.topic_partition.partition,
             current_leader_epoch=replica.epoch,
             timestamp=locate.spec,
         )
         request = ListOffsetsRequest(
             replica_id=self._broker,
-            topics=[ListOffsetsTopic(name=partition.name.topic, partitions=[requested])],
+            topics=[ListOffsetsTopic(name=partition.topic_partition.topic, partitions=[requested])],
         )
         try:
             response = (await self._ask(request)).topics[0].partitions[0]
@@ -158,4 +158,4 @@ class ReplicaFetcher:
 
 
 def _key(partition: Partition) -> Key:
-    return partition.topic_id, partition.name.partition
+    return partition.topic_id, partition.topic_partition.partition

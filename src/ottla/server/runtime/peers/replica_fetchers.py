@@ -74,7 +74,7 @@ class ReplicaFetchers:
     def _slot(self, partition: Partition) -> int:
         """Return which of the `num.replica.fetchers` copies the partition."""
         return (
-            sum(partition.topic_id) + partition.name.partition
+            sum(partition.topic_id) + partition.topic_partition.partition
         ) % self._partitions.config.num_replica_fetchers
 
     def _start(self, leader: int, slot: int) -> _RunningFetcher:

@@ -60,14 +60,14 @@ class ConfigsPublisher:
         defaults = topic_defaults(values)
         if defaults != self._defaults:
             self._defaults, self._default_log_config = defaults, LogConfig.of(defaults)
-            self._update_logs({partition.name.topic for partition in self._partitions})
+            self._update_logs({partition.topic_partition.topic for partition in self._partitions})
 
     def _update_logs(self, topics: set[str]) -> None:
         if not topics:
             return
         for partition in self._partitions:
-            if partition.name.topic in topics:
-                partition.update_config(self.log_config(partition.name.topic))
+            if partition.topic_partition.topic in topics:
+                partition.update_config(self.log_config(partition.topic_partition.topic))
 
 
 def _log_altered(target: str, definitions: Definitions, altered: Mapping[str, str]) -> None:

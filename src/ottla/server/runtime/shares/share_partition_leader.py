@@ -137,7 +137,9 @@ class SharePartitionLeader:
             self.partition.disk_failed("reading records of", error)
             self.close(ErrorCode.KAFKA_STORAGE_ERROR)
         except UNREADABLE as damage:
-            _log.error("Error processing share fetch on partition %s: %s", self.partition.name, damage)
+            _log.error(
+                "Error processing share fetch on partition %s: %s", self.partition.topic_partition, damage
+            )
             self.close(ErrorCode.CORRUPT_MESSAGE)
         return None
 
@@ -256,7 +258,7 @@ class SharePartitionLeader:
             )
             self._open_writes += 1
             self._queues.write(
-                self.key.group_id, settings.dead_letter_topic, letters, partition.name, originals
+                self.key.group_id, settings.dead_letter_topic, letters, partition.topic_partition, originals
             ).read(partial(self._on_copied, letters.id))
 
     def _on_copied(self, copy_id: int, failure: str | None) -> None:

@@ -22,8 +22,8 @@ def assign_cooperatively(members: list[Member], partitions: Mapping[str, int]) -
     """Like `assign_sticky`, but leave out partitions that their current owners must first revoke."""
     owners = _claims(members, partitions)
     return {
-        id_: [name for name in names if owners.get(name, id_) == id_]
-        for id_, names in _assign(members, partitions).items()
+        id_: [partition for partition in topic_partitions if owners.get(partition, id_) == id_]
+        for id_, topic_partitions in _assign(members, partitions).items()
     }
 
 
@@ -31,13 +31,13 @@ def _assign(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
     owners = _claims(members, partitions)
     readers = _readers(members)
     shares = {member.id: _Share() for member in sorted(members, key=lambda each: each.sort_key)}
-    for name, owner in owners.items():
-        shares[owner].add(name)
+    for partition, owner in owners.items():
+        shares[owner].add(partition)
     for topic, ids in readers.items():
         for index in range(partitions.get(topic, 0)):
-            name = TopicPartition(topic, index)
-            if name not in owners:
-                shares[min(ids, key=lambda id_: shares[id_].size)].add(name)
+            partition = TopicPartition(topic, index)
+            if partition not in owners:
+                shares[min(ids, key=lambda id_: shares[id_].size)].add(partition)
     while _balance(shares, readers):
         continue
     return {id_: share.partitions for id_, share in shares.items()}
@@ -56,8 +56,8 @@ class _Share:
             TopicPartition(topic, index) for topic, indexes in self.topics.items() for index in indexes
         )
 
-    def add(self, name: TopicPartition) -> None:
-        self.topics.setdefault(name.topic, []).append(name.partition)
+    def add(self, partition: TopicPartition) -> None:
+        self.topics.setdefault(partition.topic, []).append(partition.partition)
         self.size += 1
 
     def take(self, topic: str) -> TopicPartition:
@@ -79,15 +79,15 @@ def _claims(members: list[Member], partitions: Mapping[str, int]) -> dict[TopicP
     latest: dict[TopicPartition, tuple[int, str | None]] = {}
     for member in members:
         wanted, generation = member.subscription.topics, member.subscription.generation
-        for name in member.subscription.owned:
-            if name.topic not in wanted or name.partition >= partitions.get(name.topic, 0):
+        for partition in member.subscription.owned:
+            if partition.topic not in wanted or partition.partition >= partitions.get(partition.topic, 0):
                 continue
-            known = latest.get(name)
+            known = latest.get(partition)
             if known is None or generation > known[0]:
-                latest[name] = generation, member.id
+                latest[partition] = generation, member.id
             elif generation == known[0]:
-                latest[name] = generation, None
-    return {name: owner for name, (_, owner) in sorted(latest.items()) if owner is not None}
+                latest[partition] = generation, None
+    return {partition: owner for partition, (_, owner) in sorted(latest.items()) if owner is not None}
 
 
 def _balance(shares: Mapping[str, _Share], readers: Mapping[str, list[str]]) -> bool:

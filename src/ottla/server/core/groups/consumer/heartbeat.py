@@ -9,7 +9,6 @@ from ottla.protocol.wire.messages.consumer_group_partition_metadata_key import (
     ConsumerGroupPartitionMetadataKey,
 )
 from ottla.server.core.groups.consumer.expressions import refresh
-from ottla.server.core.groups.consumer.leave import leave
 from ottla.server.core.groups.consumer.members import (
     Editor,
     edit,
@@ -17,6 +16,7 @@ from ottla.server.core.groups.consumer.members import (
     forget_unused,
     increment_epoch,
     limit_revocation,
+    remove_members,
     replace_member,
     revocation_timer,
     start_session,
@@ -77,7 +77,7 @@ class ConsumerHeartbeat(NamedTuple):
     def decide(self, context: GroupsContext) -> HeartbeatResponse | Refused:
         if self.member_epoch < JOINING:
             editor = edit(context, self.group_id, find_consumer_group(context, self.group_id))
-            leave(editor, self.member_id, self.instance_id, self.member_epoch)
+            _leave(editor, self.member_id, self.instance_id, self.member_epoch)
             return HeartbeatResponse(self.member_id, self.member_epoch)
         group = context.state.groups.get(self.group_id)
         if isinstance(group, ConsumerGroup) and self._keeps_partitions(group, context):
@@ -271,3 +271,23 @@ def _update_epoch(editor: Editor) -> None:
     context.soft = context.soft._replace(checked_topics=checked)
     if editor.group.has_old_metadata:
         editor.write(tombstone(editor.id, ConsumerGroupPartitionMetadataKey.KEY))
+
+
+def _leave(editor: Editor, member_id: str, instance_id: str | None, member_epoch: int) -> None:
+    """Remove the member. A static member that will return keeps its partitions until its session expires."""
+    if instance_id is None:
+        editor.group.member(editor.id, member_id)
+        editor.log(f"Member {member_id} left the consumer group.")
+        remove_members(editor, [member_id])
+        return
+    check_instance(editor.group.static_members, member_id, instance_id)
+    member = f"Static member {member_id} with instance id {instance_id}"
+    if member_epoch != LEAVING_FOR_RESTART:
+        editor.log(f"{member} left the consumer group.")
+        remove_members(editor, [member_id])
+        return
+    editor.log(f"{member} temporarily left the consumer group.")
+    assignment = editor.group.assignment(member_id)
+    kept = dict.fromkeys(assignment.assigned, 0)
+    assignment = assignment._replace(epoch=LEAVING_FOR_RESTART, assigned=kept, revoking={})
+    editor.write(assignment_record(editor.id, member_id, assignment))

@@ -10,12 +10,12 @@ from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING_F
 from ottla.server.core.groups.modern.topic_hash import hash_of_topics
 from ottla.server.core.groups.streams.assignment import update_assignment
 from ottla.server.core.groups.streams.endpoints import EndpointTasks, endpoint_tasks
-from ottla.server.core.groups.streams.leave import leave
 from ottla.server.core.groups.streams.members import (
     Editor,
     edit,
     find_streams_group,
     increment_epoch,
+    remove_member,
     replace_member,
     start_session,
 )
@@ -26,7 +26,7 @@ from ottla.server.core.groups.tasks.task import TaskAssignment, TaskId, Tasks
 from ottla.server.core.groups.tasks.topic_plan import Problem, Status, plan_topics
 from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
 from ottla.server.core.groups.types.streams import NO_EPOCH, StreamsGroup, StreamsMember
-from ottla.server.core.groups.types.streams_records import member_record, topology_record
+from ottla.server.core.groups.types.streams_records import assignment_record, member_record, topology_record
 from ottla.server.core.state_machine.decision import Refused
 
 
@@ -81,7 +81,7 @@ class StreamsHeartbeat(NamedTuple):
             editor = edit(context, self.group_id, find_streams_group(context, self.group_id))
             if self.stops_application:
                 editor.progress = editor.progress._replace(stopped_by=self.member_id)
-            leave(editor, self.member_id, self.instance_id, self.member_epoch)
+            _leave(editor, self.member_id, self.instance_id, self.member_epoch)
             return HeartbeatResponse(self.member_id, self.member_epoch)
         editor = edit(context, self.group_id, self._find_or_create_group(context))
         self._check_size(editor)
@@ -298,3 +298,23 @@ def _update_epoch(editor: Editor, *, needs_target: bool) -> None:
     )
     if needs_target or epochs != group.epochs:
         increment_epoch(editor, epochs)
+
+
+def _leave(editor: Editor, member_id: str, instance_id: str | None, member_epoch: int) -> None:
+    """Remove the member. A static member that will return keeps its tasks until its session expires."""
+    if instance_id is None:
+        editor.group.member(editor.id, member_id)
+        editor.log(f"Member {member_id} left the streams group.")
+        remove_member(editor, member_id)
+        return
+    check_instance(editor.group.static_members, member_id, instance_id)
+    member = f"Static member {member_id} with instance id {instance_id}"
+    if member_epoch != LEAVING_FOR_RESTART:
+        editor.log(f"{member} left the streams group.")
+        remove_member(editor, member_id)
+        return
+    editor.log(f"{member} temporarily left the streams group.")
+    assignment = editor.group.assignment(member_id)
+    epochs = dict.fromkeys(assignment.assigned.active, 0)
+    assignment = assignment._replace(epoch=LEAVING_FOR_RESTART, revoking=Tasks(), epochs=epochs)
+    editor.write(assignment_record(editor.id, member_id, assignment))

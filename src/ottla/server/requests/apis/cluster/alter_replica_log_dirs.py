@@ -39,19 +39,19 @@ def alter_replica_log_dirs(
     return AlterReplicaLogDirsResponse(results=list(topics.values()))
 
 
-def _move(name: TopicPartition, path: str, context: RequestContext) -> ErrorCode:
+def _move(topic_partition: TopicPartition, path: str, context: RequestContext) -> ErrorCode:
     broker = context.broker
     target = broker.directories.find(path)
-    if not can_be_moved(name):
+    if not can_be_moved(topic_partition):
         return ErrorCode.INVALID_TOPIC_EXCEPTION
     if target is None:
         return ErrorCode.LOG_DIR_NOT_FOUND
     if target.offline:
         return ErrorCode.KAFKA_STORAGE_ERROR
-    partition, error = broker.partitions.find_replica(name.topic, ZERO, name.partition)
+    partition, error = broker.partitions.find_replica(topic_partition.topic, ZERO, topic_partition.partition)
     if partition is None:
         if error is ErrorCode.NOT_LEADER_OR_FOLLOWER:
-            broker.directories.prefer(name, target)
+            broker.directories.prefer(topic_partition, target)
         return error
     if any(each.offline for each in broker.directories.all()):
         return ErrorCode.KAFKA_STORAGE_ERROR

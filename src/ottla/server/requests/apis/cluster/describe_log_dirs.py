@@ -43,39 +43,48 @@ def _directory(
         total, usable = directory.usage()
     except OSError:
         return failed
-    sizes = {name: size for name, size in directory.sizes().items() if requested is None or name in requested}
+    sizes = {
+        partition: size
+        for partition, size in directory.sizes().items()
+        if requested is None or partition in requested
+    }
     topics = _topics(sizes, context)
-    for name, future in directory.futures.items():
-        if requested is None or name in requested:
-            topics.append(_copy(name, future, context))
+    for partition, future in directory.futures.items():
+        if requested is None or partition in requested:
+            topics.append(_copy(partition, future, context))
     return DescribeLogDirsResult(
         log_dir=directory.path, topics=topics, total_bytes=total, usable_bytes=usable
     )
 
 
-def _copy(name: TopicPartition, future: PartitionLog, context: RequestContext) -> DescribeLogDirsTopic:
+def _copy(
+    topic_partition: TopicPartition, future: PartitionLog, context: RequestContext
+) -> DescribeLogDirsTopic:
     """Describe a log that will replace the one in another directory."""
-    partition = context.broker.partitions.find(*name)
+    partition = context.broker.partitions.find(*topic_partition)
     lag = 0 if partition is None else partition.log.log_end_offset - future.log_end_offset
     described = DescribeLogDirsPartition(
-        partition_index=name.partition, partition_size=future.size, offset_lag=max(lag, 0), is_future_key=True
+        partition_index=topic_partition.partition,
+        partition_size=future.size,
+        offset_lag=max(lag, 0),
+        is_future_key=True,
     )
-    return DescribeLogDirsTopic(name=name.topic, partitions=[described])
+    return DescribeLogDirsTopic(name=topic_partition.topic, partitions=[described])
 
 
 def _topics(sizes: Mapping[TopicPartition, int], context: RequestContext) -> list[DescribeLogDirsTopic]:
     topics: dict[str, DescribeLogDirsTopic] = {}
-    for name, size in sizes.items():
-        topic = topics.setdefault(name.topic, DescribeLogDirsTopic(name=name.topic))
+    for partition, size in sizes.items():
+        topic = topics.setdefault(partition.topic, DescribeLogDirsTopic(name=partition.topic))
         topic.partitions.append(
             DescribeLogDirsPartition(
-                partition_index=name.partition, partition_size=size, offset_lag=_lag(name, context)
+                partition_index=partition.partition, partition_size=size, offset_lag=_lag(partition, context)
             )
         )
     return list(topics.values())
 
 
-def _lag(name: TopicPartition, context: RequestContext) -> int:
+def _lag(topic_partition: TopicPartition, context: RequestContext) -> int:
     """Return how many committed records the log lacks, which is 0 for a leader, or -1 if it is unknown."""
-    partition = context.broker.partitions.find(*name)
+    partition = context.broker.partitions.find(*topic_partition)
     return -1 if partition is None else max(partition.high_watermark - partition.log.log_end_offset, 0)

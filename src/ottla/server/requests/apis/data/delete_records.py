@@ -52,7 +52,7 @@ def _delete(
 
 
 def _find_error(partition: Partition, offset: int) -> ErrorCode:
-    if is_internal(partition.name.topic):
+    if is_internal(partition.topic_partition.topic):
         return ErrorCode.INVALID_TOPIC_EXCEPTION
     if "delete" not in partition.log.config.cleanup_policy:
         return ErrorCode.POLICY_VIOLATION

@@ -92,7 +92,7 @@ def _find_offset(
         partition.disk_failed("fetching offset by timestamp for", failure)
         return _error_result(requested, ErrorCode.KAFKA_STORAGE_ERROR)
     except UNREADABLE as damage:
-        _log.error("Error while responding to offset request for %s: %s", partition.name, damage)
+        _log.error("Error while responding to offset request for %s: %s", partition.topic_partition, damage)
         return _error_result(requested, ErrorCode.CORRUPT_MESSAGE)
     if (requested.timestamp == LATEST or found.offset < 0) and _end_is_unknown(partition, request):
         known = context.version >= _NOT_AVAILABLE_FROM

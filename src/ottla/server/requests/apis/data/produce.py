@@ -81,7 +81,11 @@ def produce(
         refused: Mapping[TopicPartition, ErrorCode],
     ) -> ProduceResponse | Deferred[ProduceResponse | None] | None:
         # If this broker has become the leader of further partitions meanwhile, they were not verified.
-        new = {each.name for each in _transactional_partitions(request, context) if each not in partitions}
+        new = {
+            each.topic_partition
+            for each in _transactional_partitions(request, context)
+            if each not in partitions
+        }
         return _append_all(request, context, {**refused, **dict.fromkeys(new, _NEW_LEADER)})
 
     return when_verified(
@@ -155,9 +159,11 @@ def _append(
             base_offset=-1,
             log_append_time_ms=-1,
         )
-    if partition.name in unverified:
-        return _error_result(data.index, *_unverified_error(unverified[partition.name], context.version))
-    if is_internal(partition.name.topic) and context.client_id != _ADMIN_CLIENT:
+    if partition.topic_partition in unverified:
+        return _error_result(
+            data.index, *_unverified_error(unverified[partition.topic_partition], context.version)
+        )
+    if is_internal(partition.topic_partition.topic) and context.client_id != _ADMIN_CLIENT:
         return _error_result(data.index, ErrorCode.INVALID_TOPIC_EXCEPTION, None)
     try:
         appended = partition.append(records, context.now, Origin.CLIENT, request.acks)
