@@ -55,8 +55,7 @@ class Cluster:
         self.bootstrap = [NodeAddress(-1 - at, host, port) for at, (host, port) in enumerate(bootstrap)]
         self.notify = notify
         self.uses_controllers = uses_controllers
-        self.entropy = current_ports().entropy
-        self._security = security_of(settings, self.entropy)
+        self._security = security_of(settings, current_ports().entropy)
         self._channels: dict[tuple[str, int], Channel] = {}
         self._opening: dict[tuple[str, int], asyncio.Lock] = {}
         self._failures: dict[int, int] = {}
@@ -101,7 +100,7 @@ class Cluster:
     async def back_off(self, failures: int) -> None:
         """Sleep for the retry back-off after this number of consecutive failures."""
         backoff = Backoff(self.settings.retry_backoff_ms, self.settings.retry_backoff_max_ms)
-        await asyncio.sleep(backoff.delay_s(failures, self.entropy))
+        await asyncio.sleep(backoff.delay_s(failures, current_ports().entropy))
 
     async def refresh(
         self, topics: Iterable[str] | None, *, create: bool = False, name: str = "metadata"
@@ -263,7 +262,7 @@ class Cluster:
         settings, failures = self.settings, self._failures.get(node.id, 0)
         if failures:
             backoff = Backoff(settings.reconnect_backoff_ms, settings.reconnect_backoff_max_ms)
-            await asyncio.sleep(backoff.delay_s(failures, self.entropy))
+            await asyncio.sleep(backoff.delay_s(failures, current_ports().entropy))
         try:
             await channel.open(settings.socket_connection_setup_timeout_ms / 1000)
         except Disconnected:

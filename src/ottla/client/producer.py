@@ -15,6 +15,7 @@ from ottla.client.core.producer.batch import EncodedRecord, record_size
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
+from ottla.client.ports import current_ports
 from ottla.client.producing.buffer import RecordBuffer
 from ottla.client.producing.deliveries import Deliveries, DeliveryCallback, RecordMetadata, settle
 from ottla.client.producing.partitioners import Partitioners
@@ -46,7 +47,9 @@ class Producer:
             if settings.transactional_id is None
             else Transactions(settings.transactional_id, settings.transaction_timeout_ms)
         )
-        self._core = core = ProducerCore(settings, cluster.view, cluster.entropy, transactions=transactions)
+        self._core = core = ProducerCore(
+            settings, cluster.view, current_ports().entropy, transactions=transactions
+        )
         self._transactions = None if transactions is None else TransactionCalls(cluster, core, transactions)
         self._deliveries = Deliveries(remembers_failures=transactions is None)
         partitioners = self._partitioners = Partitioners(settings, cluster, core)
