@@ -15,19 +15,19 @@ _NO_RETENTION = {"log.retention.ms": "-1"}
 """Tests write records with old timestamps, which the next retention check would delete."""
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def ottla_servers() -> Iterator[str]:
     with broker(offsets_topic_num_partitions=3, log_retention_ms=-1) as running:
         yield running.bootstrap
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def apache_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     with apache_kafka(tmp_path_factory.mktemp("kafka"), overrides=_NO_RETENTION) as node:
         yield node.bootstrap
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def oldest_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     with apache_kafka(tmp_path_factory.mktemp("oldest"), version=OLDEST, overrides=_NO_RETENTION) as node:
         yield node.bootstrap

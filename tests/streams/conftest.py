@@ -25,13 +25,13 @@ SETTINGS = {
 """Processes that are killed lose their tasks soon."""
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def ottla_servers() -> Iterator[str]:
     with broker(**SETTINGS) as running:
         yield running.bootstrap
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def apache_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     overrides = {name.replace("_", "."): value for name, value in SETTINGS.items()}
     with apache_kafka(tmp_path_factory.mktemp("kafka"), overrides=overrides) as node:

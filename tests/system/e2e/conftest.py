@@ -1,0 +1,14 @@
+"""One broker for the tests that need no particular configuration."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.testing import Kafka, broker
+
+
+@pytest.fixture(scope="package")
+def kafka() -> Iterator[Kafka]:
+    """It stops before tests of other folders run, because bugs that these plant would also reach it."""
+    with broker() as running:
+        yield running
