@@ -171,12 +171,14 @@ async def _with_delays(cluster: Cluster, group: GroupProgress, now_ms: int) -> G
     return group._replace(partitions=partitions)
 
 
-async def _delay_ms(cluster: Cluster, name: TopicPartition, progress: Progress, now_ms: int) -> int | None:
+async def _delay_ms(
+    cluster: Cluster, partition: TopicPartition, progress: Progress, now_ms: int
+) -> int | None:
     if not progress.lag or progress.end is None:
         return progress.lag
     first = progress.end - progress.lag  # in a share group, earlier records than this can be open
     try:
-        written_ms = await cluster.call(record_time(cluster.view.leader(name), name, first))
+        written_ms = await cluster.call(record_time(cluster.view.leader(partition), partition, first))
     except KafkaError:  # such as OFFSET_OUT_OF_RANGE, or a topic that the user may not read
         return None
     return None if written_ms is None else max(0, now_ms - written_ms)

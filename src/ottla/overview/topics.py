@@ -17,7 +17,7 @@ from ottla.protocol.ids import TopicPartition
 class PartitionState(NamedTuple):
     """A partition. Offsets and size are None if there is no leader or if it does not respond."""
 
-    name: TopicPartition
+    topic_partition: TopicPartition
     described: DescribedPartition
     start: int | None
     end: int | None

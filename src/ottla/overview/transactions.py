@@ -16,7 +16,7 @@ from ottla.protocol.ids import TopicPartition
 class HeldPartition(NamedTuple):
     """A partition that `read_committed` consumers cannot read to its end."""
 
-    name: TopicPartition
+    topic_partition: TopicPartition
     start_offset: int
     """First offset of the oldest open transaction."""
     records: int | None
@@ -95,8 +95,10 @@ async def _hanging(
     again = await _held_partitions(cluster)
     hanging = []
     for producer_id, (last_ms, partitions) in held.items():
-        still_open = {(each.name, each.start_offset) for each in again.get(producer_id, (0, []))[1]}
-        left = tuple(each for each in partitions if (each.name, each.start_offset) in still_open)
+        still_open = {
+            (each.topic_partition, each.start_offset) for each in again.get(producer_id, (0, []))[1]
+        }
+        left = tuple(each for each in partitions if (each.topic_partition, each.start_offset) in still_open)
         if left:
             duration_ms = max(0, now_ms - last_ms)
             hanging.append(OpenTransaction(None, producer_id, "Hanging", duration_ms, None, left))

@@ -14,7 +14,6 @@ from ottla.protocol.wire.messages.produce_request import (
 from ottla.testing import Kafka
 from tests.system.differential.recorder import Connection, ConnectionClosed
 
-
 NOW_MS = 1_700_000_000_000
 VERSIONS = (3, 7, 8, 9, 12, 13)
 ALL, LEADER = -1, 1

@@ -27,6 +27,8 @@ from ottla.protocol.wire.messages.produce_request import (
 from ottla.testing import Kafka
 from tests.system.differential.recorder import Connection
 
+pytest_plugins = ["ottla.testing.plugin"]
+
 BATCH = bytes(build_batch([Record(0, 1_700_000_000_000, None, bytes(5_000))]))
 
 

@@ -15,7 +15,6 @@ from ottla.protocol.wire.messages.metadata_request import MetadataRequest, Metad
 from ottla.testing import Kafka
 from tests.system.differential.recorder import Connection
 
-
 VERSIONS = (7, 11, 12, 13, 16, 18)
 RECORDS = 30
 READ_COMMITTED = 1

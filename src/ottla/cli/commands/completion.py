@@ -58,7 +58,7 @@ _PATIENCE_S: Final = 1.0
 _NEARBY: Final = "localhost:9092"
 _TOOLS: Final = {tool: name for name, summary in commands() for tool in re.findall(r"kafka-[\w-]+", summary)}
 """The `ottla` command for each of Kafka's tools."""
-Names = Callable[[Cluster], Awaitable[Iterable[str]]]
+_NameFetcher = Callable[[Cluster], Awaitable[Iterable[str]]]
 _BREAKS: Final = ":="
 """Bash also splits words at these characters (COMP_WORDBREAKS)."""
 
@@ -94,7 +94,7 @@ async def _groups(cluster: Cluster) -> list[str]:
     return [group.id for group in await all_groups(cluster)]
 
 
-_VALUES_AFTER: Final[dict[str, Names]] = {
+_VALUES_AFTER: Final[dict[str, _NameFetcher]] = {
     "--topic": _topics,
     "topics": _topics,
     "--group": _groups,
@@ -149,7 +149,7 @@ def _address(words: list[str]) -> str:
     return next((value for value in values if ADDRESS.fullmatch(value)), _NEARBY)
 
 
-def _names(ask: Names, address: str) -> Iterable[str]:
+def _names(ask: _NameFetcher, address: str) -> Iterable[str]:
     """Get names from the cluster, or nothing if it does not respond within a second."""
 
     async def ask_in_time(cluster: Cluster) -> Iterable[str]:

@@ -54,7 +54,7 @@ def _all(state: TopicsState, paint: Paint) -> list[str]:
 
 
 def _problems_text(partitions: list[PartitionState]) -> str:
-    texts = [f"{each.name.partition}: {each.problem}" for each in partitions if each.problem]
+    texts = [f"{each.topic_partition.partition}: {each.problem}" for each in partitions if each.problem]
     return ", ".join(texts[:3]) + (f" and {len(texts) - 3} more" if len(texts) > 3 else "")
 
 
@@ -62,7 +62,7 @@ def _one(state: TopicsState, paint: Paint) -> list[str]:
     [partitions] = state.partitions.values()
     rows = [
         (
-            each.name.partition,
+            each.topic_partition.partition,
             "none" if each.described.leader is None else each.described.leader,
             _ids(each.described.replicas),
             _ids(each.described.isr),
@@ -80,7 +80,7 @@ def as_json(state: TopicsState) -> Any:
     return {
         name: [
             {
-                "partition": each.name.partition,
+                "partition": each.topic_partition.partition,
                 "leader": each.described.leader,
                 "replicas": each.described.replicas,
                 "isr": each.described.isr,

@@ -44,7 +44,7 @@ def screen(state: TransactionsState, paint: Paint) -> list[str]:
             _duration(each.duration_ms),
             None if each.timeout_ms is None else _duration(each.timeout_ms),
             ", ".join(
-                f"{held.name} from {held.start_offset:,}"
+                f"{held.topic_partition} from {held.start_offset:,}"
                 + (
                     ""
                     if held.records is None
@@ -71,8 +71,8 @@ def as_json(state: TransactionsState) -> Any:
             "timeoutMs": each.timeout_ms,
             "partitions": [
                 {
-                    "topic": held.name.topic,
-                    "partition": held.name.partition,
+                    "topic": held.topic_partition.topic,
+                    "partition": held.topic_partition.partition,
                     "startOffset": held.start_offset,
                     "records": held.records,
                 }

@@ -22,9 +22,9 @@ from ottla.protocol.java_order import hash_order, partition_hash
 async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
     plan: Plan = {}
     groups = await chosen_groups(cluster, options, timeout_ms)
-    resetting = _Resetting(cluster, usage, options, timeout_ms)
+    resetter = _OffsetResetter(cluster, usage, options, timeout_ms)
     for group in hash_order(groups):
-        plan[group] = await resetting.reset(group)
+        plan[group] = await resetter.reset(group)
     plan = {group: plan[group] for group in hash_order(plan)}
     if options.has("export"):
         sys.stdout.write(plan_text(plan, with_group=len(options.texts("group")) != 1) + "\n")
@@ -32,7 +32,7 @@ async def reset_offsets(cluster: Cluster, usage: Usage, options: Options, timeou
         sys.stdout.write(plan_table(plan))
 
 
-class _Resetting:
+class _OffsetResetter:
     """Resets the offsets of groups according to a command line."""
 
     def __init__(self, cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:

@@ -30,7 +30,7 @@ class Test(NamedTuple):
     properties: dict[str, str]
 
 
-class _Joining(RebalanceListener):
+class _RebalanceTimer(RebalanceListener):
     """Time without partitions, which is spent on rebalances and not on reading."""
 
     def __init__(self, clock: Clock) -> None:
@@ -62,10 +62,10 @@ class _Read:
 
 async def measure(test: Test) -> None:
     clock = Clock()
-    joining, topics = _Joining(clock), test.pattern or test.topic or ()
-    async with consumer(test.properties, "perf-consumer-client", topics, joining) as client:
+    rebalances, topics = _RebalanceTimer(clock), test.pattern or test.topic or ()
+    async with consumer(test.properties, "perf-consumer-client", topics, rebalances) as client:
         began_ms, began = clock.mono_ms(), clock.now().wall_ms
-        read = await _read_all(client, test, joining)
+        read = await _read_all(client, test, rebalances)
         ended_ms, ended = clock.mono_ms(), clock.now().wall_ms
         if read.records < test.records:
             sys.stdout.write(
@@ -75,12 +75,12 @@ async def measure(test: Test) -> None:
             )
         if not test.detailed:
             times = f"{formatted(test.date_format, began)}, {formatted(test.date_format, ended)}"
-            sys.stdout.write(f"{times}, {_rates(read, _Read(0), ended_ms - began_ms, joining.total_ms)}\n")
+            sys.stdout.write(f"{times}, {_rates(read, _Read(0), ended_ms - began_ms, rebalances.total_ms)}\n")
 
 
-async def _read_all(client: Consumer, test: Test, joining: _Joining) -> _Read:
+async def _read_all(client: Consumer, test: Test, rebalances: _RebalanceTimer) -> _Read:
     """Read until all records have arrived or the timeout expires."""
-    clock = joining.clock
+    clock = rebalances.clock
     read = _Read(clock.mono_ms())
     reported = _Read(read.at_ms)
     while read.records < test.records and (records := await client.poll(timeout_ms=test.timeout_ms)):
@@ -89,15 +89,15 @@ async def _read_all(client: Consumer, test: Test, joining: _Joining) -> _Read:
         read.size += sum([size_of(record) for record in records])
         if read.at_ms - reported.at_ms >= test.interval_ms:
             if test.detailed:
-                _report(read, reported, joining, test.date_format)
-            joining.recent_ms = 0
+                _report(read, reported, rebalances, test.date_format)
+            rebalances.recent_ms = 0
             reported = _Read(read.at_ms, read.records, read.size)
     return read
 
 
-def _report(read: _Read, before: _Read, joining: _Joining, date_format: str) -> None:
-    at = formatted(date_format, joining.clock.now().wall_ms)
-    sys.stdout.write(f"{at}, 0, {_rates(read, before, read.at_ms - before.at_ms, joining.recent_ms)}\n")
+def _report(read: _Read, before: _Read, rebalances: _RebalanceTimer, date_format: str) -> None:
+    at = formatted(date_format, rebalances.clock.now().wall_ms)
+    sys.stdout.write(f"{at}, 0, {_rates(read, before, read.at_ms - before.at_ms, rebalances.recent_ms)}\n")
     sys.stdout.flush()
 
 

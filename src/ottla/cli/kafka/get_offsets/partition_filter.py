@@ -31,8 +31,11 @@ class PartitionFilter(NamedTuple):
     def allows_topic(self, topic: str) -> bool:
         return any(rule.allows(topic) for rule in self.rules)
 
-    def allows(self, name: TopicPartition) -> bool:
-        return any(rule.allows(name.topic) and rule.has_partition(name.partition) for rule in self.rules)
+    def allows(self, topic_partition: TopicPartition) -> bool:
+        return any(
+            rule.allows(topic_partition.topic) and rule.has_partition(topic_partition.partition)
+            for rule in self.rules
+        )
 
 
 def partition_filter(rules: str | None, topic: str | None, partitions: str | None) -> PartitionFilter:

@@ -37,9 +37,9 @@ async def report_offsets(
             sys.stdout.write(f"{name.topic}:{name.partition}:{result.offset}\n")
 
 
-def _skip(name: TopicPartition, error: Exception) -> None:
+def _skip(partition: TopicPartition, error: Exception) -> None:
     reason = message_of(execution_failure(error))
-    sys.stderr.write(f"Skip getting offsets for topic-partition {name} due to error: {reason}\n")
+    sys.stderr.write(f"Skip getting offsets for topic-partition {partition} due to error: {reason}\n")
 
 
 async def _matching(

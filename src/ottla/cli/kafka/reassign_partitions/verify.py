@@ -49,15 +49,17 @@ async def _verify_partitions(cluster: Cluster, plan: Plan) -> bool:
     return not under_way
 
 
-async def _replicas(cluster: Cluster, name: TopicPartition) -> Sequence[int]:
+async def _replicas(cluster: Cluster, topic_partition: TopicPartition) -> Sequence[int]:
     """Return the replicas, or () if the partition does not exist."""
     try:
-        described = await described_topics(cluster, [name.topic])
+        described = await described_topics(cluster, [topic_partition.topic])
     except ApiError as error:
         if error.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
             return ()
         raise
-    return next((each.replicas for each in described[0].partitions if each.partition == name.partition), ())
+    return next(
+        (each.replicas for each in described[0].partitions if each.partition == topic_partition.partition), ()
+    )
 
 
 async def list_moves(cluster: Cluster) -> None:

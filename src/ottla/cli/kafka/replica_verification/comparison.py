@@ -32,16 +32,16 @@ class Comparison:
     def __init__(self, offsets: Mapping[TopicPartition, int]) -> None:
         self.offsets = dict(offsets)
 
-    def compare(self, name: TopicPartition, replicas: Mapping[int, Fetched]) -> Iterator[str]:
+    def compare(self, partition: TopicPartition, replicas: Mapping[int, Fetched]) -> Iterator[str]:
         """Compare the replicas of a partition and yield their differences. Raises OffsetsDiffer."""
         walks = {broker: _below_watermark(fetched) for broker, fetched in replicas.items()}
         while walks:
             found = {broker: header for broker, walk in walks.items() if (header := next(walk, None))}
             if found:
-                yield from _differences(name, found)
+                yield from _differences(partition, found)
             if len(found) < len(walks):
                 return
-            self.offsets[name] = next(iter(found.values())).last_offset + 1
+            self.offsets[partition] = next(iter(found.values())).last_offset + 1
 
     def largest_lag(self, fetched: Mapping[TopicPartition, Mapping[int, Fetched]]) -> Lag:
         largest = Lag(-1, None, -1)
@@ -59,16 +59,18 @@ def _below_watermark(fetched: Fetched) -> Iterator[BatchHeader]:
         yield header
 
 
-def _differences(name: TopicPartition, found: Mapping[int, BatchHeader]) -> Iterator[str]:
+def _differences(partition: TopicPartition, found: Mapping[int, BatchHeader]) -> Iterator[str]:
     (first, expected), *others = found.items()
     for broker, header in others:
         if header.last_offset != expected.last_offset:
             raise OffsetsDiffer(
-                f"partition {name}: replica {first}'s offset {expected.last_offset} doesn't match replica "
+                f"partition {partition}: replica {first}'s offset {expected.last_offset} doesn't match "
+                f"replica "
                 f"{broker}'s offset {header.last_offset}"
             )
         if header.crc != expected.crc:
             yield (
-                f"partition {name} has unmatched checksum at offset {header.last_offset}; replica {first}'s "
+                f"partition {partition} has unmatched checksum at offset {header.last_offset}; replica "
+                f"{first}'s "
                 f"checksum {expected.crc}; replica {broker}'s checksum {header.crc}"
             )

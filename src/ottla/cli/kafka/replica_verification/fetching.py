@@ -17,7 +17,7 @@ _DEBUGGING_CONSUMER: Final = -2
 _NOTHING: Final = Fetched(-1, b"")
 
 
-class ReplicaFetching:
+class ReplicaFetcher:
     """Fetches the same offsets from all replicas of the topics."""
 
     def __init__(self, topics: Sequence[DescribedTopic], fetch_size: int, wait_ms: int) -> None:

@@ -57,17 +57,17 @@ def _run_action(usage: Usage, options: Options) -> int:
 async def _verify(cluster: Cluster, options: Options) -> None:
     """Compare replicas without end, or until replicas have different batches."""
     from ottla.cli.kafka.replica_verification.comparison import Comparison
-    from ottla.cli.kafka.replica_verification.fetching import ReplicaFetching
+    from ottla.cli.kafka.replica_verification.fetching import ReplicaFetcher
     from ottla.cli.kafka.replica_verification.topics import first_offsets, wanted_topics
 
     topics = await wanted_topics(cluster, options.text("topics-include") or ".*")
-    fetching = ReplicaFetching(topics, _number(options, "fetch-size"), _number(options, "max-wait-ms"))
+    fetcher = ReplicaFetcher(topics, _number(options, "fetch-size"), _number(options, "max-wait-ms"))
     comparison = Comparison(await first_offsets(cluster, topics, _number(options, "time")))
     clock, interval_s = asyncio.get_running_loop().time, _number(options, "report-interval-ms") / 1000
     reported = clock()
     _print_with_time("verification process is started")
     while True:
-        fetched = await fetching.fetch(cluster, comparison.offsets)
+        fetched = await fetcher.fetch(cluster, comparison.offsets)
         for name, replicas in fetched.items():
             _compare(comparison, name, replicas)
         if clock() - reported > interval_s:
@@ -79,11 +79,11 @@ async def _verify(cluster: Cluster, options: Options) -> None:
             )
 
 
-def _compare(comparison: "Comparison", name: TopicPartition, replicas: "Mapping[int, Fetched]") -> None:
+def _compare(comparison: "Comparison", partition: TopicPartition, replicas: "Mapping[int, Fetched]") -> None:
     from ottla.cli.kafka.replica_verification.comparison import OffsetsDiffer
 
     try:
-        for line in comparison.compare(name, replicas):
+        for line in comparison.compare(partition, replicas):
             _print_with_time(line)
     except OffsetsDiffer as difference:
         _print_with_time(str(difference))

@@ -46,11 +46,11 @@ async def consume(task: Task, properties: dict[str, str]) -> None:
         try:
             if task.offset_reset:
                 await _set_offset_reset(task.offset_reset, properties)
-            reading = _Reading(client, task)
-            while (task.records < 0 or reading.acknowledged < task.records) and not stop.is_set():
+            acknowledger = _Acknowledger(client, task)
+            while (task.records < 0 or acknowledger.acknowledged < task.records) and not stop.is_set():
                 records = await until_stopped(client.poll(timeout_ms=_POLL_MS), stop)
                 if records:
-                    await reading.process(records)
+                    await acknowledger.process(records)
         except (ApiError, CallTimedOut, UnsupportedVersion) as error:
             message = "Error during processing, terminating share consumer process: "
             log("ERROR", message, _LOGGER, error)
@@ -68,7 +68,7 @@ async def _set_offset_reset(policy: str, properties: dict[str, str]) -> None:
     emit("offset_reset_strategy_set", offsetResetStrategy=policy)
 
 
-class _Reading:
+class _Acknowledger:
     """Acknowledges records by the pattern, and prints what becomes of them."""
 
     def __init__(self, client: ShareConsumer[bytes | None, bytes | None], task: Task) -> None:
