@@ -11,6 +11,7 @@ missing tool is skipped, or fails the run if OTTLA_REQUIRE_ALL is set.
 import importlib.util
 import os
 import shutil
+import signal
 import tempfile
 from collections import Counter
 from collections.abc import Iterator
@@ -67,6 +68,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    # `nohup` and `&` ignore these signals. The processes of tests would inherit that, but not a handler.
+    for number in (signal.SIGHUP, signal.SIGINT):
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, lambda *_: None)
     config.addinivalue_line(
         "markers",
         "needs(*tools): run only if these tools are installed"

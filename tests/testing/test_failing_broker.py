@@ -13,8 +13,6 @@ from ottla.testing import broker, brokers
 from ottla.testing.brokers import running_node
 from tests.support.waiting import wait_until
 
-pytestmark = pytest.mark.quick
-
 
 class FailingCore(RaftCore):
     """Replaces the core of one node. A patch of RaftCore would also halt the brokers of other tests."""

@@ -65,12 +65,10 @@ def _differences(partition: TopicPartition, found: Mapping[int, BatchHeader]) ->
         if header.last_offset != expected.last_offset:
             raise OffsetsDiffer(
                 f"partition {partition}: replica {first}'s offset {expected.last_offset} doesn't match "
-                f"replica "
-                f"{broker}'s offset {header.last_offset}"
+                f"replica {broker}'s offset {header.last_offset}"
             )
         if header.crc != expected.crc:
             yield (
                 f"partition {partition} has unmatched checksum at offset {header.last_offset}; replica "
-                f"{first}'s "
-                f"checksum {expected.crc}; replica {broker}'s checksum {header.crc}"
+                f"{first}'s checksum {expected.crc}; replica {broker}'s checksum {header.crc}"
             )
