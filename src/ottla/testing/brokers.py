@@ -120,7 +120,7 @@ class _Supervisor:
         self._complete("start", self.node.start)
 
     def stop(self) -> None:
-        self._complete("stop", self._stop)
+        self._complete("stop", self.node.stop)
 
     def _complete(self, verb: str, step: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Run `step` to its end. If that is not possible, kill the node and raise the reason."""
@@ -147,20 +147,10 @@ class _Supervisor:
             self._halted.set_result(reason)
             self._loop.submit(self._kill())
 
-    async def _stop(self) -> None:
-        await self._stop_accepting()
-        await self.node.stop()
-
     async def _kill(self) -> None:
-        await self._stop_accepting()
         await self.node.acceptor.close()  # the kernel closes the connections of a killed process
         self.node.kill()
         await asyncio.sleep(0.05)  # the node's own connections to its controller notice the end
-
-    async def _stop_accepting(self) -> None:
-        # asyncio leaks the socket of a client if the server closes right after it has accepted that client.
-        self.node.acceptor.stop_accepting_clients()
-        await asyncio.sleep(0)
 
 
 def _read(output: IO[str], ready: "Future[str]") -> None:

@@ -73,7 +73,7 @@ class BrokerServer:
             is_confirmed = await self.lifecycle.leave()
         broker = self._services.broker
         assert broker is not None, "built before it is stopped"
-        self._node.acceptor.close_clients()
+        await self._node.acceptor.close_clients()
         await self._publisher.stop()
         await self._upkeep.stop()
         broker.groups.close()

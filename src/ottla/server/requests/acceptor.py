@@ -84,25 +84,15 @@ class Acceptor:
         for connection in self._connections.values():
             connection.repeated = None
 
-    def stop_accepting_clients(self) -> None:
-        """Stop accepting clients on unencrypted listeners, whose sockets stay open. Needs asyncio's loop."""
-        for server, listener in self._servers.items():
-            if listener.kind == "broker" and isinstance(server, asyncio.Server):
-                for bound in server.sockets:
-                    server.get_loop().remove_reader(bound.fileno())
-
-    def close_clients(self) -> None:
+    async def close_clients(self) -> None:
         """Stop serving clients. Responses that are ready are still written."""
-        for server, listener in self._servers.items():
-            if listener.kind == "broker":
-                server.close()
+        await _close([server for server, listener in self._servers.items() if listener.kind == "broker"])
         for connection in list(self._clients):
             connection.transport.close()
 
     async def close(self) -> None:
         self._closed = True
-        for server in self._servers:
-            server.close()
+        await _close(list(self._servers))
         for connection in list(self._connections.values()):
             connection.transport.close()
         if self._sweep is not None:
@@ -166,3 +156,15 @@ class Acceptor:
             elif now_ms - connection.last_active_ms >= self._idle_max_ms:
                 connection.transport.close()
         self._sweep = self._deadlines.after(max(1_000, self._idle_max_ms // 4), self._close_idle)
+
+
+async def _close(servers: list[asyncio.AbstractServer | TlsListener]) -> None:
+    for server in servers:
+        if isinstance(server, asyncio.Server):
+            # asyncio's own loop needs two iterations to turn an accepted socket into a connection, and leaks
+            # the socket if its server closes before that.
+            for bound in server.sockets:
+                server.get_loop().remove_reader(bound.fileno())
+            await asyncio.sleep(0)
+            await asyncio.sleep(0)
+        server.close()

@@ -1,0 +1,30 @@
+"""A node that stops leaves no socket open."""
+
+import asyncio
+import gc
+import socket
+import warnings
+from pathlib import Path
+
+import pytest
+
+from ottla.server.node.quick_start import alone_properties, choose_ports
+from tests.server.requests.node_in_process import new_node
+
+
+@pytest.mark.parametrize("listener", ["broker", "controller"])
+def test_connections_that_arrive_while_a_node_stops_are_closed(listener: str, tmp_path: Path) -> None:
+    async def run() -> None:
+        ports = choose_ports(0)
+        node = new_node(alone_properties(str(tmp_path), ports))
+        await node.start()
+        stop = asyncio.create_task(node.stop())
+        while not stop.done():  # one new connection in each iteration of the event loop
+            with socket.socket() as client:
+                client.connect_ex(("127.0.0.1", getattr(ports, listener)))
+            await asyncio.sleep(0)
+
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        asyncio.run(run())
+        gc.collect()
+    assert [str(each.message) for each in caught] == []
