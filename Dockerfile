@@ -8,6 +8,7 @@ COPY requirements/run.lock /opt/kafka/requirements/
 RUN update-ca-certificates \
  && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/run.lock
 
+COPY LICENSE NOTICE /opt/kafka/
 COPY bin /opt/kafka/bin
 COPY src /opt/kafka/src
 COPY docker/run docker/bash-config docker/server.properties /etc/kafka/docker/

@@ -28,7 +28,7 @@ test: $(VENV)/test
 integration: $(VENV)/test $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(ARGS)
 
-# Branch coverage of the quick tests by folder. `make coverage ARGS=--integration` measures the integration tests.
+# Branch coverage of the quick tests by folder. After `make integration`, ARGS=--integration measures those tests.
 coverage: $(VENV)/test
 	rm -rf build/coverage
 	$(RUN) -m coverage run $(PYTEST) -n 3 --timeout-factor 5 $(ARGS)

@@ -3,7 +3,7 @@
 import socket
 from typing import Any
 
-from ottla.net.connection import OPENED, LinkConnection
+from ottla.net.connection import OPENED, ClientConnection
 from ottla.protocol.wire.message import Message
 
 
@@ -12,7 +12,7 @@ class BlockingClient:
 
     def __init__(self, port: int) -> None:
         self._socket = socket.create_connection(("127.0.0.1", port), 120)
-        self._link = LinkConnection("bench")
+        self._connection = ClientConnection("bench")
 
     def ask(self, request: Message) -> Any:
         self.send(request)
@@ -20,10 +20,10 @@ class BlockingClient:
 
     def send(self, request: Message) -> None:
         """Send a request without waiting. Call `answer` to read the response."""
-        if self._link.versions is None:
-            self._socket.sendall(self._link.opening())
+        if self._connection.versions is None:
+            self._socket.sendall(self._connection.opening())
             self._until(OPENED)
-        self._socket.sendall(self._link.request(request, "asked"))
+        self._socket.sendall(self._connection.request(request, "asked"))
 
     def answer(self) -> Any:
         return self._until("asked")
@@ -38,7 +38,7 @@ class BlockingClient:
 
     def _until(self, token: object) -> Any:
         while True:
-            for received in self._link.receive(self._some()):
+            for received in self._connection.receive(self._some()):
                 if received.token == token:
                     return received.response
 

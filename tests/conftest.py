@@ -8,6 +8,7 @@ If the command line names files or folders, their quick and integration tests bo
 missing tool is skipped, or fails the run if OTTLA_REQUIRE_ALL is set.
 """
 
+import gc
 import importlib.util
 import os
 import shutil
@@ -99,7 +100,15 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(pytest.mark.skip(reason=reason))
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+def pytest_collection_finish() -> None:
+    """Collect garbage rarely, and skip the test modules: simulations would spend much of their time on it."""
+    gc.freeze()
+    gc.set_threshold(20_000)
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
+    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and not terminalreporter.config.getoption("--proof"):
+        terminalreporter.write_line("No test was selected. Tests that are marked `proof` need `make proof`.")
     reasons = Counter(
         report.longrepr[2].removeprefix("Skipped: ")
         for report in terminalreporter.stats.get("skipped", [])

@@ -29,7 +29,7 @@ def main() -> None:
 
 
 def _folder(file: Path) -> str:
-    return str(next(folder for folder in file.parents if folder.parent in _SPLIT))
+    return str(next(folder for folder in file.parents if folder.parent in _SPLIT)).replace(".", "top level")
 
 
 if __name__ == "__main__":

@@ -36,7 +36,7 @@ TRANSLATED = {
 }
 RUN_BY_OTHER_TESTS = {"docs/testing.md", "docs/image.md", "docs/security.md"}
 """Run by test_examples.py, test_docker.py and test_securing.py."""
-LANGUAGES_NOT_RUN = {"", "properties", "yaml"}
+LANGUAGES_NOT_RUN = {"", "mermaid", "properties", "yaml"}
 SKIPPED_NOTES = {"needs docker", "takes long"}
 """Blocks that other tests run, or none."""
 

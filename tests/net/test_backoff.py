@@ -1,14 +1,11 @@
 """Exponential back-off with Kafka's jitter."""
 
-from random import Random
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from ottla.net.backoff import Backoff
 from ottla.net.system_entropy import SystemEntropy
-from ottla.sim.entropy import SimEntropy
 from tests.support.fixed_jitter import FixedJitter
 
 
@@ -42,15 +39,7 @@ def test_a_delay_is_positive_and_at_most_the_maximum(
     assert 0 < Backoff(initial_ms, max_ms).delay_ms(failures, FixedJitter(jitter)) <= max_ms
 
 
-@pytest.mark.parametrize("entropy", [SystemEntropy(), SimEntropy(Random(1), seed=1)], ids=["system", "sim"])
-def test_delays_spread_over_the_whole_range(entropy: SystemEntropy | SimEntropy) -> None:
-    delays_ms = [Backoff(100, 1000).delay_ms(1, entropy) for _ in range(1000)]
+def test_delays_spread_over_the_whole_range() -> None:
+    delays_ms = [Backoff(100, 1000).delay_ms(1, SystemEntropy()) for _ in range(1000)]
     assert 80 <= min(delays_ms) < 85
     assert 115 < max(delays_ms) <= 120
-
-
-def test_simulated_jitter_depends_on_the_seed_and_does_not_shift_other_random_numbers() -> None:
-    random = Random(1)
-    first, same, other = (SimEntropy(random, seed).jitter() for seed in (1, 1, 2))
-    assert first == same != other
-    assert random.random() == Random(1).random()

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ottla.net.connection import OPENED, REOPEN, LinkConnection
+from ottla.net.connection import OPENED, REOPEN, ClientConnection
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.api_versions_response import ApiVersion, ApiVersionsResponse
 from ottla.protocol.wire.messages.create_topics_request import CreateTopicsRequest
@@ -34,32 +34,32 @@ def frame(correlation: int, response: ApiVersionsResponse | HeartbeatResponse, v
     return len(body).to_bytes(4, "big") + bytes(body)
 
 
-def opened(**versions: tuple[int, int]) -> LinkConnection:
-    link = LinkConnection("me")
-    link.opening()
-    ((token, _),) = link.receive(frame(0, serves(**(versions or {"heartbeat": (0, 4)})), 4))
+def opened(**versions: tuple[int, int]) -> ClientConnection:
+    connection = ClientConnection("me")
+    connection.opening()
+    ((token, _),) = connection.receive(frame(0, serves(**(versions or {"heartbeat": (0, 4)})), 4))
     assert token is OPENED
-    return link
+    return connection
 
 
 def test_the_first_request_is_api_versions() -> None:
-    source = Reader(LinkConnection("me").opening())
+    source = Reader(ClientConnection("me").opening())
     assert source.int32() == source.remaining
     assert (source.int16(), source.int16(), source.int32()) == (API_VERSIONS, 4, 0)
 
 
 def test_api_versions_is_sent_again_in_a_version_that_the_node_supports() -> None:
-    link = LinkConnection("me")
-    link.opening()
+    connection = ClientConnection("me")
+    connection.opening()
     response = serves(api_versions=(0, 2))
     response.error_code = ErrorCode.UNSUPPORTED_VERSION
-    ((token, version),) = link.receive(frame(0, response, 0))
+    ((token, version),) = connection.receive(frame(0, response, 0))
     assert token is REOPEN
     assert version == 2
-    link.opening(version)
-    ((token, _),) = link.receive(frame(1, serves(heartbeat=(0, 1)), 2))
+    connection.opening(version)
+    ((token, _),) = connection.receive(frame(1, serves(heartbeat=(0, 1)), 2))
     assert token is OPENED
-    assert link.versions == {HEARTBEAT: (0, 1)}
+    assert connection.versions == {HEARTBEAT: (0, 1)}
 
 
 def test_requests_use_the_highest_common_version() -> None:
@@ -68,9 +68,9 @@ def test_requests_use_the_highest_common_version() -> None:
 
 
 def test_an_api_that_the_node_does_not_support_is_an_error() -> None:
-    link = opened(heartbeat=(0, 4), create_topics=(90, 99))
+    connection = opened(heartbeat=(0, 4), create_topics=(90, 99))
     with pytest.raises(UnsupportedVersion, match="The node does not support a version of CREATE_TOPICS"):
-        link.request(CreateTopicsRequest(), "token")
+        connection.request(CreateTopicsRequest(), "token")
     with pytest.raises(UnsupportedVersion, match="The node does not support CREATE_TOPICS"):
         opened().request(CreateTopicsRequest(), "token")
 
@@ -79,37 +79,37 @@ def test_an_api_that_the_node_does_not_support_is_an_error() -> None:
 def test_responses_have_the_token_of_their_request_for_any_split_of_the_data(
     piece: int, version: int
 ) -> None:
-    link = opened()
+    connection = opened()
     for token in ("a", "b", "c"):
-        link.request(HeartbeatRequest(group_id="g"), token, version)
-    assert link.in_flight == 3
+        connection.request(HeartbeatRequest(group_id="g"), token, version)
+    assert connection.in_flight == 3
     data = b"".join(frame(1 + at, HeartbeatResponse(error_code=at), version) for at in range(3))
     received = []
     for at in range(0, len(data), piece):
-        received += link.receive(data[at : at + piece])
+        received += connection.receive(data[at : at + piece])
     assert [(token, response.error_code) for token, response in received] == [("a", 0), ("b", 1), ("c", 2)]
-    assert link.in_flight == 0
+    assert connection.in_flight == 0
 
 
 @given(st.integers(5, 11), st.integers(1, 200))
 def test_the_rest_of_a_response_can_be_received_into_its_own_buffer(first: int, piece: int) -> None:
-    link = opened()
-    link.request(HeartbeatRequest(group_id="g"), "a", 4)
+    connection = opened()
+    connection.request(HeartbeatRequest(group_id="g"), "a", 4)
     data = frame(1, HeartbeatResponse(error_code=27), 4)
-    received = link.receive(data[:first])
-    while (missing := link.partial_frame) is not None:
+    received = connection.receive(data[:first])
+    while (missing := connection.partial_frame) is not None:
         size = min(piece, len(missing))
         missing[:size] = data[len(data) - len(missing) :][:size]
-        received += link.fill_partial_frame(size)
+        received += connection.fill_partial_frame(size)
     assert [(token, response.error_code) for token, response in received] == [("a", 27)]
 
 
 def test_a_request_without_a_response_is_not_matched_to_one() -> None:
-    link = opened()
-    link.request(HeartbeatRequest(group_id="g"), "first")
-    link.request(HeartbeatRequest(group_id="g"), None)
-    link.expect_no_response()
-    assert link.in_flight == 1
+    connection = opened()
+    connection.request(HeartbeatRequest(group_id="g"), "first")
+    connection.request(HeartbeatRequest(group_id="g"), None)
+    connection.expect_no_response()
+    assert connection.in_flight == 1
 
 
 def test_a_response_without_a_request_is_an_error() -> None:
@@ -118,10 +118,10 @@ def test_a_response_without_a_request_is_an_error() -> None:
 
 
 def test_a_response_with_a_wrong_correlation_id_is_an_error() -> None:
-    link = opened()
-    link.request(HeartbeatRequest(group_id="g"), "token")
+    connection = opened()
+    connection.request(HeartbeatRequest(group_id="g"), "token")
     with pytest.raises(ProtocolError, match="a response with correlation id 7 instead of 1"):
-        link.receive(frame(7, HeartbeatResponse(), 4))
+        connection.receive(frame(7, HeartbeatResponse(), 4))
 
 
 def test_an_invalid_size_is_an_error() -> None:

@@ -20,6 +20,7 @@ from confluent_kafka.admin import (
 )
 
 from ottla.testing import Kafka, broker
+from tests.support.waiting import wait_until
 from tests.system.clients.python.shared import BIG, MANY
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 
@@ -92,11 +93,13 @@ def read(consumers: list[Consumer], count: int, timeout_s: float = 20) -> list[M
 
 def wait_for_assignment(members: list[Consumer], *sizes: int) -> None:
     """Poll the members until their assignments have these sizes. The topic has four partitions."""
-    deadline = time.monotonic() + 20
-    while sorted(len(each.assignment()) for each in members) != list(sizes):
-        assert time.monotonic() < deadline, [each.assignment() for each in members]
+
+    def poll() -> list[int]:
         for member in members:
             member.poll(0.1)
+        return sorted(len(each.assignment()) for each in members)
+
+    wait_until(poll, "the sizes of the assignments", equals=list(sizes))
     assert sorted(p.partition for each in members for p in each.assignment()) == [0, 1, 2, 3]
 
 

@@ -48,8 +48,8 @@ def run(world: SimWorld, work: Coroutine[Any, Any, None]) -> None:
 
 async def a_partition(machine: SimMachine, configs: dict[str, str]) -> Partition:
     await machine.start()
-    (name,) = await create_topic("t", 1, configs, History())
-    partition = partitions_of(machine.running).find(name.topic, name.partition)
+    (topic_partition,) = await create_topic("t", 1, configs, History())
+    partition = partitions_of(machine.running).find(topic_partition.topic, topic_partition.partition)
     assert partition is not None
     return partition
 

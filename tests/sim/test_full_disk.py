@@ -39,8 +39,8 @@ def test_acknowledged_records_are_in_the_log_after_space_was_freed(free_bytes: i
 
     async def live() -> None:
         await machine.start()
-        (name,) = await create_topic("t", 1, _ROLLING, History())
-        partition = partitions_of(machine.running).find(name.topic, name.partition)
+        (topic_partition,) = await create_topic("t", 1, _ROLLING, History())
+        partition = partitions_of(machine.running).find(topic_partition.topic, topic_partition.partition)
         assert partition is not None
         machine.disk.free_bytes = free_bytes
         written = _fill(partition, machine.clock.now())
@@ -48,7 +48,7 @@ def test_acknowledged_records_are_in_the_log_after_space_was_freed(free_bytes: i
         assert machine.halted, "its only directory is offline"
         machine.disk.free_bytes = None
         await machine.start()
-        partition = partitions_of(machine.running).find(name.topic, name.partition)
+        partition = partitions_of(machine.running).find(topic_partition.topic, topic_partition.partition)
         assert partition is not None
         check_log(partition.log)
         kept = log_bytes(partition.log)

@@ -20,13 +20,13 @@ from ottla.sim.world import SimWorld
 _SESSION_S = 3
 
 
-async def _write(members: Members, name: TopicPartition, value: bytes) -> None:
+async def _write(members: Members, topic_partition: TopicPartition, value: bytes) -> None:
     async with Producer(**members.settings("writer")) as producer:
-        await producer.send(name.topic, value, partition=name.partition)
+        await producer.send(topic_partition.topic, value, partition=topic_partition.partition)
 
 
-def _replica(machine: SimMachine, name: TopicPartition) -> Partition:
-    found = partitions_of(machine.running).find(name.topic, name.partition)
+def _replica(machine: SimMachine, topic_partition: TopicPartition) -> Partition:
+    found = partitions_of(machine.running).find(topic_partition.topic, topic_partition.partition)
     assert found is not None, "every broker has one"
     return found
 
@@ -55,25 +55,27 @@ def test_a_recreated_topic_has_no_records_of_the_old_one_while_an_old_leader_sti
     """Old records must not return, and records sent to the old leader must not be accepted."""
     world = SimWorld(1)
     members = create_cluster(world, 3, 3, {"broker.session.timeout.ms": f"{_SESSION_S}000"})
-    name = TopicPartition("anew", 0)
+    topic_partition = TopicPartition("anew", 0)
 
     async def live() -> None:
         await asyncio.gather(*(machine.start() for machine in members.machines))
         cluster = members.connect("client")
         # The client asks the first broker for the controller, so another one is to be cut off.
-        await cluster.call(create_topic(name.topic, assignment={0: [6, 4, 5]}))
-        await _write(members, name, b"old")
+        await cluster.call(create_topic(topic_partition.topic, assignment={0: [6, 4, 5]}))
+        await _write(members, topic_partition, b"old")
         leader = members.brokers[2]
         routes = [(leader.host, controller.host) for controller in members.controllers]
         world.network.cut(routes)
         await asyncio.sleep(2 * _SESSION_S)  # another broker becomes leader
-        await cluster.call(delete_topics([name.topic]))
-        await cluster.call(create_topic(name.topic, 1, 3))
-        assert _replica(leader, name).leader is not None, "the old leader does not know of the change"
-        await _write(members, name, b"new")
+        await cluster.call(delete_topics([topic_partition.topic]))
+        await cluster.call(create_topic(topic_partition.topic, 1, 3))
+        assert _replica(leader, topic_partition).leader is not None, (
+            "the old leader does not know of the change"
+        )
+        await _write(members, topic_partition, b"new")
         world.network.restore(routes)
         await asyncio.sleep(2 * _SESSION_S)
-        (log,) = {log_bytes(_replica(each, name).log) for each in members.brokers}
+        (log,) = {log_bytes(_replica(each, topic_partition).log) for each in members.brokers}
         assert b"new" in log
         assert b"old" not in log
         await cluster.close()

@@ -21,20 +21,23 @@ pytestmark = pytest.mark.integration
 
 _REGRESSIONS = tomllib.loads((Path(__file__).parent / "regressions.toml").read_text())
 _SHORT_FORM = [
-    (NODE, range(1, 11)),
-    *((world, range(1, 2)) for world in (TRANSACTIONS, SECURITY, SHARES, NODE_CHAIN)),
+    (NODE, range(1, 6)),
+    *((world, range(1, 2)) for world in (CLUSTER, TRANSACTIONS, SECURITY, SHARES, STREAMS)),
     (CLUSTER_CHAIN, range(3, 4)),
 ]
-"""For the worlds `cluster` and `streams`, the short form is the seeds that have failed before."""
 _LONG_FORM = [
-    *((NODE, range(first, first + 10)) for first in range(11, 201, 10)),
+    *((NODE, range(first, first + 10)) for first in range(1, 201, 10)),
     *((CLUSTER, range(first, first + 10)) for first in range(1, 151, 10)),
     *((world, range(2, 11)) for world in (TRANSACTIONS, SECURITY, SHARES)),
     (STREAMS, range(1, 6)),
-    (NODE_CHAIN, range(2, 3)),
+    (NODE_CHAIN, range(1, 3)),
     (CLUSTER_CHAIN, range(4, 5)),
 ]
 _CHUNKS = [*_SHORT_FORM, *(pytest.param(*chunk, marks=pytest.mark.proof) for chunk in _LONG_FORM)]
+_FAILED_BEFORE = [
+    pytest.param(each["world"], each["seed"], marks=() if each["world"] == NODE else pytest.mark.proof)
+    for each in _REGRESSIONS["failed"]
+]
 
 
 @pytest.fixture(autouse=True)
@@ -49,8 +52,6 @@ def test_simulations_keep_all_invariants(world: str, seeds: range) -> None:
         Run(world, seed).outcome()
 
 
-@pytest.mark.parametrize(
-    ("world", "seed"), [(each["world"], each["seed"]) for each in _REGRESSIONS["failed"]]
-)
+@pytest.mark.parametrize(("world", "seed"), _FAILED_BEFORE)
 def test_a_seed_that_has_failed_before_succeeds(world: str, seed: int) -> None:
     Run(world, seed).outcome()

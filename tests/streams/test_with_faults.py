@@ -24,10 +24,15 @@ _FAILED_BEFORE = {
     "repartition": 201,
 }
 """Seeds with which closed windows accepted records again, timers were called twice, or tasks stood still."""
+_SHORT_FORM = ("cogroup_hopping", "stream_table_join", "suppress", "repartition")
+_REGRESSIONS = [
+    pytest.param(name, seed, marks=() if name in _SHORT_FORM else pytest.mark.proof)
+    for name, seed in _FAILED_BEFORE.items()
+]
 _ALL = [pytest.param(name, seed, marks=pytest.mark.proof) for seed, name in enumerate([*TOPOLOGIES] * 3, 100)]
 
 
-@pytest.mark.parametrize(("name", "seed"), [*_FAILED_BEFORE.items(), *_ALL])
+@pytest.mark.parametrize(("name", "seed"), [*_REGRESSIONS, *_ALL])
 def test_faults_do_not_change_the_results(name: str, seed: int) -> None:
     with_faults, without_faults = results_with_and_without_faults(name, seed)
     assert with_faults == without_faults

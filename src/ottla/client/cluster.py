@@ -284,4 +284,4 @@ def _read(call: Call[Result], response: Any) -> Result:
 def _version(call: Call[Any], channel: Channel) -> int | None:
     if call.version_max is None:
         return None
-    return min(call.version_max, channel.link.version_of(call.request))
+    return min(call.version_max, channel.connection.version_of(call.request))

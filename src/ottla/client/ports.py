@@ -23,3 +23,8 @@ PORTS: Final[ContextVar[Ports]] = ContextVar("PORTS")
 
 def current_ports() -> Ports:
     return PORTS.get(None) or Ports(SystemEntropy(), time.time)
+
+
+def wall_ms() -> int:
+    """Return the milliseconds since 1970."""
+    return int(current_ports().wall_s() * 1000)

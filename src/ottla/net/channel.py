@@ -9,7 +9,7 @@ import ssl
 from collections.abc import Callable
 from typing import Any, cast
 
-from ottla.net.connection import OPENED, REOPEN, LinkConnection
+from ottla.net.connection import OPENED, REOPEN, ClientConnection
 from ottla.net.connection_security import PLAINTEXT, AuthenticationFailed, Security
 from ottla.net.sasl.client_login import ClientLogin
 from ottla.protocol.errors import KafkaError
@@ -46,7 +46,7 @@ class Channel(asyncio.BufferedProtocol):
         security: Security = PLAINTEXT,
     ) -> None:
         self.host, self.port, self._security = host, port, security
-        self.link = LinkConnection(client_id)
+        self.connection = ClientConnection(client_id)
         self._on_close = on_close
         self._transport: asyncio.Transport | None = None
         self._ended = asyncio.Event()
@@ -137,7 +137,7 @@ class Channel(asyncio.BufferedProtocol):
         if self._transport is None or self.closed:
             raise Disconnected(f"Not connected to {self.host}:{self.port}")
         self._last_token += 1
-        frame = self.link.request(request, self._last_token, version)
+        frame = self.connection.request(request, self._last_token, version)
         future = self._waiting[self._last_token] = asyncio.get_running_loop().create_future()
         self._transport.write(frame)
         return future
@@ -146,8 +146,8 @@ class Channel(asyncio.BufferedProtocol):
         """Send a request without a response: Produce with acks=0. Raises Disconnected, UnsupportedVersion."""
         if self._transport is None or self.closed:
             raise Disconnected(f"Not connected to {self.host}:{self.port}")
-        self._transport.write(self.link.request(request, None, version))
-        self.link.expect_no_response()
+        self._transport.write(self.connection.request(request, None, version))
+        self.connection.expect_no_response()
 
     @property
     def is_broken(self) -> bool:
@@ -183,18 +183,18 @@ class Channel(asyncio.BufferedProtocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast("asyncio.Transport", transport)  # uvloop's transport is not a subclass
-        self._transport.write(self.link.opening())
+        self._transport.write(self.connection.opening())
 
     def get_buffer(self, sizehint: int) -> memoryview:
-        missing = self.link.partial_frame
+        missing = self.connection.partial_frame
         return self._arriving if missing is None else missing
 
     def buffer_updated(self, nbytes: int) -> None:
         try:
-            if self.link.partial_frame is None:
-                received = self.link.receive(self._arriving[:nbytes])
+            if self.connection.partial_frame is None:
+                received = self.connection.receive(self._arriving[:nbytes])
             else:
-                received = self.link.fill_partial_frame(nbytes)
+                received = self.connection.fill_partial_frame(nbytes)
         except (ProtocolError, UnsupportedVersion) as error:
             self._break(Disconnected(f"{self.host}:{self.port} sent an invalid response: {error}"))
             return
@@ -203,7 +203,7 @@ class Channel(asyncio.BufferedProtocol):
                 self._finish_opening(None)
             elif token is REOPEN:
                 assert self._transport is not None, "data came from a transport"
-                self._transport.write(self.link.opening(response))
+                self._transport.write(self.connection.opening(response))
             else:
                 assert isinstance(token, int), "our own tokens are numbers"
                 future = self._waiting.pop(token)

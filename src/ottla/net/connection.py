@@ -53,7 +53,7 @@ class _OpeningToken:
 _OPENING = _OpeningToken()
 
 
-class LinkConnection:
+class ClientConnection:
     """Supported API versions, pending requests, and the partly received response of one connection."""
 
     def __init__(self, client_id: str, *, software: tuple[str, str] = ("ottla", __version__)) -> None:

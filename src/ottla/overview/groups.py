@@ -14,6 +14,7 @@ from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.groups import all_groups, described_group
 from ottla.client.offsets import find_offsets
+from ottla.client.ports import wall_ms
 from ottla.overview.findings import NotFound, Suggestion
 from ottla.protocol.errors import ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
@@ -74,13 +75,14 @@ class GroupsState(NamedTuple):
     now_ms: int
 
 
-async def fetch_groups(cluster: Cluster, name: str | None, now_ms: int) -> GroupsState:
+async def fetch_groups(cluster: Cluster, name: str | None) -> GroupsState:
     """Get the state of all groups, or of one. Raises ApiError, CallTimedOut, NotFound."""
     listed = sorted(await all_groups(cluster))
     wanted = [each for each in listed if name in (None, each.id)]
     if name is not None and not wanted:
         raise NotFound(f"There is no group {name}.", Suggestion("To list all:", ("groups", cluster.address)))
     groups = [await _fetch_group(cluster, each) for each in wanted]
+    now_ms = wall_ms()
     if name is not None:
         groups = [await _with_delays(cluster, each, now_ms) for each in groups]
     return GroupsState(groups, name is not None, now_ms)
@@ -152,11 +154,17 @@ async def _streams_members(cluster: Cluster, group: str) -> Membership:
     return Membership(tuple(each.id for each in described.members), readers)
 
 
-async def _ends(cluster: Cluster, names: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-    view = await cluster.refresh({name.topic for name in names})
-    led = {name: LATEST for name in names if view.leader(name) != NO_LEADER}
+async def _ends(cluster: Cluster, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
+    view = await cluster.refresh({topic_partition.topic for topic_partition in partitions})
+    led = {
+        topic_partition: LATEST for topic_partition in partitions if view.leader(topic_partition) != NO_LEADER
+    }
     found = (await find_offsets(cluster, led)).results if led else {}
-    return {name: each.offset for name, each in found.items() if each.error is ErrorCode.NONE}
+    return {
+        topic_partition: each.offset
+        for topic_partition, each in found.items()
+        if each.error is ErrorCode.NONE
+    }
 
 
 async def _with_delays(cluster: Cluster, group: GroupProgress, now_ms: int) -> GroupProgress:

@@ -7,6 +7,7 @@ from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.admin.transactions import describe_transaction
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.offsets import find_offsets
+from ottla.client.ports import wall_ms
 from ottla.client.transactions import all_transactions, producers_of
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -42,7 +43,7 @@ class TransactionsState(NamedTuple):
     address: str
 
 
-async def fetch_transactions(cluster: Cluster, now_ms: int) -> TransactionsState:
+async def fetch_transactions(cluster: Cluster) -> TransactionsState:
     """Find all open transactions, including hanging ones. Raises ApiError, CallTimedOut."""
     held = await _held_partitions(cluster)
     transactions: list[OpenTransaction] = []
@@ -55,6 +56,7 @@ async def fetch_transactions(cluster: Cluster, now_ms: int) -> TransactionsState
             raise
         if described.state not in ("Ongoing", "PrepareCommit", "PrepareAbort"):
             continue
+        now_ms = wall_ms()
         _, partitions = held.pop(listed.producer_id, (0, ()))
         transactions.append(
             OpenTransaction(
@@ -67,7 +69,7 @@ async def fetch_transactions(cluster: Cluster, now_ms: int) -> TransactionsState
             )
         )
     if held:
-        transactions += await _hanging(cluster, held, now_ms)
+        transactions += await _hanging(cluster, held, wall_ms())
     transactions.sort(key=lambda each: -each.duration_ms)
     return TransactionsState(transactions, cluster.address)
 

@@ -8,10 +8,8 @@ from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
 class SimEntropy:
     """The `Entropy` port. The same seed gives the same ids."""
 
-    def __init__(self, random: Random, seed: int) -> None:
+    def __init__(self, random: Random) -> None:
         self._random = random
-        self._jitter_random = Random(f"jitter {seed}")
-        """Separate, so that a retry does not shift all later ids and faults of a seed."""
 
     def uuid(self) -> Uuid:
         while True:
@@ -23,4 +21,5 @@ class SimEntropy:
         return self._random.randrange(bound)
 
     def jitter(self) -> float:
-        return self._jitter_random.uniform(-1, 1)
+        """Return 0. The network already varies all delays, and recorded seeds keep what they have found."""
+        return 0

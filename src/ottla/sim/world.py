@@ -24,7 +24,7 @@ class SimWorld:
         self.seed, self.random, self.trace = seed, Random(seed), Trace()
         self.loop = SimLoop()
         self.network = SimNetwork(self.loop, self.random, self.trace)
-        self.entropy = SimEntropy(self.random, seed)
+        self.entropy = SimEntropy(self.random)
         self.machines: dict[str, SimMachine] = {}
         """By host name."""
         self.uncaught_errors: list[str] = []

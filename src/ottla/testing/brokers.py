@@ -89,6 +89,8 @@ def broker_process(**config: Setting) -> Iterator[Kafka]:
                 raise TimeoutError(f"The broker did not start within {_TIMEOUT_S} s and was killed.")
             host, _, port = ready.result().rpartition(":")
             yield Kafka(host, int(port), loop)
+            if process.poll() is not None:
+                raise RuntimeError(f"The broker has ended with exit code {process.returncode}.")
         finally:
             loop.close()
             process.terminate()

@@ -76,6 +76,7 @@ async def _without_acls(directory: Path) -> AsyncIterator[tuple[int, int]]:
         yield early, late
     finally:
         start.cancel()
+        await node.acceptor.close()
         node.kill()
 
 

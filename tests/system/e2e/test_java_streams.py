@@ -96,6 +96,7 @@ def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, t
             expect_counts(node, {b"a": b"2", b"b": b"2", b"c": b"2"})
 
 
+@pytest.mark.proof
 def test_a_process_that_joins_warms_up_a_task_before_it_gets_it(node: OttlaNode, tmp_path: Path) -> None:
     async def describe() -> DescribedStreamsGroup:
         async with Admin(bootstrap_servers=node.bootstrap) as admin:

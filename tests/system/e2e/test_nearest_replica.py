@@ -3,6 +3,7 @@
 import signal
 from pathlib import Path
 
+import pytest
 from confluent_kafka import Consumer, TopicPartition
 
 from ottla.client import blocking
@@ -17,6 +18,7 @@ PROPERTIES = {
 }
 
 
+@pytest.mark.proof
 def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, properties=PROPERTIES) as cluster:
         orders = Replicated(cluster.bootstrap)

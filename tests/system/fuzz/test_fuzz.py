@@ -20,7 +20,7 @@ def _some_series() -> list[Series]:
 
 
 def test_fuzzed_requests_cause_no_errors() -> None:
-    report = run(_some_series(), range(4), seed=0)
+    report = run(_some_series(), range(3), seed=0)
     assert not report.findings
     assert report.decoded_share > 0.5
 

@@ -43,13 +43,13 @@ def run(arguments: list[str]) -> int:
     return show(Overview("cluster", HELP, _fetch_state, screen, as_json), arguments)
 
 
-async def _fetch_state(cluster: Cluster, name: str | None, now_ms: int) -> ClusterState:
-    return await fetch_cluster(cluster, now_ms)
+async def _fetch_state(cluster: Cluster, name: str | None) -> ClusterState:
+    return await fetch_cluster(cluster)
 
 
 def screen(state: ClusterState, paint: Paint) -> list[str]:
     """Return the lines of the overview."""
-    topics = len({name.topic for name in state.partitions})
+    topics = len({topic_partition.topic for topic_partition in state.partitions})
     lines = [
         f"Cluster {paint(state.id, Colour.BOLD)}: {len(state.partitions)} partitions of {topics} topics",
         "",

@@ -18,7 +18,7 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics
 from ottla.client.groups import NodesUnknown, all_groups
-from ottla.ottla_command import launcher, with_runnable_commands
+from ottla.ottla_command import launcher
 from ottla.protocol.errors import ApiError
 
 HELP: Final = """\
@@ -75,10 +75,15 @@ def run(arguments: list[str]) -> int:
             sys.stdout.write(script.replace("OTTLA", shlex.join(launcher())))
             return 0
         case ["-h" | "--help"]:
-            sys.stdout.write(with_runnable_commands(HELP))
+            sys.stdout.write(_help())
             return 0
-    sys.stderr.write(with_runnable_commands(HELP))
+    sys.stderr.write(_help())
     return 2
+
+
+def _help() -> str:
+    """Return the help text with commands that work in any folder, as those in a shell's start file must."""
+    return HELP.replace("ottla completion", shlex.join((*launcher(), "completion")))
 
 
 def _print_lines(lines: Iterable[str]) -> int:

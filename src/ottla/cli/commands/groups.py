@@ -42,7 +42,7 @@ def _all(groups: list[GroupProgress], paint: Paint) -> list[str]:
             "?" if each.members is None else len(each.members),
             len(each.partitions),
             number_text(each.lag),
-            ", ".join(sorted({name.topic for name in each.partitions})),
+            ", ".join(sorted({topic_partition.topic for topic_partition in each.partitions})),
         )
         for each in groups
     ]
@@ -52,8 +52,8 @@ def _all(groups: list[GroupProgress], paint: Paint) -> list[str]:
 def _one(group: GroupProgress, now_ms: int, paint: Paint) -> list[str]:
     rows = [
         (
-            name.topic,
-            name.partition,
+            topic_partition.topic,
+            topic_partition.partition,
             number_text(each.committed),
             number_text(each.end),
             number_text(each.lag),
@@ -61,7 +61,7 @@ def _one(group: GroupProgress, now_ms: int, paint: Paint) -> list[str]:
             ", ".join(reader.client_id for reader in each.readers) or "-",
             ", ".join(reader.host.lstrip("/") for reader in each.readers),
         )
-        for name, each in group.partitions.items()
+        for topic_partition, each in group.partitions.items()
     ]
     listing = group.listing
     head = [f"{paint(listing.id, Colour.BOLD)} ({listing.type.value.lower()} group): {_state(group, paint)}"]
@@ -92,14 +92,14 @@ def _group_as_json(group: GroupProgress) -> dict[str, Any]:
         "members": group.members,
         "partitions": [
             {
-                "topic": name.topic,
-                "partition": name.partition,
+                "topic": topic_partition.topic,
+                "partition": topic_partition.partition,
                 "committed": each.committed,
                 "end": each.end,
                 "lag": each.lag,
                 "behindMs": each.behind_ms,
                 "members": [reader.member_id for reader in each.readers],
             }
-            for name, each in group.partitions.items()
+            for topic_partition, each in group.partitions.items()
         ],
     }

@@ -5,7 +5,6 @@ from typing import Any, Final
 from ottla.cli.shared.overview.command import Overview, show
 from ottla.cli.shared.overview.options import OPTIONS, wants_overview
 from ottla.cli.shared.overview.table import Colour, Paint, number_text, size_text, table
-from ottla.client.cluster import Cluster
 from ottla.ottla_command import ottla_command
 from ottla.overview.topics import PartitionState, TopicsState, create_command, fetch_topics
 
@@ -24,11 +23,7 @@ def run(arguments: list[str]) -> int:
 
         return topics_tool.run(arguments)
 
-    return show(Overview("topics", HELP, _fetch_state, screen, as_json, named=True), arguments)
-
-
-async def _fetch_state(cluster: Cluster, name: str | None, now_ms: int) -> TopicsState:
-    return await fetch_topics(cluster, name)
+    return show(Overview("topics", HELP, fetch_topics, screen, as_json, named=True), arguments)
 
 
 def screen(state: TopicsState, paint: Paint) -> list[str]:

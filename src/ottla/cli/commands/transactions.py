@@ -30,8 +30,8 @@ def run(arguments: list[str]) -> int:
     return show(Overview("transactions", HELP, _fetch_state, screen, as_json), arguments)
 
 
-async def _fetch_state(cluster: Cluster, name: str | None, now_ms: int) -> TransactionsState:
-    return await fetch_transactions(cluster, now_ms)
+async def _fetch_state(cluster: Cluster, name: str | None) -> TransactionsState:
+    return await fetch_transactions(cluster)
 
 
 def screen(state: TransactionsState, paint: Paint) -> list[str]:

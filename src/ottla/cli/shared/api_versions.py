@@ -14,7 +14,7 @@ async def api_versions_text(cluster: Cluster, node: NodeAddress) -> str:
     """Return one line for the node and one for each API, or the reason why the node does not answer."""
     name = f"{node.host}:{node.port} (id: {node.id} rack: {node.rack or 'null'} isFenced: false)"
     try:
-        served = (await cluster.channel(Node(node.id))).link.versions
+        served = (await cluster.channel(Node(node.id))).connection.versions
     except (ApiError, Disconnected) as error:
         return f"{name} -> ERROR: {error}\n"
     assert served is not None, "an open channel knows the versions"

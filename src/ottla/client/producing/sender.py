@@ -163,7 +163,7 @@ class Sender:
                 await asyncio.get_running_loop().run_in_executor(None, compress)
         request = self._core.request(send)
         channel = await self._cluster.channel(Node(send.node))
-        version = channel.link.version_of(request)
+        version = channel.connection.version_of(request)
         if send.version_max is not None:
             version = min(version, send.version_max)
         if settings.acks == 0:

@@ -11,6 +11,7 @@ from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
 from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.client.core.admin.topics import DescribedPartition, list_topics
+from ottla.client.ports import wall_ms
 from ottla.client.topic_descriptions import described_topics
 from ottla.overview.cluster.lost_quorum import nodes_without_quorum
 from ottla.overview.cluster.state import ClusterState, NodeState
@@ -28,7 +29,7 @@ _SILENT_CONTROLLER_MS = 3_000
 Partitions = Mapping[TopicPartition, DescribedPartition]
 
 
-async def fetch_cluster(cluster: Cluster, now_ms: int) -> ClusterState:
+async def fetch_cluster(cluster: Cluster) -> ClusterState:
     """Get the state of the cluster. Raises ApiError, CallTimedOut."""
     described = await cluster.call(describe_cluster(fenced=True))
     try:
@@ -36,7 +37,7 @@ async def fetch_cluster(cluster: Cluster, now_ms: int) -> ClusterState:
     except CallTimedOut:
         nodes = await nodes_without_quorum(cluster, described.nodes)
     else:
-        nodes = _nodes(described, quorum, now_ms)
+        nodes = _nodes(described, quorum, wall_ms())
     has_quorum = any(node.leads_quorum for node in nodes)
     down = {node.id for node in nodes if not node.alive}
     names = [topic.name for topic in await cluster.call(list_topics())]
@@ -48,7 +49,13 @@ async def fetch_cluster(cluster: Cluster, now_ms: int) -> ClusterState:
         for each in topic.partitions
     }
     moving = await cluster.call(list_reassignments(None)) if has_quorum else {}
-    lacking = sorted({name.topic for name, each in partitions.items() if len(each.isr) < len(each.replicas)})
+    lacking = sorted(
+        {
+            topic_partition.topic
+            for topic_partition, each in partitions.items()
+            if len(each.isr) < len(each.replicas)
+        }
+    )
     return ClusterState(
         described.id,
         cluster.address,

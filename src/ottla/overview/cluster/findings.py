@@ -122,8 +122,8 @@ def _count(partitions: int) -> str:
     return "1 partition" if partitions == 1 else f"{partitions} partitions"
 
 
-def _joined(names: Iterable[TopicPartition], most: int = 5) -> str:
+def _joined(partitions: Iterable[TopicPartition], most: int = 5) -> str:
     """Join names, like `orders-0, orders-1 and 3 more`."""
-    listed = [str(name) for name in names]
+    listed = [str(name) for name in partitions]
     rest = len(listed) - most
     return ", ".join(listed) if rest <= 0 else f"{', '.join(listed[:most])} and {rest} more"

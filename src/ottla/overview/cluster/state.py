@@ -73,9 +73,9 @@ class ClusterState:
     def under_min_isr(self) -> list[TopicPartition]:
         """Return partitions that accept no records with acks=all."""
         return [
-            name
-            for name in self.under_replicated()
-            if len(self.partitions[name].isr) < self.min_isr.get(name.topic, 1)
+            topic_partition
+            for topic_partition in self.under_replicated()
+            if len(self.partitions[topic_partition].isr) < self.min_isr.get(topic_partition.topic, 1)
         ]
 
     def led_elsewhere(self) -> list[TopicPartition]:

@@ -75,11 +75,11 @@ def _headline(group: str, code: ErrorCode) -> str:
 
 
 def _table(outcome: Outcome) -> str:
-    width = max(15, *(len(name.topic) for name in outcome), 0)
+    width = max(15, *(len(topic_partition.topic) for topic_partition in outcome), 0)
     lines = [f"\n{'TOPIC':{width}} {'PARTITION':10} {'STATUS':15}"]
-    for name in sorted(outcome, key=lambda each: f"{each.topic}{each.partition}"):
-        index = "-" if name.partition == _WHOLE_TOPIC else str(name.partition)
-        lines.append(f"\n{name.topic:{width}} {index:10} {_status(outcome[name]):15}")
+    for topic_partition in sorted(outcome, key=lambda each: f"{each.topic}{each.partition}"):
+        index = "-" if topic_partition.partition == _WHOLE_TOPIC else str(topic_partition.partition)
+        lines.append(f"\n{topic_partition.topic:{width}} {index:10} {_status(outcome[topic_partition]):15}")
     return "".join(lines) + "\n"
 
 

@@ -90,17 +90,19 @@ async def _log_ends(
     """Return the log end offsets of partitions with a leader. Raises ApiError if a topic does not exist."""
     if not partitions:
         return {}
-    topics = {name.topic for name in partitions}
+    topics = {topic_partition.topic for topic_partition in partitions}
     view = await cluster.refresh(topics)
     for topic in topics:
         if topic in view.topics and view.topics[topic].error:
             raise ApiError(ErrorCode(view.topics[topic].error))
-    led = {name: LATEST for name in partitions if view.leader(name) != NO_LEADER}
+    led = {
+        topic_partition: LATEST for topic_partition in partitions if view.leader(topic_partition) != NO_LEADER
+    }
     found = (await find_offsets(cluster, led, timeout_ms=timeout_ms)).complete()
     for result in found.values():
         if result.error is not ErrorCode.NONE:
             raise ApiError(result.error)
-    return {name: result.offset for name, result in found.items()}
+    return {topic_partition: result.offset for topic_partition, result in found.items()}
 
 
 def _width(cells: Iterable[str]) -> int:

@@ -99,16 +99,18 @@ def plan_rows(plan: Plan) -> list[tuple[str, str, str, str]]:
     """Return a title and the rows of a plan, or nothing if it has no groups."""
     rows = [("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")] if plan else []
     return rows + [
-        (group, name.topic, str(name.partition), str(offset))
+        (group, topic_partition.topic, str(topic_partition.partition), str(offset))
         for group, offsets in plan.items()
-        for name, offset in offsets.items()
+        for topic_partition, offset in offsets.items()
     ]
 
 
 def plan_table(plan: Plan) -> str:
     """Format the new offsets of groups."""
     group_width = max(15, *(len(group) for group in plan), 0)
-    topic_width = max(15, *(len(name.topic) for offsets in plan.values() for name in offsets), 0)
+    topic_width = max(
+        15, *(len(topic_partition.topic) for offsets in plan.values() for topic_partition in offsets), 0
+    )
     lines = [
         f"\n{group:{group_width}} {topic:{topic_width}} {index:10} {offset}"
         for group, topic, index, offset in plan_rows(plan)

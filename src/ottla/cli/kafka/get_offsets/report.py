@@ -27,14 +27,14 @@ async def report_offsets(
         raise TerseFailure("Could not match any topic-partitions with the specified filters")
     found, missing = await find_offsets(cluster, dict.fromkeys(partitions, timestamp))
     log_refusals("ListOffsets", cluster.settings.client_id, found)
-    for name in sorted(partitions, key=str):
-        result = found.get(name)
+    for topic_partition in sorted(partitions, key=str):
+        result = found.get(topic_partition)
         if result is None:
-            _skip(name, missing[name])
+            _skip(topic_partition, missing[topic_partition])
         elif result.error is not ErrorCode.NONE:
-            _skip(name, ApiError(result.error))
+            _skip(topic_partition, ApiError(result.error))
         elif result.offset != _NO_SUCH_OFFSET:
-            sys.stdout.write(f"{name.topic}:{name.partition}:{result.offset}\n")
+            sys.stdout.write(f"{topic_partition.topic}:{topic_partition.partition}:{result.offset}\n")
 
 
 def _skip(partition: TopicPartition, error: Exception) -> None:

@@ -57,8 +57,8 @@ def _is_needless(error: ApiError) -> bool:
     return error.code is ErrorCode.ELECTION_NOT_NEEDED
 
 
-def _listed(names: Iterable[TopicPartition]) -> str:
-    return ", ".join(str(name) for name in hash_order(names, partition_hash))
+def _listed(partitions: Iterable[TopicPartition]) -> str:
+    return ", ".join(str(name) for name in hash_order(partitions, partition_hash))
 
 
 def _print_line(text: str) -> None:

@@ -88,13 +88,13 @@ def _json(found: dict[int, list[LogDir]], topics: list[str]) -> str:
                 {
                     "partitions": [
                         {
-                            "partition": str(name),
-                            "size": each.replicas[name].size,
-                            "offsetLag": each.replicas[name].offset_lag,
-                            "isFuture": each.replicas[name].is_future,
+                            "partition": str(topic_partition),
+                            "size": each.replicas[topic_partition].size,
+                            "offsetLag": each.replicas[topic_partition].offset_lag,
+                            "isFuture": each.replicas[topic_partition].is_future,
                         }
-                        for name in hash_order(each.replicas, partition_hash)
-                        if not topics or name.topic in topics
+                        for topic_partition in hash_order(each.replicas, partition_hash)
+                        if not topics or topic_partition.topic in topics
                     ],
                     "error": None if each.error is None else exception_class(each.error),
                     "logDir": each.path,

@@ -31,12 +31,12 @@ async def replicas_of_topics(cluster: Cluster, topics: Iterable[str]) -> Placeme
 async def replicas_of(cluster: Cluster, partitions: Iterable[TopicPartition]) -> Placement:
     """Return the replicas of `partitions`. Raises ApiError if one does not exist."""
     wanted = list(partitions)
-    found = await replicas_of_topics(cluster, [name.topic for name in wanted])
-    missing = [str(name) for name in wanted if name not in found]
+    found = await replicas_of_topics(cluster, [topic_partition.topic for topic_partition in wanted])
+    missing = [str(topic_partition) for topic_partition in wanted if topic_partition not in found]
     if missing:
         text = f"Unable to find partition: {', '.join(missing)}"
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
-    return {name: found[name] for name in wanted}
+    return {topic_partition: found[topic_partition] for topic_partition in wanted}
 
 
 async def living_brokers(cluster: Cluster) -> dict[int, NodeAddress]:

@@ -58,8 +58,11 @@ async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -
 
 def _proposal(current: Placement, usable: list[UsableBroker]) -> Placement:
     """Return a new assignment. Each topic keeps the replication factor of its first partition."""
-    factors = {name.topic: len(current[name]) for name in sorted(current, reverse=True)}
-    counts = {topic: sum(name.topic == topic for name in current) for topic in factors}
+    factors = {
+        topic_partition.topic: len(current[topic_partition])
+        for topic_partition in sorted(current, reverse=True)
+    }
+    counts = {topic: sum(topic_partition.topic == topic for topic_partition in current) for topic in factors}
     return {
         TopicPartition(topic, index): replicas
         for topic, factor in factors.items()

@@ -6,8 +6,8 @@ from ottla.cli.java.exceptions import message_of
 from ottla.protocol.ids import TopicPartition
 
 
-def listed(names: Iterable[TopicPartition]) -> str:
-    return ",".join(str(name) for name in sorted(names))
+def listed(partitions: Iterable[TopicPartition]) -> str:
+    return ",".join(str(name) for name in sorted(partitions))
 
 
 def reason_lines(errors: Mapping[TopicPartition, Exception]) -> str:

@@ -105,15 +105,15 @@ def plan_text(
     """Return a plan as JSON."""
     entries = [
         {
-            "topic": name.topic,
-            "partition": name.partition,
-            "replicas": list(partitions[name]),
+            "topic": topic_partition.topic,
+            "partition": topic_partition.partition,
+            "replicas": list(partitions[topic_partition]),
             "log_dirs": [
-                directories.get(TopicPartitionReplica(broker, name), ANY_DIRECTORY)
-                for broker in partitions[name]
+                directories.get(TopicPartitionReplica(broker, topic_partition), ANY_DIRECTORY)
+                for broker in partitions[topic_partition]
             ],
         }
-        for name in sorted(partitions)
+        for topic_partition in sorted(partitions)
     ]
     whole = {"version": 1, "partitions": entries}
     return json.dumps(whole, separators=(",", ":"), ensure_ascii=False)

@@ -46,8 +46,12 @@ def moves(
 
 async def throttle_moves(cluster: Cluster, moving: Moves, rate: int) -> None:
     alterations = []
-    for topic in {name.topic: None for name in moving}:
-        of_topic = {name.partition: move for name, move in moving.items() if name.topic == topic}
+    for topic in {topic_partition.topic: None for topic_partition in moving}:
+        of_topic = {
+            topic_partition.partition: move
+            for topic_partition, move in moving.items()
+            if topic_partition.topic == topic
+        }
         lists = (
             _words((index, broker) for index, move in of_topic.items() for broker in move.sources),
             _words((index, broker) for index, move in of_topic.items() for broker in move.destinations),
@@ -79,7 +83,7 @@ async def clear_throttles(cluster: Cluster, targets: Sequence[tuple[TopicPartiti
         f"Clearing broker-level throttles on broker{'' if len(brokers) == 1 else 's'} "
         f"{','.join(str(broker) for broker in brokers)}\n"
     )
-    topics = hash_order(name.topic for name, _ in targets)
+    topics = hash_order(topic_partition.topic for topic_partition, _ in targets)
     plural = "" if len(topics) == 1 else "s"
     sys.stdout.write(f"Clearing topic-level throttles on topic{plural} {','.join(topics)}\n")
     await cluster.call_all(

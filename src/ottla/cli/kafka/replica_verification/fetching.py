@@ -67,14 +67,14 @@ class ReplicaFetcher:
         self, names: Sequence[TopicPartition], offsets: Mapping[TopicPartition, int]
     ) -> FetchRequest:
         by_topic: dict[str, list[FetchPartition]] = {}
-        for name in names:
+        for topic_partition in names:
             partition = FetchPartition(
-                partition=name.partition,
+                partition=topic_partition.partition,
                 current_leader_epoch=-1,
-                fetch_offset=offsets[name],
+                fetch_offset=offsets[topic_partition],
                 partition_max_bytes=self._fetch_size,
             )
-            by_topic.setdefault(name.topic, []).append(partition)
+            by_topic.setdefault(topic_partition.topic, []).append(partition)
         return FetchRequest(
             replica_id=_DEBUGGING_CONSUMER,
             replica_state=ReplicaState(replica_id=_DEBUGGING_CONSUMER),

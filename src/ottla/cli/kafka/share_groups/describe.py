@@ -66,10 +66,12 @@ def _print(table: Table, least_widths: Sequence[int]) -> None:
 
 async def _offsets(cluster: Cluster, group: str, timeout_ms: int, *, verbose: bool) -> Table:
     table = [["GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "START-OFFSET", "LAG"]]
-    for name, found in sorted((await cluster.call(fetch_share_offsets(group), timeout_ms)).items()):
+    for topic_partition, found in sorted(
+        (await cluster.call(fetch_share_offsets(group), timeout_ms)).items()
+    ):
         numbers = (None,) * 3 if found is None else (found.leader_epoch, found.start_offset, found.lag)
         shown = [_MISSING if number is None else str(number) for number in numbers]
-        table.append([group, name.topic, str(name.partition), *shown])
+        table.append([group, topic_partition.topic, str(topic_partition.partition), *shown])
     return table if verbose else [[*row[:3], *row[4:]] for row in table]
 
 

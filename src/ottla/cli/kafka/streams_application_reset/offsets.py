@@ -50,10 +50,10 @@ async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str
     partitions = {
         kind: hash_order(
             [
-                TopicPartition(name, at)
-                for name in names
-                if name not in missing
-                for at in view.partitions_of(name)
+                TopicPartition(topic_partition, at)
+                for topic_partition in names
+                if topic_partition not in missing
+                for at in view.partitions_of(topic_partition)
             ],
             partition_hash,
         )
@@ -66,13 +66,18 @@ async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str
     if partitions["input"]:
         sys.stdout.write(f"Following input topics offsets will be reset to (for consumer group {group})\n")
         offsets = await _new_offsets(cluster, options, partitions["input"])
-        for name in partitions["input"]:
-            sys.stdout.write(f"Topic: {name.topic} Partition: {name.partition} Offset: {offsets[name]}\n")
+        for topic_partition in partitions["input"]:
+            sys.stdout.write(
+                f"Topic: {topic_partition.topic} Partition: {topic_partition.partition} "
+                f"Offset: {offsets[topic_partition]}\n"
+            )
     if partitions["intermediate"]:
         sys.stdout.write(
             f"Following intermediate topics offsets will be reset to end (for consumer group {group})\n"
         )
-        sys.stdout.writelines(f"Topic: {name.topic}\n" for name in partitions["intermediate"])
+        sys.stdout.writelines(
+            f"Topic: {topic_partition.topic}\n" for topic_partition in partitions["intermediate"]
+        )
         offsets |= await _at(cluster, partitions["intermediate"], LATEST)
     if not options.has("dry-run"):
         await _commit(cluster, group, offsets)
@@ -131,10 +136,11 @@ async def _at(cluster: Cluster, partitions: Sequence[TopicPartition], timestamp:
 
 async def _at_time(cluster: Cluster, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
     found = await _at(cluster, partitions, timestamp)
-    late = [name for name in partitions if found[name] < 0]
-    for name in late:
+    late = [topic_partition for topic_partition in partitions if found[topic_partition] < 0]
+    for topic_partition in late:
         sys.stdout.write(
-            f"Partition {name.partition} from topic {name.topic} is empty, without a committed record. "
+            f"Partition {topic_partition.partition} from topic {topic_partition.topic} is empty, "
+            f"without a committed record. "
             "Falling back to latest known offset.\n"
         )
     return found | await _at(cluster, late, LATEST)

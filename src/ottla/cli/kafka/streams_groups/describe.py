@@ -157,10 +157,10 @@ async def _offsets(
     table = [["GROUP", "TOPIC", "PARTITION", "OFFSET-LAG"]]
     if verbose:
         table = [[*table[0][:3], "CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET", "OFFSET-LAG"]]
-    for name in sorted(read):
-        current, end = committed.get(name), ends[name].offset
-        lag = str(end - (starts[name].offset if current is None else current.offset))
-        row = [group.id, name.topic, str(name.partition)]
+    for topic_partition in sorted(read):
+        current, end = committed.get(topic_partition), ends[topic_partition].offset
+        lag = str(end - (starts[topic_partition].offset if current is None else current.offset))
+        row = [group.id, topic_partition.topic, str(topic_partition.partition)]
         if verbose:
             offset, epoch = (-1, -1) if current is None else (current.offset, current.leader_epoch)
             row += [_MISSING if number < 0 else str(number) for number in (offset, epoch)] + [str(end)]

@@ -45,7 +45,7 @@ async def delete_offsets(cluster: Cluster, options: Options, timeout_ms: int) ->
     group, topics = options.text("group") or "", options.texts("input-topic")
     if options.has("all-input-topics"):
         partitions = await _input_partitions(cluster, group, timeout_ms)
-        topics = [f"{name.topic}:{name.partition}" for name in partitions]
+        topics = [f"{topic_partition.topic}:{topic_partition.partition}" for topic_partition in partitions]
     await delete_offsets_of(cluster, group, topics, timeout_ms)
 
 
@@ -54,7 +54,11 @@ async def _input_partitions(cluster: Cluster, group: str, timeout_ms: int) -> li
     described = await cluster.call(describe_streams_group(group), timeout_ms)
     sources = {topic for each in described.subtopologies for topic in each.source_topics}
     committed = await cluster.call(fetch_offsets(group, None), timeout_ms)
-    return [name for name in hash_order(committed, partition_hash) if name.topic in sources]
+    return [
+        topic_partition
+        for topic_partition in hash_order(committed, partition_hash)
+        if topic_partition.topic in sources
+    ]
 
 
 async def _partitions(

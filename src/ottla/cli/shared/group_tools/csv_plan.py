@@ -17,8 +17,8 @@ def plan_text(plan: Mapping[str, Mapping[TopicPartition, int]], *, with_group: b
     out = io.StringIO()
     writer = csv.writer(out, lineterminator="\n")
     for group, offsets in plan.items():
-        for name, offset in offsets.items():
-            row = (name.topic, name.partition, offset)
+        for topic_partition, offset in offsets.items():
+            row = (topic_partition.topic, topic_partition.partition, offset)
             writer.writerow((group, *row) if with_group else row)
     return out.getvalue()
 

@@ -38,13 +38,19 @@ async def chosen_partitions(cluster: Cluster, texts: Iterable[str]) -> list[Topi
 async def check_partitions(cluster: Cluster, partitions: Iterable[TopicPartition]) -> None:
     """Check that all partitions exist and have a leader. Raises ApiError."""
     partitions = list(partitions)
-    await _refresh_topics(cluster, sorted({name.topic for name in partitions}))
+    await _refresh_topics(cluster, sorted({topic_partition.topic for topic_partition in partitions}))
     view = cluster.view
-    missing = [str(name) for name in partitions if name.partition not in view.topics[name.topic].partitions]
+    missing = [
+        str(topic_partition)
+        for topic_partition in partitions
+        if topic_partition.partition not in view.topics[topic_partition.topic].partitions
+    ]
     if missing:
         text = f'The partitions "{",".join(missing)}" do not exist'
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
-    leaderless = [str(name) for name in partitions if view.leader(name) == NO_LEADER]
+    leaderless = [
+        str(topic_partition) for topic_partition in partitions if view.leader(topic_partition) == NO_LEADER
+    ]
     if leaderless:
         text = f'The partitions "{",".join(leaderless)}" have no leader'
         raise ApiError(ErrorCode.LEADER_NOT_AVAILABLE, text)

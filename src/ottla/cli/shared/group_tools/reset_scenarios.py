@@ -97,10 +97,14 @@ class Scenarios:
     async def _at_time(self, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
         """Return the offset of the first record at or after `timestamp`, or the end with a warning."""
         found = await self._find(dict.fromkeys(partitions, timestamp))
-        late = [name for name in hash_order(found, partition_hash) if found[name] < 0]
-        for name in late:
+        late = [
+            topic_partition
+            for topic_partition in hash_order(found, partition_hash)
+            if found[topic_partition] < 0
+        ]
+        for topic_partition in late:
             sys.stdout.write(
-                f"\nWarn: Partition {name.partition} from topic {name.topic} is empty. "
+                f"\nWarn: Partition {topic_partition.partition} from topic {topic_partition.topic} is empty. "
                 "Falling back to latest known offset.\n"
             )
         return found | await self._at(late, LATEST)

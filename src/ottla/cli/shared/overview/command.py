@@ -20,7 +20,6 @@ from ottla.overview.findings import NotFound, Suggestion
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
-from ottla.server.runtime.loop.clock import Clock
 
 State = TypeVar("State")
 _TIMEOUTS: Final = {"default.api.timeout.ms": "10000", "request.timeout.ms": "5000"}
@@ -33,8 +32,8 @@ class Overview(Generic[State]):
 
     command: str
     help: str
-    fetch_state: Callable[[Cluster, str | None, int], Awaitable[State]]
-    """Takes a name or None, and the wall clock time in ms. Raises ApiError, CallTimedOut, NotFound."""
+    fetch_state: Callable[[Cluster, str | None], Awaitable[State]]
+    """Takes a name or None. Raises ApiError, CallTimedOut, NotFound."""
     screen: Callable[[State, Paint], list[str]]
     as_json: Callable[[State], Any]
     named: bool = False
@@ -94,7 +93,7 @@ async def _watch(overview: Overview[State], options: OverviewOptions) -> None:
     try:
         await cluster.channel(ANYONE)  # fails immediately if no broker listens, while a call would retry
         while True:
-            state = await overview.fetch_state(cluster, options.name, Clock().now().wall_ms)
+            state = await overview.fetch_state(cluster, options.name)
             sys.stdout.write(_text(overview, state, options))
             sys.stdout.flush()
             if options.interval_s is None:

@@ -6,7 +6,13 @@ from struct import Struct
 from typing import Self
 
 from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
-from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_array, put_compact_string, put_string
+from ottla.protocol.wire.primitives import (
+    Reader,
+    pack_int32,
+    put_compact_array,
+    put_compact_string,
+    put_string,
+)
 
 _IH = Struct(">ih")
 _IHT = Struct(">ihB")

@@ -6,7 +6,12 @@ from struct import Struct
 from typing import Self
 
 from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
-from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_nullable_string, put_compact_string
+from ottla.protocol.wire.primitives import (
+    Reader,
+    put_compact_array,
+    put_compact_nullable_string,
+    put_compact_string,
+)
 
 _IH = Struct(">ih")
 _IZH = Struct(">i?h")

@@ -6,7 +6,12 @@ from struct import Struct
 from typing import Self
 
 from ottla.protocol.wire.message import Message, cannot_carry, cannot_read, cannot_write
-from ottla.protocol.wire.primitives import Reader, pack_int32, put_compact_nullable_string, put_nullable_string
+from ottla.protocol.wire.primitives import (
+    Reader,
+    pack_int32,
+    put_compact_nullable_string,
+    put_nullable_string,
+)
 
 _IQHT = Struct(">iqhB")
 _IQHZZT = Struct(">iqh??B")

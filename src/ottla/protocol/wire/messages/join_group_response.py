@@ -5,7 +5,14 @@ from __future__ import annotations
 from struct import Struct
 from typing import Self
 
-from ottla.protocol.wire.message import UNSET, Message, cannot_be_null, cannot_carry, cannot_read, cannot_write
+from ottla.protocol.wire.message import (
+    UNSET,
+    Message,
+    cannot_be_null,
+    cannot_carry,
+    cannot_read,
+    cannot_write,
+)
 from ottla.protocol.wire.primitives import (
     Reader,
     pack_bool,

@@ -6,7 +6,13 @@ from struct import Struct
 from typing import Self
 
 from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
-from ottla.protocol.wire.primitives import ZERO_UUID, Reader, pack_uuid, put_compact_array, put_compact_nullable_string
+from ottla.protocol.wire.primitives import (
+    ZERO_UUID,
+    Reader,
+    pack_uuid,
+    put_compact_array,
+    put_compact_nullable_string,
+)
 
 _IH = Struct(">ih")
 _IIQIT = Struct(">iiqiB")

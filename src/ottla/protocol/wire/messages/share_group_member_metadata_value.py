@@ -5,7 +5,12 @@ from __future__ import annotations
 from typing import Self
 
 from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
-from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_nullable_string, put_compact_string
+from ottla.protocol.wire.primitives import (
+    Reader,
+    put_compact_array,
+    put_compact_nullable_string,
+    put_compact_string,
+)
 
 
 class ShareGroupMemberMetadataValue(Message):

@@ -6,7 +6,13 @@ from struct import Struct
 from typing import Self
 
 from ottla.protocol.wire.message import UNSET, Message, cannot_read, cannot_write
-from ottla.protocol.wire.primitives import Reader, put_compact_array, put_compact_int32s, put_compact_string, put_tags
+from ottla.protocol.wire.primitives import (
+    Reader,
+    put_compact_array,
+    put_compact_int32s,
+    put_compact_string,
+    put_tags,
+)
 
 _IIB = Struct(">iib")
 
