@@ -50,10 +50,10 @@ async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str
     partitions = {
         kind: hash_order(
             [
-                TopicPartition(topic_partition, at)
-                for topic_partition in names
-                if topic_partition not in missing
-                for at in view.partitions_of(topic_partition)
+                TopicPartition(topic, index)
+                for topic in names
+                if topic not in missing
+                for index in view.partitions_of(topic)
             ],
             partition_hash,
         )
