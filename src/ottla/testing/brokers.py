@@ -152,7 +152,7 @@ class _Supervisor:
     async def _kill(self) -> None:
         await self.node.acceptor.close()  # the kernel closes the connections of a killed process
         self.node.kill()
-        await asyncio.sleep(0.05)  # the node's own connections to its controller notice the end
+        await asyncio.sleep(0.05)  # cancelled tasks close their connections
 
 
 def _read(output: IO[str], ready: "Future[str]") -> None:

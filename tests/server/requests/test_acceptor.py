@@ -8,7 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from ottla.client.blocking import Producer
 from ottla.server.node.quick_start import alone_properties, choose_ports
+from ottla.testing import broker
 from tests.server.requests.node_in_process import new_node
 
 
@@ -26,5 +28,16 @@ def test_connections_that_arrive_while_a_node_stops_are_closed(listener: str, tm
 
     with warnings.catch_warnings(record=True, action="always") as caught:
         asyncio.run(run())
+        gc.collect()
+    assert [str(each.message) for each in caught] == []
+
+
+def test_the_connections_of_a_node_to_its_own_controller_are_closed() -> None:
+    def run() -> None:
+        with broker() as node, Producer(bootstrap_servers=node.bootstrap) as producer:
+            producer.send("vitals", b"72")
+
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        run()
         gc.collect()
     assert [str(each.message) for each in caught] == []

@@ -97,6 +97,10 @@ class Acceptor:
             connection.transport.close()
         if self._sweep is not None:
             self._sweep.cancel()
+        if any(isinstance(server, asyncio.Server) for server in self._servers):
+            # In tests the loop ends after the node. Before that, both ends of each connection within this
+            # process must close: the node's own connections to its controller only notice their end.
+            await _iterate_loop(6)
 
     def drop(self) -> None:
         """Simulate the end of the process: forget all connections without notifying the peers."""
@@ -165,6 +169,10 @@ async def _close(servers: list[asyncio.AbstractServer | TlsListener]) -> None:
             # the socket if its server closes before that.
             for bound in server.sockets:
                 server.get_loop().remove_reader(bound.fileno())
-            await asyncio.sleep(0)
-            await asyncio.sleep(0)
+            await _iterate_loop(2)
         server.close()
+
+
+async def _iterate_loop(times: int) -> None:
+    for _ in range(times):
+        await asyncio.sleep(0)
