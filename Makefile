@@ -112,7 +112,7 @@ if [ -n "$(UV)" ]; then \
   uv pip install -q --python $(RUN) --require-hashes -r requirements/$(1).lock; \
 else \
   [ -x $(VENV)/bin/pip ] || $(PYTHON) -m venv --clear $(VENV); \
-  $(RUN) -m pip install -q --disable-pip-version-check --require-hashes -r requirements/$(1).lock; \
+  $(RUN) -m pip install -q --no-compile --disable-pip-version-check --require-hashes -r requirements/$(1).lock; \
 fi && touch $(VENV)/$(1)
 endef
 

@@ -89,6 +89,7 @@ def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OurClust
         yield running
 
 
+@pytest.mark.proof
 def test_counts_are_exact_although_processes_their_state_and_brokers_are_lost(
     cluster: OurCluster, tmp_path: Path
 ) -> None:

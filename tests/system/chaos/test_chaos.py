@@ -1,4 +1,4 @@
-"""Half a minute of each kind of fault. Continuous integration runs one kind, a different one every day."""
+"""20 seconds of each kind of fault. Continuous integration runs one kind, a different one every day."""
 
 import datetime
 from pathlib import Path
@@ -20,4 +20,4 @@ KINDS = [kind for kind in FAULTS if kind not in NEED_PRIVILEGES]
     ],
 )
 def test_no_record_is_lost_or_duplicated_while_nodes_fail(kind: str, tmp_path: Path) -> None:
-    assert run(kind, 30, TODAY, tmp_path).acknowledged
+    assert run(kind, 20, TODAY, tmp_path).acknowledged

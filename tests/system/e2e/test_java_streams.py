@@ -83,6 +83,7 @@ def expect_counts(node: OttlaNode, expected: dict[bytes, bytes]) -> None:
         wait_until(read_counts, "the counts", equals=expected)
 
 
+@pytest.mark.proof
 def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, tmp_path: Path) -> None:
     with (
         Producer(bootstrap_servers=node.bootstrap) as producer,

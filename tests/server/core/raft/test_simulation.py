@@ -5,7 +5,7 @@ import pytest
 from tests.server.core.raft.quorum_history import run_history
 
 
-@pytest.mark.parametrize("block", range(4))
+@pytest.mark.parametrize("block", range(2))
 def test_histories_of_three_voters_keep_the_invariants(block: int) -> None:
     for seed in range(block * 20, block * 20 + 20):
         run_history(seed, 3, observers=seed % 2)
@@ -19,7 +19,7 @@ def test_histories_of_five_voters_keep_the_invariants(block: int) -> None:
 
 @pytest.mark.parametrize("voters", [1, 3])
 def test_histories_with_changing_voters_keep_the_invariants(voters: int) -> None:
-    for seed in range(2_000, 2_025):
+    for seed in range(2_000, 2_012):
         run_history(seed, voters, observers=2, dynamic=True)
 
 

@@ -11,12 +11,8 @@ from tests.support.oracle.kafka_nodes import KafkaNodes
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Continuous integration runs only seed 1."""
     first, _, last = metafunc.config.getoption("--seeds").partition("-")
-    seeds = range(int(first), int(last or first) + 1)
-    metafunc.parametrize(
-        "seed", [pytest.param(seed, marks=() if seed == 1 else pytest.mark.proof) for seed in seeds]
-    )
+    metafunc.parametrize("seed", range(int(first), int(last or first) + 1))
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ import pytest
 from tests.support.oracle.kafka_nodes import KafkaNodes
 from tests.system.interchange.random_directories.history import apache_kafka_writes, ottla_writes
 
-pytestmark = pytest.mark.needs("kafka")
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
 
 
 def test_ottla_recovers_what_apache_kafka_wrote(seed: int, kafka: KafkaNodes) -> None:
@@ -16,7 +16,6 @@ def test_ottla_recovers_what_apache_kafka_wrote(seed: int, kafka: KafkaNodes) ->
         _check(seed, "apache_kafka_wrote", apache_kafka_writes(seed, kafka, Path(directory)))
 
 
-@pytest.mark.proof
 def test_apache_kafka_recovers_what_ottla_wrote(seed: int, kafka: KafkaNodes) -> None:
     with TemporaryDirectory() as directory:
         _check(seed, "ottla_wrote", ottla_writes(seed, kafka, Path(directory)))
