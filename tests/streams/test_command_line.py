@@ -146,7 +146,7 @@ def test_ctrl_c_twice_ends_an_application_that_waits_for_a_missing_topic() -> No
             process.send_signal(signal.SIGINT)
             with suppress(subprocess.TimeoutExpired):
                 process.communicate(timeout=0.5)
-    assert process.returncode == 130
+    assert process.returncode in (130, -signal.SIGINT)  # a third signal can arrive while Python exits
 
 
 @pytest.mark.integration

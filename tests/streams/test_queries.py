@@ -47,9 +47,13 @@ class Monitor:
 
 
 def get(port: int, path: str) -> str:
-    with urlopen(f"http://localhost:{port}/{path}", timeout=10) as response:
-        text: str = response.read().decode()
-        return text
+    try:
+        with urlopen(f"http://localhost:{port}/{path}", timeout=10) as response:
+            text: str = response.read().decode()
+            return text
+    except HTTPError as error:
+        error.close()  # it holds the connection
+        raise
 
 
 def test_a_key_is_found_from_every_process_and_over_http(bootstrap: str) -> None:

@@ -147,7 +147,7 @@ def _class(class_: type, heading: str) -> Iterator[str]:
     if inspect.isfunction(initialize) and not issubclass(class_, Exception) and not is_dataclass(class_):
         yield f"```\n{_signature(class_.__name__, initialize)}\n```\n"
     yield f"{inspect.getdoc(class_)}\n"
-    if text := getattr(initialize, "__doc__", None):
+    if initialize is not None and (text := initialize.__doc__):
         yield f"{inspect.cleandoc(text)}\n"
     if issubclass(class_, Enum):
         meanings = _meanings(_source(class_))
@@ -228,7 +228,7 @@ def _fields(class_: type) -> Iterator[Field]:
     defaults = getattr(class_, "_field_defaults", {})
     if is_dataclass(class_):
         defaults = {each.name: each.default for each in fields(class_) if each.default is not MISSING}
-    for name in vars(class_).get("__annotations__", {}):
+    for name in inspect.get_annotations(class_):
         default = _literal(defaults[name]) if name in defaults else ""
         yield Field(name, hints[name], default, meanings.get(name, ""))
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from typing import Any, Final
+from urllib.error import HTTPError
 from urllib.request import HTTPRedirectHandler, Request, build_opener
 
 _BYTES_MAX: Final = 1024 * 1024
@@ -21,6 +22,10 @@ def fetch(
     if not url.lower().startswith(("http://", "https://", "file://")):
         raise OSError(f"{url} has no protocol that can be used: http, https or file")
     request = Request(url, body, dict(headers or {}))  # noqa: S310  checked above
-    with build_opener(_NoRedirects).open(request, timeout=timeout_s) as response:
-        content: bytes = response.read(_BYTES_MAX)
+    try:
+        with build_opener(_NoRedirects).open(request, timeout=timeout_s) as response:
+            content: bytes = response.read(_BYTES_MAX)
+    except HTTPError as error:
+        error.close()  # it holds the connection
+        raise
     return content

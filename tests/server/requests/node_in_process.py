@@ -143,7 +143,7 @@ def decoded(frame: bytes, api: str, version: int) -> Any:
 @asynccontextmanager
 async def a_node(**overrides: str) -> AsyncIterator[RunningNode]:
     """Run a node with a broker and a controller. Configuration keys have `_` for the dots."""
-    with TemporaryDirectory(prefix="ottla-") as directory:
+    with TemporaryDirectory(prefix="ottla-", ignore_cleanup_errors=True) as directory:
         ports = choose_ports(0)
         given = {key.replace("_", "."): value for key, value in overrides.items()}
         node = new_node(alone_properties(directory, ports) | given)

@@ -2,7 +2,6 @@
 
 import os
 import ssl
-import sys
 from tempfile import NamedTemporaryFile
 
 from ottla.net.tls.settings import TlsError, TlsSettings
@@ -60,11 +59,12 @@ def _load(context: ssl.SSLContext, key_pair: KeyPair) -> None:
     if key_pair.path is not None:
         context.load_cert_chain(key_pair.path, password=password)
         return
-    # OpenSSL reads keys only from files. On Linux, this one is only in memory.
-    with os.fdopen(os.memfd_create("key"), "wb") if sys.platform == "linux" else NamedTemporaryFile() as file:
+    # OpenSSL reads keys only from files. If Python has `memfd_create`, this one is only in memory.
+    in_memory = getattr(os, "memfd_create", None)
+    with os.fdopen(in_memory("key"), "wb") if in_memory else NamedTemporaryFile() as file:
         file.write(key_pair.pem)
         file.flush()
-        path = f"/dev/fd/{file.fileno()}" if sys.platform == "linux" else file.name
+        path = f"/dev/fd/{file.fileno()}" if in_memory else file.name
         context.load_cert_chain(path, password=password)
 
 
