@@ -1,5 +1,6 @@
 """Certificates and keys from the files that Kafka's users have."""
 
+import os
 import ssl
 import subprocess
 import tempfile
@@ -161,6 +162,7 @@ def test_an_encrypted_key_needs_its_password(files: Certificates, tmp_path: Path
     assert server_context(settings._replace(key_password="secret"))
 
 
+@pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="this Python has no files in memory")
 def test_keys_are_never_written_to_a_directory_for_temporary_files(
     files: Certificates, monkeypatch: pytest.MonkeyPatch
 ) -> None:
