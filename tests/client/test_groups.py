@@ -55,6 +55,7 @@ def test_a_member_takes_over_the_partitions_of_one_that_leaves(groups: GroupBrok
             assert (await anext(aiter(first))).value == b"first"
             async with group_member(groups, topic) as second:
                 waiting = asyncio.ensure_future(anext(aiter(second)))
+                await first.commit()
                 await first.close()
                 async with Producer(bootstrap_servers=groups.bootstrap) as producer:
                     await producer.send(topic, b"second")

@@ -62,6 +62,8 @@ class Consumer(Generic[Key, Value]):
         self._telemetry = Telemetry(self.cluster, "consumer", self._member_id)
         self._starting, self._is_started = asyncio.Lock(), False
         self._stopped = asyncio.Event()
+        self._reader: asyncio.Task[Any] | None = None
+        """The task that has last asked for records."""
 
     async def start(self, *, wait: bool = True) -> None:
         """Connect, and start reading.
@@ -87,23 +89,33 @@ class Consumer(Generic[Key, Value]):
         self._telemetry.start()
 
     async def close(self, *, leave: bool = True) -> None:
-        """Stop, and leave the group. All records that the application got count as processed.
+        """Stop, and leave the group.
+
+        The last record or list that the application got does not count as processed, because its processing
+        may have failed. Call `commit` first if it has succeeded.
 
         With `leave=False`, the consumer just disconnects. The group waits for it until its session times out.
         """
         if not leave:
             self._membership = None
-        await self._close(self._stream.returned())
+        await self._close(self._stream.processed())
 
     async def __aenter__(self) -> Self:
         await self.start()
         return self
 
     async def __aexit__(self, error_type: type[BaseException] | None, *error: object) -> None:
-        """After an exception, the record that caused it does not count as processed."""
-        await self._close(self._stream.returned() if error_type is None else self._stream.processed())
+        """Close. The last records count as processed if the code that got them has ended without an error."""
+        reader = self._reader
+        has_succeeded = error_type is None and (
+            reader is None
+            or reader is asyncio.current_task()
+            or (reader.done() and not reader.cancelled() and reader.exception() is None)
+        )
+        await self._close(self._stream.returned() if has_succeeded else self._stream.processed())
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[Key, Value]]:
+        self._reader = asyncio.current_task()
         return self._stream
 
     @property
@@ -115,6 +127,7 @@ class Consumer(Generic[Key, Value]):
         self, max_records: int = 500, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records. Waits until there is one, or returns [] after `timeout_ms`."""
+        self._reader = asyncio.current_task()
         return await self._stream.poll(max_records, None if timeout_ms is None else timeout_ms / 1000)
 
     async def batches(
@@ -122,6 +135,7 @@ class Consumer(Generic[Key, Value]):
     ) -> AsyncIterator[list[ConsumerRecord[Key, Value]]]:
         """Iterate over lists of records. A list is complete after `max_wait_ms`, even if it is short."""
         while True:
+            self._reader = asyncio.current_task()
             yield await self._stream.poll(max_records, None, max_wait_ms / 1000)
 
     async def process(
@@ -137,7 +151,7 @@ class Consumer(Generic[Key, Value]):
         `handler` is a coroutine function, or a plain function, which runs in a thread. Up to `concurrency`
         records are handled at the same time, but those with the same key one after the other. A record that
         still fails after all retries is written to `dead_letter_topic`. Without one, its error is raised, and
-        the group reads it again later.
+        the group reads it again later. While a schema registry is away, the records that need it wait.
         """
         async with AsyncExitStack() as stack:
             stream, deserialize = stack.enter_context(self._undecoded_until_stopped())
@@ -317,7 +331,9 @@ class Consumer(Generic[Key, Value]):
         positions = self._stream.returned()
         if offsets is not None:
             positions = {partition: CommittedOffset(offset) for partition, offset in offsets.items()}
-        await self._member().commit(positions)
+        membership = self._member()
+        self._stream.mark_processed(positions)  # or the next automatic commit would go back
+        await membership.commit(positions)
 
     async def committed(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
         """Return the group's committed offsets. Partitions without one are left out."""

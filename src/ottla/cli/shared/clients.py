@@ -70,7 +70,8 @@ async def consumer(
             yield client
     finally:
         with suppress(TimeoutError):
-            await asyncio.wait_for(client.close(), close_timeout_s)
+            async with asyncio.timeout(close_timeout_s):
+                await client.__aexit__(None)  # Kafka's tools commit all polled records, even after an error
 
 
 @asynccontextmanager

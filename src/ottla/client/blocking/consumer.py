@@ -12,6 +12,7 @@ from ottla.client.blocking.producer import Producer
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consumer import Topics
 from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.consumer.settings import EARLIEST, LATEST, ConsumerSettings
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
@@ -28,8 +29,11 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
     @reading_configured_by(ConsumerSettings)
     def __init__(self, topics: Topics[Key, Value], settings: ConsumerSettings) -> None:
         super().__init__(consumer.Consumer(topics, **vars(settings)))
+        self._stream = self._client._stream  # noqa: SLF001  both classes are one consumer
         self._unread: deque[ConsumerRecord[Key, Value]] = deque()
         """Records that the iteration has not returned yet."""
+        self._polled: list[ConsumerRecord[Key, Value]] = []
+        """The records of the last poll in the background thread, read or not."""
         self._current: list[ConsumerRecord[Key, Value]] = []
         """The records that the application is processing."""
 
@@ -46,7 +50,6 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
     _current_lag = plain(consumer.Consumer.current_lag)
     _process = waiting(consumer.Consumer.process)
     _process_in_transactions = waiting(consumer.Consumer.process_in_transactions)
-    _close = waiting(consumer.Consumer.close)
     _commit = waiting(consumer.Consumer.commit)
     _position = plain(consumer.Consumer.position)
     _seek = plain(consumer.Consumer.seek)
@@ -57,9 +60,9 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return self
 
     def __exit__(self, error_type: type[BaseException] | None, *error: object) -> None:
-        """After an exception, the records of the last `next` or `poll` do not count as processed."""
-        if error_type is not None:
-            self._unread.extendleft(reversed(self._current))
+        """Close. The records of the last `next` or `poll` count as processed, except after an exception."""
+        if error_type is None:
+            self._current = []
         self.close()
 
     def __iter__(self) -> Self:
@@ -93,10 +96,21 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
             yield self.poll(max_records)
 
     def close(self) -> None:
-        """Stop, and leave the group. All records that the application got count as processed."""
-        for partition, offset in self._unread_offsets().items():
-            self._seek(partition, offset)
-        self._close()
+        """Stop, and leave the group.
+
+        The records of the last `next` or `poll` do not count as processed, because their processing may have
+        failed. Call `commit` first if it has succeeded.
+        """
+
+        async def close() -> None:
+            offsets = {TopicPartition(each.topic, each.partition): each.offset + 1 for each in self._polled}
+            offsets |= _first_offsets([*self._current, *self._unread])
+            self._unread.clear()
+            positions = {partition: CommittedOffset(offset) for partition, offset in offsets.items()}
+            self._stream.mark_processed(positions)
+            await self._client.close()
+
+        self._caller.run(close)
 
     def process(
         self,
@@ -223,15 +237,20 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         self._current = []
 
         async def fetch() -> None:
-            self._unread.extend(await poll())
+            self._polled = await poll()
+            self._unread.extend(self._polled)
 
         self._caller.run(fetch)
 
     def _unread_offsets(self) -> dict[TopicPartition, int]:
         """Return the offset of the first unread record of each partition."""
-        return {TopicPartition(each.topic, each.partition): each.offset for each in reversed(self._unread)}
+        return _first_offsets(self._unread)
 
     def _forget(self, partition: TopicPartition) -> None:
         unread = [each for each in self._unread if (each.topic, each.partition) != partition]
         self._unread = deque(unread)
         self._current = [each for each in self._current if (each.topic, each.partition) != partition]
+
+
+def _first_offsets(records: Sequence[ConsumerRecord[Key, Value]]) -> dict[TopicPartition, int]:
+    return {TopicPartition(each.topic, each.partition): each.offset for each in reversed(records)}

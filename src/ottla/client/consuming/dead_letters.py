@@ -5,6 +5,7 @@ from typing import Any
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.producer import Producer
+from ottla.client.serde import RegistryError
 
 _log = logging.getLogger("ottla.client")
 
@@ -20,6 +21,9 @@ class DeadLetters:
         self._topic, self._producer = topic, producer
 
     async def send(self, record: RawRecord, error: Exception) -> None:
+        """Write a record that has failed with `error`. A RegistryError is raised: the record is valid."""
+        if isinstance(error, RegistryError):
+            raise error
         _log.warning("%s goes to topic %s: %r", described(record), self._topic, error)
         details = {
             "topic": record.topic,

@@ -6,18 +6,21 @@ import inspect
 import logging
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from typing import Generic, TypeVar
 
 from ottla.client.consuming.dead_letters import DeadLetters, described
 from ottla.client.consuming.record_stream import RawStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.serde import RegistryError
 from ottla.client.topic import RecordDeserializer, decode
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
 Handler = Callable[[ConsumerRecord[Key, Value]], Awaitable[None] | None]
 _log = logging.getLogger("ottla.client")
+_REGISTRY_BACKOFF_MS, _REGISTRY_BACKOFF_MS_MAX = 100, 5_000
 
 
 class RecordProcessor(Generic[Key, Value]):
@@ -90,13 +93,27 @@ class RecordProcessor(Generic[Key, Value]):
         if previous is not None:
             await previous  # if it fails, this record stays unprocessed too
         try:
-            await self._handle_with_retries(await decode(record, self._deserialize))
+            await self._handle_with_retries(await self._decode(record))
         except Exception as error:
             if self._dead_letters is None:
                 raise
             await self._dead_letters.send(record, error)
         self._stream.finish(record)
         self._free.release()
+
+    async def _decode(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
+        """Decode a record. Wait for a schema registry that is away, until the processing is stopped."""
+        delay_ms = _REGISTRY_BACKOFF_MS
+        while True:
+            try:
+                return await decode(record, self._deserialize)
+            except RegistryError as error:
+                _log.warning("%s needs its schema, retrying in %d ms: %s", described(record), delay_ms, error)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(delay_ms / 1000):
+                    await self._stopped.wait()
+                raise asyncio.CancelledError  # the record stays unprocessed, like later ones with its key
+            delay_ms = min(2 * delay_ms, _REGISTRY_BACKOFF_MS_MAX)
 
     async def _handle_with_retries(self, record: ConsumerRecord[Key, Value]) -> None:
         for delay_ms in self._retry_delays_ms:

@@ -2,15 +2,14 @@
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
-from itertools import islice
+from collections.abc import Callable, Mapping
 from operator import itemgetter
 from typing import Any, Generic, Self, TypeVar, cast
 
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.fetcher import Fetcher
-from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.telemetry.metrics import ClientMetrics
 from ottla.client.topic import RecordDeserializer, SchemaMissing, UndecodableRecord
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -33,7 +32,9 @@ _PLACE = itemgetter(0, 1)
 class RecordStream(Generic[Key, Value]):
     """An asynchronous iterator over records, which knows which ones the application has processed.
 
-    A record counts as processed when the application asks for the next one.
+    A record is first fetched, then returned, then processed. It stays in the queue until the application gets
+    it, so that no timeout, cancellation or error skips it. It counts as processed when the application asks
+    for the next one, or commits it.
     """
 
     def __init__(
@@ -47,12 +48,14 @@ class RecordStream(Generic[Key, Value]):
         self._fetcher, self.deserialize, self._on_progress = fetcher, deserialize, on_progress
         self._metrics = metrics
         self._fetched: deque[FetchedPartition] = deque()
-        self._records: Iterator[ConsumerRecord[Key, Value]] = iter(())
-        """Decoded records of one partition, which the application gets next."""
+        self._records: deque[RawRecord] = deque()
+        """Records of one partition, which the application gets next."""
+        self._look_up: tuple[RawRecord, asyncio.Task[ConsumerRecord[Key, Value]]] | None = None
+        """A record whose schema was missing, and the task that decodes it. The task outlives a `poll`."""
         self._partition: TopicPartition | None = None
         self._end = CommittedOffset(0)
         """Position of `_partition` after the records of `_records`."""
-        self._last: ConsumerRecord[Key, Value] | None = None
+        self._last: ConsumerRecord[Any, Any] | None = None
         """The record that the application is processing."""
         self._polled: list[ConsumerRecord[Key, Value]] | None = None
         """The records that the last `poll` returned."""
@@ -64,17 +67,15 @@ class RecordStream(Generic[Key, Value]):
         self._unfinished: dict[TopicPartition, dict[int, None]] = {}
         """Offsets of records between `begin` and `finish`."""
         self._since_finish = object()
-        """Replaced when one of them is finished."""
+        """Replaced when one of them is finished, and by each `poll`."""
         self._is_waiting = False
         """Whether the application waits for a record."""
         self.failure: BaseException | None = RuntimeError(
             "The consumer is not started. Use `async with Consumer(...) as consumer:`"
         )
-        """Raised when the application asks for a record that is not there yet."""
-        self._undecodable: UndecodableRecord | ApiError | None = None
+        """Raised when the application asks for a record."""
+        self._damage: ApiError | None = None
         """Raised by the next `poll`."""
-        self._paused: Iterator[ConsumerRecord[Key, Value]] = iter(())
-        """The content of `_records` during a pause."""
         self._arrived, self._open, self._idle = asyncio.Event(), asyncio.Event(), asyncio.Event()
         self._open.set()
 
@@ -85,14 +86,19 @@ class RecordStream(Generic[Key, Value]):
 
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
         while True:
-            try:
-                for record in self._records:
+            if self._records and self._open.is_set():
+                if self.deserialize is None:
+                    self._last = self._records.popleft()
+                    return cast("ConsumerRecord[Key, Value]", self._last)
+                try:
+                    record = self._decode_first(self.deserialize)
+                except Exception as error:
+                    self._prepare_to_raise(error)
+                    raise
+                if record is not None:
                     self._last = record
                     return record
-            except SchemaMissing as missing:
-                self._last = await missing.resolve()
-                return self._last
-            await self._wait_for_records()
+            await self._wait_for_records(None)
 
     async def poll(
         self, max_records: int, timeout_s: float | None, gather_s: float = 0
@@ -103,31 +109,44 @@ class RecordStream(Generic[Key, Value]):
         returned, and the next call raises the error.
         """
         self._mark_processed()
-        self._polled = None
+        self._polled, self._since_finish = None, object()
+        if self._damage is not None:
+            damage, self._damage = self._damage, None
+            raise damage
+        now_s = asyncio.get_running_loop().time
+        deadline_s = None if timeout_s is None else now_s() + timeout_s
         found: list[ConsumerRecord[Key, Value]] = []
+        self._take(found, max_records)
+        while not found:
+            if not await self._wait_for_records(deadline_s):
+                return []
+            self._take(found, max_records)
+        deadline_s = now_s() + gather_s
         try:
-            async with asyncio.timeout(timeout_s):
-                while not await self._take(found, max_records):
-                    await self._wait_for_records()
-        except TimeoutError:
-            return []
-        deadline_s = asyncio.get_running_loop().time() + gather_s
-        try:
-            while len(found) < max_records and self._undecodable is None and self._open.is_set():
+            while len(found) < max_records and not self._records and self._open.is_set():
                 if self._load():
-                    await self._take(found, max_records)
-                elif not await self._wait_for_arrival(deadline_s):
+                    self._take(found, max_records)
+                elif not await self._wait_for_arrival(deadline_s) or self.failure is not None:
                     break
         except ApiError as error:
-            self._undecodable = error
+            self._damage = error
         except asyncio.CancelledError:
-            self.read_again(
-                {TopicPartition(each.topic, each.partition): each.offset for each in reversed(found)}
-            )
+            self._put_back(found)
             raise
+        if self.failure is not None:
+            self._put_back(found)
+            raise self.failure
         self._polled = found
         self.polled_partitions = {TopicPartition(*place) for place in set(map(_PLACE, found))}
         return found
+
+    def mark_processed(self, positions: Positions) -> None:
+        """Count the records before `positions` as processed, if the application has got them."""
+        processed, returned = self.processed(), self.returned()
+        for partition, position in positions.items():
+            first = processed[partition].offset if partition in processed else 0
+            if partition in returned and first <= position.offset <= returned[partition].offset:
+                self._processed[partition] = position
 
     # --- for records that are processed at the same time -----------------------------------------
 
@@ -152,8 +171,11 @@ class RecordStream(Generic[Key, Value]):
         self._arrived.set()
 
     def fail(self, error: BaseException) -> None:
-        """Raise `error` as soon as the application needs a record that has not been fetched yet."""
-        self.failure = error
+        """Give the application no more records, and raise `error` when it asks for one."""
+        self.failure, self._partition = error, None
+        self._records.clear()
+        self._fetched.clear()
+        self._cancel_look_up()
         self._arrived.set()
         self._open.set()  # the task that would call `resume` may have failed
 
@@ -165,19 +187,22 @@ class RecordStream(Generic[Key, Value]):
     async def pause(self) -> None:
         """Wait until the application has processed its records, and give it none until `resume`."""
         self._open.clear()
-        self._paused, self._records = self._records, iter(())
         self._arrived.set()
         if self.in_progress is not None:
             await self._idle.wait()
 
     def resume(self) -> None:
         """Continue with the records from before the pause."""
-        self._paused, self._records = iter(()), self._paused
         self._open.set()
 
     def processed(self) -> Positions:
         """Return the offsets after the records that the application has processed."""
-        return self._processed | self._last_position(0) | self._first_unfinished()
+        before_last = {
+            partition: position
+            for partition, position in self._last_position(0).items()
+            if position.offset >= self._processed.get(partition, position).offset  # not after a commit
+        }
+        return self._processed | before_last | self._first_unfinished()
 
     def returned(self) -> Positions:
         """Return the offsets after the records that the application got."""
@@ -186,8 +211,10 @@ class RecordStream(Generic[Key, Value]):
     def set_position(self, partition: TopicPartition, position: CommittedOffset | None) -> None:
         """Continue with another record of `partition`, or forget the partition with None."""
         if self._partition == partition:
-            self._records = self._paused = iter(())
-            self._last = self._partition = None
+            self._records.clear()
+            self._partition = None
+        if self._last is not None and _PLACE(self._last) == partition:
+            self._last = None
         self._returned.pop(partition, None)
         self._unfinished.pop(partition, None)
         self.polled_partitions.discard(partition)
@@ -211,7 +238,8 @@ class RecordStream(Generic[Key, Value]):
             return
         self._fetcher.seek(partition, known.offset)
         if self._partition == partition:
-            self._records, self._paused, self._end = iter(()), iter(()), known
+            self._records.clear()
+            self._end = known
 
     def decode_with(self, deserialize: RecordDeserializer[Key, Value] | None) -> None:
         """Decode all further records with `deserialize`, and read unfinished ones again."""
@@ -240,30 +268,81 @@ class RecordStream(Generic[Key, Value]):
         self._processed |= self._returned | self._last_position(1)
         self._returned, self._last = {}, None
 
-    async def _take(self, found: list[ConsumerRecord[Key, Value]], max_records: int) -> bool:
-        """Add records to `found`. Returns whether it has any. Raises UndecodableRecord."""
-        if self._undecodable is not None:
-            error, self._undecodable = self._undecodable, None
-            raise error
-        try:
-            while len(found) < max_records:
-                try:
-                    found.extend(islice(self._records, max_records - len(found)))
-                    break
-                except SchemaMissing as missing:
-                    found.append(await missing.resolve())
-        except UndecodableRecord as error:
-            if not found:
-                raise
-            self._undecodable = error
-        if found:
+    def _put_back(self, records: list[ConsumerRecord[Key, Value]]) -> None:
+        self.read_again({TopicPartition(*_PLACE(each)): each.offset for each in reversed(records)})
+
+    def _take(self, found: list[ConsumerRecord[Key, Value]], max_records: int) -> None:
+        """Move records to `found`, up to the first that can't be decoded now.
+
+        Raises the error of that record only if `found` is empty.
+        """
+        count = min(len(self._records), max_records - len(found)) if self._open.is_set() else 0
+        count_before = len(found)
+        if self.deserialize is None:
+            pop: Callable[[], Any] = self._records.popleft
+            found += [pop() for _ in range(count)]
+        else:
+            try:
+                for _ in range(count):
+                    if (record := self._decode_first(self.deserialize)) is None:
+                        break
+                    found.append(record)
+            except Exception as error:
+                if not found:
+                    self._prepare_to_raise(error)
+                    raise
+        if len(found) > count_before:
             last = found[-1]
             place = TopicPartition(last.topic, last.partition)
             self._returned[place] = CommittedOffset(last.offset + 1, last.leader_epoch)
-        return bool(found)
 
-    async def _wait_for_records(self) -> None:
-        """Continue with the records of another fetch. Raises errors of the consumer's background tasks."""
+    def _decode_first(self, deserialize: RecordDeserializer[Key, Value]) -> ConsumerRecord[Key, Value] | None:
+        """Remove the first record and return it decoded. Returns None while its schema is being loaded.
+
+        After an error, the record is still the first.
+        """
+        first = self._records[0]
+        try:
+            record = deserialize(first)
+        except SchemaMissing as missing:
+            if self._look_up is None or self._look_up[0] is not first:
+                self._cancel_look_up()
+                self._look_up = first, asyncio.create_task(missing.resolve())
+                self._look_up[1].add_done_callback(self._on_looked_up)
+            if not self._look_up[1].done():
+                return None
+            record = self._look_up[1].result()
+        self._records.popleft()
+        return record
+
+    def _prepare_to_raise(self, error: Exception) -> None:
+        """Called before the application gets the error of the first record instead of the record.
+
+        UndecodableRecord delivers the record. After any other error, the next call tries the record again.
+        """
+        self._mark_processed()
+        self._cancel_look_up()
+        if isinstance(error, UndecodableRecord):
+            self._last = self._records.popleft()
+
+    def _on_looked_up(self, task: "asyncio.Task[Any]") -> None:
+        if not task.cancelled():
+            task.exception()  # asyncio would log the error if the application does not read on
+        self._arrived.set()
+
+    def _cancel_look_up(self) -> None:
+        if self._look_up is not None:
+            self._look_up[1].cancel()
+            self._look_up = None
+
+    def _has_next(self) -> bool:
+        """Return whether a record can be decoded now, and load the next records if necessary."""
+        if not self._records:
+            return self._load()
+        return self._look_up is None or self._look_up[0] is not self._records[0] or self._look_up[1].done()
+
+    async def _wait_for_records(self, deadline_s: float | None) -> bool:
+        """Return whether there are records before the deadline. Raises errors of the background tasks."""
         if self._is_waiting:
             raise RuntimeError("Another task reads from this consumer. Use `process` with `concurrency`.")
         self._mark_processed()
@@ -271,22 +350,26 @@ class RecordStream(Generic[Key, Value]):
         self._update_idle()
         try:
             await asyncio.sleep(0)  # so that other tasks can run, however fast the application reads
-            while self._open.is_set():
-                is_loaded = self._load()
-                self._mark_processed()
-                if is_loaded:
-                    return
-                if self.failure is not None:
-                    raise self.failure
-                self._arrived.clear()
-                began_s = asyncio.get_running_loop().time()
-                await self._arrived.wait()
-                idle_s = asyncio.get_running_loop().time() - began_s
-                self._metrics.spend("poll.idle.ratio.avg", idle_s)
-            await self._open.wait()
+            async with asyncio.timeout_at(deadline_s):  # interrupts only the waits, even if it has passed
+                while self.failure is None:
+                    if not self._open.is_set():
+                        await self._open.wait()
+                        continue
+                    has_next = self._has_next()
+                    self._mark_processed()
+                    if has_next:
+                        return True
+                    self._arrived.clear()
+                    began_s = asyncio.get_running_loop().time()
+                    await self._arrived.wait()
+                    idle_s = asyncio.get_running_loop().time() - began_s
+                    self._metrics.spend("poll.idle.ratio.avg", idle_s)
+        except TimeoutError:
+            return False
         finally:
             self._is_waiting = False
             self._update_idle()
+        raise self.failure
 
     async def _wait_for_arrival(self, deadline_s: float) -> bool:
         """Return whether more data has arrived before the deadline."""
@@ -299,7 +382,7 @@ class RecordStream(Generic[Key, Value]):
         return True
 
     def _load(self) -> bool:
-        """Decode the next records. Returns whether there are any."""
+        """Fill the empty queue with the next fetched records. Returns whether there are any."""
         if self._partition is not None:
             self._returned[self._partition] = self._end
             self._partition = None
@@ -321,11 +404,7 @@ class RecordStream(Generic[Key, Value]):
             if records:
                 self._partition = fetched.partition
                 self._end = CommittedOffset(fetched.position, records[-1].leader_epoch)
-                self._records = (
-                    iter(cast(list[Any], records))
-                    if self.deserialize is None
-                    else map(self.deserialize, records)
-                )
+                self._records.extend(records)
                 return True
             if fetched.is_decoded:
                 self._returned[fetched.partition] = CommittedOffset(fetched.position)
