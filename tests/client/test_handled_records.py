@@ -18,6 +18,7 @@ from ottla.client import (
     blocking,
 )
 from ottla.client.schemas import RegistryError
+from tests.client.conftest import GroupBroker
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 
@@ -249,6 +250,28 @@ def test_a_fenced_member_returns_no_fetched_record(ottla_servers: str, topic: st
                     await first.poll(1)
                 with pytest.raises(ApiError):
                     await anext(aiter(first))
+
+    run(work)
+
+
+def test_assigned_partitions_start_at_the_offsets_of_the_group(groups: GroupBroker, topic: str) -> None:
+    async def work() -> None:
+        await write(groups.bootstrap, topic, 9)
+        settings = member_settings(groups.bootstrap, topic) | {"group_protocol": groups.protocol}
+        partition = TopicPartition(topic, 0)
+        async with Consumer(topic, **settings) as consumer:
+            await consumer.poll(4)
+        async with Consumer((), **settings) as consumer:
+            consumer.assign([partition])
+            assert (await consumer.poll(1))[0].offset == 4
+            await consumer.commit()
+            assert await committed(groups.bootstrap, topic) == 5
+            await consumer.poll(1)
+        assert await committed(groups.bootstrap, topic) == 6
+        async with Consumer((), **settings) as consumer:
+            consumer.assign([partition])
+            consumer.seek_to_beginning(partition)
+            assert (await consumer.poll(1))[0].offset == 0
 
     run(work)
 

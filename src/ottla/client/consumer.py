@@ -79,9 +79,14 @@ class Consumer(Generic[Key, Value]):
         if wait:
             await connect(self.cluster)
         self._is_started, self._stream.failure = True, None
-        if self._settings.group_id is not None and self._subscription:
+        if self._settings.group_id is not None:
             self._membership = self._subscription.membership = Membership(
-                self.cluster, self._settings, self._fetch_sender, self._stream, self.rebalance_listener
+                self.cluster,
+                self._settings,
+                self._fetch_sender,
+                self._stream,
+                self.rebalance_listener,
+                joins=bool(self._subscription),
             )
             self._background.start(self._membership.run())
         self._background.start(self._subscription.run())
@@ -228,7 +233,10 @@ class Consumer(Generic[Key, Value]):
         return self._fetcher.partitions
 
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
-        """Read these partitions, without a group. Create the consumer with `topics=()` for this."""
+        """Read these partitions, without joining a group. Create the consumer with `topics=()` for this.
+
+        With a `group_id`, the consumer starts at the offsets of that group, and commits to it.
+        """
         if self._subscription:
             raise ValueError("This consumer has topics, so its partitions are assigned automatically.")
         wanted = set(partitions)
@@ -236,7 +244,7 @@ class Consumer(Generic[Key, Value]):
         self._fetch_sender.remove(gone)
         for partition in gone:
             self._stream.set_position(partition, None)
-        self._fetch_sender.add(wanted - set(self._fetcher.partitions), {})
+        self._fetch_sender.add_at_committed(wanted - set(self._fetcher.partitions))
         self._fetch_sender.metadata_is_stale.set()
 
     def seek(self, partition: TopicPartition, offset: int) -> None:
@@ -350,7 +358,7 @@ class Consumer(Generic[Key, Value]):
 
     def _member(self) -> Membership:
         if self._membership is None:
-            raise ValueError("Only started consumers with a group_id and topics can commit offsets.")
+            raise ValueError("Only started consumers with a group_id can commit offsets.")
         return self._membership
 
     # --- background ------------------------------------------------------------------------------

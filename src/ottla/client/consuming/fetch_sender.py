@@ -5,10 +5,11 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from ottla.client.attempt import CallTimedOut
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.record_stream import RecordStream
-from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.admin.offsets import list_offsets
 from ottla.client.core.call import Node, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
@@ -31,6 +32,8 @@ class FetchSender:
         self.stream: RecordStream[Any, Any]
         """Where the records go. Must be set before `run`."""
         self._changed = asyncio.Event()
+        self._awaiting_committed: set[TopicPartition] = set()
+        """Partitions whose committed offsets must be fetched before `auto_offset_reset` applies."""
         self.metadata_is_stale = asyncio.Event()
         """Set if a partition has no known leader, or has moved. The consumer then refreshes the metadata."""
 
@@ -43,6 +46,11 @@ class FetchSender:
             self._fetcher.seek(partition, position.offset)
         self._changed.set()
 
+    def add_at_committed(self, partitions: set[TopicPartition]) -> None:
+        """Read more partitions, from the offsets of `group_id` if it has any and no seek comes first."""
+        self.add(partitions, {})
+        self._awaiting_committed |= partitions
+
     def remove(self, partitions: Iterable[TopicPartition]) -> None:
         self._fetcher.assign(set(self._fetcher.partitions) - set(partitions))
 
@@ -54,6 +62,8 @@ class FetchSender:
         """Fetch until cancelled. Raises errors that only the application can handle."""
         while True:
             self._changed.clear()
+            while self._awaiting_committed and self._settings.group_id is not None:
+                await self._seek_to_committed(self._settings.group_id)
             now_ms = self._now_ms()
             if self._fetcher.needs_metadata:
                 self._fetcher.needs_metadata = False
@@ -92,6 +102,24 @@ class FetchSender:
             if fetched:
                 self.stream.add(fetched)
         self._changed.set()
+
+    async def _seek_to_committed(self, group_id: str) -> None:
+        partitions, self._awaiting_committed = self._awaiting_committed, set()
+        wanted = self._without_position(partitions)
+        if not wanted:
+            return
+        try:
+            committed = await self._cluster.call(fetch_offsets(group_id, wanted, require_stable=True))
+        except CallTimedOut:
+            self._awaiting_committed |= partitions
+            return
+        for partition in self._without_position(set(committed)):
+            self._fetcher.seek(partition, committed[partition].offset)
+            self.stream.set_position(partition, committed[partition])
+
+    def _without_position(self, partitions: set[TopicPartition]) -> list[TopicPartition]:
+        fetcher = self._fetcher
+        return [each for each in fetcher.partitions if each in partitions and not fetcher.has_position(each)]
 
     async def _look_up(self, unknown: dict[TopicPartition, int]) -> None:
         by_leader: dict[int, dict[TopicPartition, int]] = {}

@@ -57,7 +57,10 @@ class RebalanceListener:
 
 
 class Membership:
-    """A member of a classic group or of a consumer group. `run` is its background task."""
+    """A member of a classic group or of a consumer group. `run` is its background task.
+
+    With `joins=False`, the application assigns the partitions, and the group only stores their offsets.
+    """
 
     def __init__(
         self,
@@ -66,6 +69,8 @@ class Membership:
         fetch_sender: FetchSender,
         stream: RecordStream[Any, Any],
         listener: RebalanceListener,
+        *,
+        joins: bool,
     ) -> None:
         self._cluster, self._settings, self._fetch_sender, self._stream = (
             cluster,
@@ -73,9 +78,10 @@ class Membership:
             fetch_sender,
             stream,
         )
-        self._listener = listener
+        self._listener, self._joins = listener, joins
+        self._instance_id = settings.group_instance_id if joins else None
         self._member: ClassicMember | ConsumerMember = ClassicMember(settings, ())
-        if settings.group_protocol == "consumer":
+        if joins and settings.group_protocol == "consumer":
             view, member_id = cluster.view, uuid_text(current_ports().entropy.uuid())
             self._member = ConsumerMember(settings, member_id, view.topic_id, view.name_of)
         self._coordinator = Coordinator(self._member.group_id)
@@ -89,10 +95,10 @@ class Membership:
     @property
     def identity(self) -> ConsumerGroupMetadata:
         """This member, for committing its offsets in a transaction."""
-        member, instance = self._member, self._settings.group_instance_id
+        member = self._member
         # Coordinators accept generation -1 without a check, even if the partitions have a new owner.
-        generation = max(member.generation, _NOT_JOINED)
-        return ConsumerGroupMetadata(member.group_id, generation, member.member_id, instance)
+        generation = max(member.generation, _NOT_JOINED) if self._joins else member.generation
+        return ConsumerGroupMetadata(member.group_id, generation, member.member_id, self._instance_id)
 
     def topics_refreshed(self, topics: tuple[str, ...]) -> None:
         """Called with the subscribed topics after a metadata refresh. Their partitions may have changed."""
@@ -102,11 +108,17 @@ class Membership:
     async def run(self) -> None:
         """Join the group and stay a member until cancelled. Raises ApiError for fatal errors."""
         try:
-            await self._run()
+            await (self._run() if self._joins else self._commit_regularly())
         except ApiError as error:
             if error.code is not ErrorCode.GROUP_AUTHORIZATION_FAILED:
                 raise
             raise self._not_authorized() from None
+
+    async def _commit_regularly(self) -> None:
+        while self.commits_automatically:
+            await asyncio.sleep(max(self._settings.auto_commit_interval_ms, 1) / 1000)
+            if self.commits_automatically:
+                await self._try_commit()
 
     async def _run(self) -> None:
         self._commit_due_ms = self._now_ms() + self._settings.auto_commit_interval_ms
@@ -139,7 +151,7 @@ class Membership:
             positions,
             generation=generation,
             member_id=self._member.member_id,
-            instance_id=self._settings.group_instance_id,
+            instance_id=self._instance_id,
         )
         committed = await self._cluster.call(call)
         self._cluster.metrics.measure("coordinator.commit.latency", self._now_ms() - began_ms)

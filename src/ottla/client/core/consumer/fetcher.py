@@ -135,6 +135,11 @@ class Fetcher:
         position = self._positions.get(partition)
         return None if position is None else position.offset
 
+    def has_position(self, partition: TopicPartition) -> bool:
+        """Return whether the partition has an offset, or a timestamp to find its offset with."""
+        position = self._positions.get(partition)
+        return position is not None and (position.offset is not None or position.reset_to is not None)
+
     def end_offset(self, partition: TopicPartition) -> int | None:
         """Return the end of the partition at the last fetch, or None if unknown."""
         position = self._positions.get(partition)
