@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -62,6 +63,45 @@ def test_after_an_exception_the_polled_records_are_read_again(ottla_servers: str
         fail_after_three_records()
     with a_member(ottla_servers, topic) as consumer:
         assert next(consumer).value == b"1"
+
+
+def test_a_slow_iteration_takes_part_in_rebalances_and_repeats_nothing(
+    ottla_servers: str, topic: str
+) -> None:
+    def member() -> Consumer[bytes | None, bytes | None]:
+        return Consumer(
+            topic,
+            bootstrap_servers=ottla_servers,
+            group_id=topic,
+            auto_offset_reset="earliest",
+            heartbeat_interval_ms=50,
+            fetch_max_wait_ms=50,
+            client_id="a" if not offsets else "b",  # the first member keeps the partition
+        )
+
+    offsets: list[int] = []
+    with Producer(bootstrap_servers=ottla_servers) as producer:
+        for number in range(500):
+            producer.enqueue(topic, b"%d" % number)
+    with member() as first:
+        offsets.append(next(first).offset)
+        generation = first.group_metadata.generation
+        with member():
+            while first.group_metadata.generation == generation:
+                assert len(offsets) < 500, "The rebalance has waited for all records."
+                time.sleep(0.02)  # the application's work
+                offsets.append(next(first).offset)
+    assert offsets == [*range(len(offsets))]
+
+
+def test_max_poll_records_limits_a_poll(ottla_servers: str, topic: str) -> None:
+    with Producer(bootstrap_servers=ottla_servers) as producer:
+        for number in range(9):
+            producer.enqueue(topic, b"%d" % number)
+    with Consumer(
+        topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest", max_poll_records=2
+    ) as consumer:
+        assert max(len(consumer.poll()) for _ in range(4)) == 2
 
 
 def test_records_are_read_in_batches(ottla_servers: str, topic: str) -> None:

@@ -129,9 +129,14 @@ class Consumer(Generic[Key, Value]):
         return self.cluster.is_connected
 
     async def poll(
-        self, max_records: int = 500, timeout_ms: int | None = None
+        self, max_records: int | None = None, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. Waits until there is one, or returns [] after `timeout_ms`."""
+        """Return the next records. Waits until there is one, or returns [] after `timeout_ms`.
+
+        Returns up to `max_records`. Default: the setting `max_poll_records`.
+        """
+        if max_records is None:
+            max_records = self._settings.max_poll_records
         self._reader = asyncio.current_task()
         return await self._stream.poll(max_records, None if timeout_ms is None else timeout_ms / 1000)
 

@@ -19,11 +19,15 @@ from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.topic import Key, Value
 from ottla.protocol.ids import TopicPartition
 
+_HOLD_MS_MAX = 1_000
+"""How long the iteration goes on with the records of one poll."""
+
 
 class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value]):
     """Reads records from topics. Use it with `with` and `for`.
 
-    The iteration polls up to 500 records at once. The group takes partitions away only between two polls.
+    The iteration polls up to `max_poll_records` at once, and fewer if the application is slow. It polls again
+    after a second at the latest, because the group sees progress and moves partitions only between two polls.
     """
 
     @reading_configured_by(ConsumerSettings)
@@ -34,6 +38,10 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         """Records that the iteration has not returned yet."""
         self._polled: list[ConsumerRecord[Key, Value]] = []
         """The records of the last poll in the background thread, read or not."""
+        self._polled_s = 0.0
+        """Time at which `_polled` has arrived."""
+        self._hold_s = min(_HOLD_MS_MAX, settings.max_poll_interval_ms / 10) / 1000
+        self._max_poll_records = settings.max_poll_records
         self._current: list[ConsumerRecord[Key, Value]] = []
         """The records that the application is processing."""
 
@@ -69,21 +77,26 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return self
 
     def __next__(self) -> ConsumerRecord[Key, Value]:
-        if not self._unread:
-            self._fetch(self._client.poll)
+        if self._must_poll():
+            count = self._records_per_poll()
+            self._fetch(lambda: self._client.poll(count))
         record = self._unread[0]
         self._current = [record]
         self._unread.popleft()
         return record
 
-    def poll(self, max_records: int = 500, timeout_ms: int | None = None) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. Waits until there is one, or returns [] after `timeout_ms`."""
-        if not self._unread:
+    def poll(
+        self, max_records: int | None = None, timeout_ms: int | None = None
+    ) -> list[ConsumerRecord[Key, Value]]:
+        """Return the next records. Waits until there is one, or returns [] after `timeout_ms`.
+
+        Returns up to `max_records`. Default: the setting `max_poll_records`.
+        """
+        if max_records is None:
+            max_records = self._max_poll_records
+        if self._must_poll():
             self._fetch(lambda: self._client.poll(max_records, timeout_ms))
-        self._current = list(islice(self._unread, max_records))
-        for _ in self._current:
-            self._unread.popleft()
-        return self._current.copy()
+        return self._take(max_records)
 
     def batches(
         self, max_records: int = 500, max_wait_ms: int = 1_000
@@ -91,9 +104,9 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         """Iterate over lists of records. A list is complete after `max_wait_ms`, even if it is short."""
         batches = self._client.batches(max_records, max_wait_ms)
         while True:
-            if not self._unread:
+            if self._must_poll():
                 self._fetch(batches.__anext__)
-            yield self.poll(max_records)
+            yield self._take(max_records)
 
     def close(self) -> None:
         """Stop, and leave the group.
@@ -229,15 +242,41 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
             offsets = {partition: offset for partition, offset in positions.items() if offset is not None}
         self._commit(offsets)
 
+    def _take(self, max_records: int) -> list[ConsumerRecord[Key, Value]]:
+        self._current = list(islice(self._unread, max_records))
+        for _ in self._current:
+            self._unread.popleft()
+        return self._current.copy()
+
+    def _must_poll(self) -> bool:
+        """Return whether there is no unread record, or the unread ones may belong to another consumer."""
+        return (
+            not self._unread
+            or self._stream.failure is not None
+            or self._caller.loop.time() - self._polled_s > self._hold_s
+        )
+
+    def _records_per_poll(self) -> int:
+        """Return how many records the application processes in half of `_hold_s`, at its latest speed."""
+        read, elapsed_s = len(self._polled) - len(self._unread), self._caller.loop.time() - self._polled_s
+        if not read or not elapsed_s:
+            return self._max_poll_records
+        return max(1, min(self._max_poll_records, int(read / elapsed_s * self._hold_s / 2)))
+
     def _fetch(self, poll: Callable[[], Awaitable[list[ConsumerRecord[Key, Value]]]]) -> None:
-        """Wait for unread records.
+        """Put back the unread records, and wait for new ones.
 
         The background thread stores them, so that KeyboardInterrupt in this thread loses none.
         """
         self._current = []
 
         async def fetch() -> None:
+            if self._unread:
+                self._stream.read_again(self._unread_offsets())
+            self._unread.clear()
+            self._polled = []
             self._polled = await poll()
+            self._polled_s = self._caller.loop.time()
             self._unread.extend(self._polled)
 
         self._caller.run(fetch)

@@ -59,6 +59,8 @@ class ConsumerSettings(ClientSettings):
     """How often to send heartbeats to the group. Use at most a third of `session_timeout_ms`."""
     max_poll_interval_ms: int = 300_000
     """How long the application may process the same records. Then other consumers get its partitions."""
+    max_poll_records: int = 500
+    """How many records `poll` returns at most, unless it is called with `max_records`."""
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
     """`read_committed` skips aborted transactions, and waits until open ones end."""
     fetch_min_bytes: int = 1
@@ -80,6 +82,8 @@ class ConsumerSettings(ClientSettings):
         super().__post_init__()
         if not isinstance(self.auto_offset_reset, timedelta):
             check_choice("auto_offset_reset", self.auto_offset_reset, tuple(_RESETS))
+        if self.max_poll_records < 1:
+            raise ValueError(f"max_poll_records must be at least 1, not {self.max_poll_records}.")
         check_choice("group_protocol", self.group_protocol, ("classic", "consumer"))
         check_choice("isolation_level", self.isolation_level, ("read_uncommitted", "read_committed"))
         for name in self.partition_assignment_strategy:
