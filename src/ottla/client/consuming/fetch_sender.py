@@ -1,6 +1,7 @@
 """Fetches records in background tasks."""
 
 import asyncio
+import logging
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
@@ -8,7 +9,7 @@ from typing import Any
 from ottla.client.attempt import CallTimedOut
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
-from ottla.client.consuming.record_stream import RecordStream
+from ottla.client.consuming.record_stream import Positions, RecordStream
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.admin.offsets import list_offsets
 from ottla.client.core.call import Node, RetriableError
@@ -19,6 +20,8 @@ from ottla.client.ports import current_ports
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
+
+_log = logging.getLogger("ottla.client")
 
 
 class FetchSender:
@@ -54,6 +57,10 @@ class FetchSender:
     def remove(self, partitions: Iterable[TopicPartition]) -> None:
         self._fetcher.assign(set(self._fetcher.partitions) - set(partitions))
 
+    def without_deleted(self, positions: Positions) -> Positions:
+        """Leave out positions in topics that seem deleted. A commit would apply them to a new topic."""
+        return {key: value for key, value in positions.items() if not self._fetcher.may_be_deleted(key)}
+
     def wake(self) -> None:
         """Called when the state of the fetcher has changed."""
         self._changed.set()
@@ -64,6 +71,9 @@ class FetchSender:
             self._changed.clear()
             while self._awaiting_committed and self._settings.group_id is not None:
                 await self._seek_to_committed(self._settings.group_id)
+            for partition in self._fetcher.reset_recreated():
+                _log.warning("The topic of %s was created again. auto_offset_reset applies.", partition)
+                self.stream.set_position(partition, None)
             now_ms = self._now_ms()
             if self._fetcher.needs_metadata:
                 self._fetcher.needs_metadata = False

@@ -174,7 +174,7 @@ class Membership:
             async with asyncio.timeout(_LEAVE_TIMEOUT_MS / 1000):
                 if self.commits_automatically:
                     with suppress(ApiError, CallTimedOut):
-                        await self.commit(positions)
+                        await self.commit(self._fetch_sender.without_deleted(positions))
                 request = self._member.leave()
                 if request is not None:
                     await self._cluster.request(self._coordinator, request)
@@ -287,7 +287,7 @@ class Membership:
     async def _try_commit(self) -> None:
         """Commit and ignore errors: the next automatic commit includes these offsets."""
         with suppress(ApiError, CallTimedOut):
-            await self.commit(self._stream.processed())
+            await self.commit(self._fetch_sender.without_deleted(self._stream.processed()))
 
     async def _wait(self) -> None:
         deadlines = [self._member.next_deadline()]

@@ -20,6 +20,7 @@ from ottla.protocol.wire.messages.fetch_request import (
 from ottla.protocol.wire.messages.fetch_response import FetchResponse, PartitionData
 
 _NO_REPLICA = -1
+_NO_TOPIC_ID = bytes(16)
 _SESSION_LOST = frozenset(
     {
         ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
@@ -68,6 +69,10 @@ class _Position:
     """Node that the leader recommends for reading (KIP-392)."""
     end_offset: int | None = None
     """Offset after the last record that this consumer could read at the last fetch."""
+    topic_id: bytes = _NO_TOPIC_ID
+    """Id of the topic that `offset` belongs to."""
+    is_unknown_to_node: bool = False
+    """Whether the last fetch has failed with UNKNOWN_TOPIC_ID."""
 
     @property
     def may_fetch(self) -> bool:
@@ -93,6 +98,8 @@ class Fetcher:
         """Nodes that have not responded to a fetch yet."""
         self._sessions: dict[int, FetchSession] = {}
         """By node id."""
+        self._deleted_topic_ids: set[bytes] = set()
+        """A node with old metadata may still report these ids."""
         self.needs_metadata = False
         """Whether the metadata must be refreshed. The caller resets it."""
 
@@ -119,7 +126,7 @@ class Fetcher:
         before = self._positions.get(partition)
         if before is not None:
             position.is_paused, position.end_offset = before.is_paused, before.end_offset
-            position.nearest_replica = before.nearest_replica
+            position.nearest_replica, position.topic_id = before.nearest_replica, before.topic_id
         self._positions[partition] = position
 
     def pause(self, partition: TopicPartition, *, is_paused: bool) -> None:
@@ -144,6 +151,28 @@ class Fetcher:
         """Return the end of the partition at the last fetch, or None if unknown."""
         position = self._positions.get(partition)
         return None if position is None else position.end_offset
+
+    def reset_recreated(self) -> list[TopicPartition]:
+        """Forget the positions in topics that were deleted and created again. Returns their partitions."""
+        recreated = []
+        for partition, position in self._positions.items():
+            topic_id = self._view.topic_id(partition.topic)
+            if topic_id in (position.topic_id, _NO_TOPIC_ID) or topic_id in self._deleted_topic_ids:
+                continue
+            if position.topic_id == _NO_TOPIC_ID:
+                position.topic_id = topic_id
+            else:
+                self._deleted_topic_ids.add(position.topic_id)
+                self._positions[partition] = _Position(is_paused=position.is_paused, topic_id=topic_id)
+                recreated.append(partition)
+        return recreated
+
+    def may_be_deleted(self, partition: TopicPartition) -> bool:
+        """Return whether a node no longer knows the topic that the position of `partition` belongs to."""
+        position = self._positions.get(partition)
+        if position is None or position.topic_id == _NO_TOPIC_ID:
+            return False
+        return position.is_unknown_to_node or position.topic_id != self._view.topic_id(partition.topic)
 
     def positions_to_look_up(self, now_ms: int, wall_ms: int) -> dict[TopicPartition, int]:
         """Return partitions whose offsets must be looked up, with timestamps. Raises NoOffsetForPartition."""
@@ -212,7 +241,10 @@ class Fetcher:
         session.succeeded(response.session_id)
         fetched = []
         for topic in response.responses:
-            name = topic.topic or self._view.name_of(topic.topic_id) or ""
+            name = topic.topic or self._view.name_of(topic.topic_id)
+            if name is None:  # the node would report this deleted topic for as long as the session lasts
+                session.reset()
+                continue
             for data in topic.partitions:
                 partition = TopicPartition(name, data.partition_index)
                 found = self._take(partition, data, fetch, now_ms)
@@ -313,6 +345,7 @@ class Fetcher:
         if position is None or asked is None:
             return None
         code = error_code(data.error_code)
+        position.is_unknown_to_node = code is ErrorCode.UNKNOWN_TOPIC_ID
         if code is ErrorCode.NONE:
             position.end_offset = (
                 data.last_stable_offset if self._settings.read_committed else data.high_watermark
