@@ -11,7 +11,7 @@ from ottla.client.cluster import Cluster
 from ottla.client.configured_by import configured_by
 from ottla.client.connecting import connect
 from ottla.client.core.admin.committed_offsets import CommittedOffset
-from ottla.client.core.producer.batch import EncodedRecord, record_size
+from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
@@ -142,9 +142,13 @@ class Producer:
         if isinstance(topic, Topic) and topic.uses_schemas:
             await topic.register()
         name, value, key = _serialized(topic, value, key)
-        while (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
-            await self._buffer.prepare(name, record_size(key, value, headers))
-        batch.tickets.append((batch.count - 1, partial(settle, written)))
+        ticket = partial(settle, written)
+        if (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
+            batch = await self._buffer.wait_and_append(
+                name, value, key, headers, partition, timestamp_ms, ticket
+            )
+        else:
+            batch.tickets.append((batch.count - 1, ticket))
         batch.awaited = True
         self._sender.wake()
         return await written
@@ -198,9 +202,11 @@ class Producer:
             if isinstance(topic, Topic) and topic.uses_schemas:
                 await topic.register()
             name, value, key = _serialized(topic, value, key)
-        while (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
-            await self._buffer.prepare(name, record_size(key, value, headers))
-        if on_delivery is not None:
+        if (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
+            await self._buffer.wait_and_append(
+                name, value, key, headers, partition, timestamp_ms, on_delivery
+            )
+        elif on_delivery is not None:
             batch.tickets.append((batch.count - 1, on_delivery))
 
     async def enqueue_all(self, records: Iterable[EncodedRecord]) -> None:
@@ -216,8 +222,8 @@ class Producer:
                 if topic not in partitioners:
                     await partitioners.find(topic)
                 partition = partition_hash % len(partitioners[topic].partitions)
-            while append(topic, value, key, headers, partition, timestamp_ms) is None:
-                await self._buffer.prepare(topic, record_size(key, value, headers))
+            if append(topic, value, key, headers, partition, timestamp_ms) is None:
+                await self._buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
 
     async def flush(self) -> None:
         """Wait until all records are written. Raises EarlierRecordFailed if one was not."""

@@ -1,7 +1,8 @@
 """The records that a producer has not written yet, up to `buffer.memory`."""
 
 import asyncio
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Hashable, Sequence
 
 from ottla.client.core.producer.batch import Batch, record_size
 from ottla.client.core.producer.partition_queue import PartitionQueue
@@ -25,8 +26,9 @@ _TIMESTAMP_MAX = 2**63 - 1
 class RecordBuffer:
     """Appends records to the batches of their partitions.
 
-    `append` is a plain method, because a coroutine for each record would take longer. It works until
-    `prepare` must wait for something.
+    `append` is a plain method, because a coroutine for each record would take longer. It uses an allowance
+    of bytes that lasts for one event-loop iteration. Without one, `wait_and_append` waits for all that the
+    record needs, and renews the allowance. The records of a topic are appended in the order of the calls.
     """
 
     def __init__(
@@ -41,7 +43,14 @@ class RecordBuffer:
         self._sender, self._deliveries = sender, deliveries
         self._wall_s = current_ports().wall_s
         self._bytes_left = 0
-        """Bytes that can be appended before `prepare` must be called again."""
+        """The allowance. It is never above the size limits, so that `append` need not check them."""
+        self._allowance_max = min(settings.max_request_size, settings.buffer_memory) - HEADER_SIZE
+        self._iteration_bytes_left: int | None = None
+        """Bytes to allow before other tasks must run, or None before the first record of an iteration."""
+        self._waiting = Counter[str]()
+        """Number of calls in `wait_and_append`, by topic. Topics without any are left out."""
+        self._in_order: dict[str, asyncio.Lock] = {}
+        """FIFO locks for these calls."""
         self._now_ms = self._wall_ms = 0
         """Monotonic and wall-clock time of this event-loop iteration."""
         self._allocating = asyncio.Lock()
@@ -56,56 +65,102 @@ class RecordBuffer:
         partition: int | None,
         timestamp_ms: int | None,
     ) -> Batch | None:
-        """Add a record to a batch. Returns None if `prepare` must be called before."""
-        size = _RECORD_OVERHEAD
+        """Add a record to a batch. Returns None if it needs `wait_and_append` instead."""
+        size = _RECORD_OVERHEAD  # `_buffered_size`, without a call for each record
         if key is not None:
             size += len(key)
         if value is not None:
             size += len(value)
         if headers:
-            _check_headers(headers)
-            size = record_size(key, value, headers)
-        if size > self._bytes_left or (partitioner := self._partitioners.get(topic)) is None:
+            size = _buffered_size(key, value, headers)
+        if size > self._bytes_left or topic in self._waiting:
+            return None
+        if (partitioner := self._partitioners.get(topic)) is None:
             return None
         if timestamp_ms is None:
             timestamp_ms = self._wall_ms
         elif timestamp_ms.__class__ is not int or not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
-            _check_timestamp(timestamp_ms)
-        self._bytes_left -= size
+            return None
         if partition is None:
             queue = partitioner.partition(key, size)
+        elif partition.__class__ is int and 0 <= partition < len(partitioner.partitions):
+            queue = partitioner.partitions[partition]
         else:
-            queue = _chosen_partition(topic, partitioner.partitions, partition)
+            return None
+        self._bytes_left -= size
         batch = queue.open
         if size > batch.room:
-            batch = self._core.add_batch(queue, self._now_ms)
-            self._sender.wake()
+            batch = self._add_batch(queue)
         batch.append(timestamp_ms, key, value, headers, size)
         return batch
 
-    async def prepare(self, topic: str, size: int) -> None:
-        """Wait until a record of `size` bytes can be appended.
-
-        Called at least once in each event-loop iteration that appends records.
-        """
+    async def wait_and_append(
+        self,
+        topic: str,
+        value: bytes | None,
+        key: bytes | None,
+        headers: Sequence[Header],
+        partition: int | None,
+        timestamp_ms: int | None,
+        ticket: Hashable | None = None,
+    ) -> Batch:
+        """Wait for earlier calls, metadata and memory, and add a record to a batch. Raises ApiError."""
         self._sender.check_open()
         self._deliveries.raise_failure()
-        self._check_size(size)
-        if topic not in self._partitioners:
-            await self._partitioners.find(topic)
-        elif self._bytes_left:
-            await asyncio.sleep(0)
-        free = self._settings.buffer_memory - self._core.buffered_bytes
-        if size > free or self._allocating.locked():
-            free = await self._wait_for_memory(size)
-            self._sender.check_open()  # it may have been closed meanwhile
+        check_record(topic, headers, partition, timestamp_ms)
+        size = _buffered_size(key, value, headers)
+        self._check_size(record_size(key, value, headers))
+        free = await self._wait_in_order(topic, partition, size)
+        self._sender.check_open()  # it may have been closed meanwhile
+        must_yield = self._renew_allowance(free, size)
+        partitioner = self._partitioners[topic]
+        queue = partitioner.partition(key, size) if partition is None else partitioner.partitions[partition]
+        batch = queue.open if size <= queue.open.room else self._add_batch(queue)
+        batch.append(self._wall_ms if timestamp_ms is None else timestamp_ms, key, value, headers, size)
+        if ticket is not None:
+            batch.tickets.append((batch.count - 1, ticket))
+        if must_yield:
+            await asyncio.sleep(0)  # after appending, so that no later record overtakes this one
+        return batch
+
+    def _add_batch(self, queue: PartitionQueue) -> Batch:
+        self._sender.wake()
+        return self._core.add_batch(queue, self._now_ms)
+
+    async def _wait_in_order(self, topic: str, partition: int | None, size: int) -> int:
+        """Wait for earlier calls, metadata and memory, up to `max_block_ms`. Returns the free bytes."""
+        now_s = asyncio.get_running_loop().time
+        deadline_s = now_s() + self._settings.max_block_ms / 1000
+        if topic not in self._waiting:
+            self._in_order[topic] = asyncio.Lock()
+        self._waiting[topic] += 1
+        try:
+            async with self._in_order[topic]:  # earlier calls have earlier deadlines
+                if not self._partitioners.knows(topic, partition):
+                    await self._partitioners.find(topic, partition, deadline_s)
+                free = self._settings.buffer_memory - self._core.buffered_bytes
+                if size > free or self._allocating.locked():
+                    free = await self._wait_for_memory(size, deadline_s)
+                return free
+        finally:
+            self._waiting[topic] -= 1
+            if not self._waiting[topic]:
+                del self._waiting[topic], self._in_order[topic]
+
+    def _renew_allowance(self, free: int, size: int) -> bool:
+        """Called before a record of `size` bytes is appended. Returns whether other tasks should run."""
         loop = asyncio.get_running_loop()
         self._now_ms, self._wall_ms = int(loop.time() * 1000), int(self._wall_s() * 1000)
-        self._bytes_left = min(free, max(size, _BYTES_PER_ITERATION))
-        loop.call_soon(self._end_iteration)
+        if self._iteration_bytes_left is None:
+            self._iteration_bytes_left = _BYTES_PER_ITERATION
+            loop.call_soon(self._end_iteration)
+        left = self._iteration_bytes_left + self._bytes_left - size
+        self._bytes_left = max(0, min(free - size, left, self._allowance_max))
+        self._iteration_bytes_left = left - self._bytes_left
+        return left < 0
 
     def _end_iteration(self) -> None:
-        self._bytes_left = 0
+        self._bytes_left, self._iteration_bytes_left = 0, None
 
     def _check_size(self, size: int) -> None:
         size += HEADER_SIZE
@@ -119,11 +174,11 @@ class RecordBuffer:
         text = f"The message is {size} bytes when serialized which is larger than {larger_than}"
         raise ApiError(ErrorCode.MESSAGE_TOO_LARGE, text)
 
-    async def _wait_for_memory(self, size: int) -> int:
+    async def _wait_for_memory(self, size: int, deadline_s: float) -> int:
         """Wait until `size` bytes of the buffer are free. Returns the number of free bytes."""
         within_ms, memory = self._settings.max_block_ms, self._settings.buffer_memory
         try:
-            async with asyncio.timeout(within_ms / 1000), self._allocating:
+            async with asyncio.timeout_at(deadline_s), self._allocating:
                 while (free := memory - self._core.buffered_bytes) < size:
                     await self._deliveries.wait_for_next()
                 return free
@@ -135,6 +190,28 @@ class RecordBuffer:
                 f"Total memory: {memory} bytes. Available memory: {free} bytes. "
                 f"Poolable size: {self._settings.batch_size} bytes",
             ) from None
+
+
+def check_record(
+    topic: str, headers: Sequence[Header], partition: int | None, timestamp_ms: int | None
+) -> None:
+    """Raise TypeError or ValueError if an argument for a record is invalid."""
+    if not isinstance(topic, str):
+        raise TypeError(f"A topic is a text or a Topic, not {topic!r}.")
+    if partition is not None and not isinstance(partition, int):
+        raise TypeError(f"partition is the number of a partition, not {partition!r}.")
+    if timestamp_ms is not None:
+        _check_timestamp(timestamp_ms)
+    if headers:
+        _check_headers(headers)
+
+
+def _buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
+    """Return the bytes that a record occupies in the buffer. It is quicker than `record_size`, and no less."""
+    if headers:
+        _check_headers(headers)
+        return record_size(key, value, headers)
+    return _RECORD_OVERHEAD + len(key or b"") + len(value or b"")
 
 
 def _check_headers(headers: Sequence[Header]) -> None:
@@ -150,12 +227,3 @@ def _check_timestamp(timestamp_ms: int) -> None:
         raise TypeError(f"timestamp_ms is a number of milliseconds without fraction, not {timestamp_ms!r}.")
     if not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
         raise ValueError(f"timestamp_ms is a number of milliseconds since 1970, not {timestamp_ms}.")
-
-
-def _chosen_partition(topic: str, queues: Sequence[PartitionQueue], partition: int) -> PartitionQueue:
-    if not isinstance(partition, int):
-        raise TypeError(f"partition is the number of a partition, not {partition!r}.")
-    if not 0 <= partition < len(queues):
-        text = f"Partition {partition} of topic {topic} with partition count {len(queues)} is not present."
-        raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
-    return queues[partition]

@@ -22,6 +22,8 @@ _NO_SUCH_TOPIC = {
 }
 _ATTEMPTS_BEFORE_WARNING = 10
 """Clusters that create missing topics need fewer."""
+_ATTEMPTS_FOR_PARTITION = 10
+"""A broker can learn of a new partition later than the client that added it."""
 _log = logging.getLogger("ottla.client")
 
 
@@ -35,22 +37,30 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
         self._finding: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         """By topic, so that many waiting calls share one metadata request."""
 
-    async def find(self, topic: str) -> None:
+    def knows(self, topic: str, partition: int | None) -> bool:
+        """Return whether the topic is known, and has `partition` if that is not None."""
+        return topic in self and (partition is None or 0 <= partition < len(self[topic].partitions))
+
+    async def find(self, topic: str, partition: int | None = None, deadline_s: float | None = None) -> None:
         """Wait for the topic's metadata. The request creates the topic if the cluster allows it.
 
-        Raises ApiError after `max_block_ms`.
+        Raises ApiError if `partition` does not exist, or at `deadline_s`. Default: after `max_block_ms`.
         """
         if not isinstance(topic, str):
             raise TypeError(f"A topic is a text or a Topic, not {topic!r}.")
         within_ms = self._settings.max_block_ms
+        if deadline_s is None:
+            deadline_s = asyncio.get_running_loop().time() + within_ms / 1000
         try:
-            async with asyncio.timeout(within_ms / 1000), self._finding[topic]:
+            async with asyncio.timeout_at(deadline_s), self._finding[topic]:
                 await self._refresh_until_known(topic)
+                self._update(topic)
+                if partition is not None:
+                    await self._refresh_until_added(topic, partition)
         except (TimeoutError, CallTimedOut):
             raise ApiError(
                 ErrorCode.REQUEST_TIMED_OUT, f"Topic {topic} not present in metadata after {within_ms} ms."
             ) from None
-        self._update(topic)
 
     async def refresh(self, topics: Iterable[str]) -> None:
         """Use the current partitions of these topics. Raises CallTimedOut."""
@@ -71,6 +81,19 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
         view = self._cluster.view
         choices = [queue for queue in queues if view.leader(queue.partition) != NO_LEADER] or queues
         return choices[self._entropy.below(len(choices))]
+
+    async def _refresh_until_added(self, topic: str, partition: int) -> None:
+        """Refresh the metadata a few times if it lacks the partition, which may have just been added."""
+        for attempt in range(_ATTEMPTS_FOR_PARTITION):
+            if partition < len(self[topic].partitions):
+                break
+            if attempt:
+                await asyncio.sleep(self._settings.retry_backoff_ms / 1000)
+            await self.refresh([topic])
+        if not self.knows(topic, partition):
+            count = len(self[topic].partitions)
+            text = f"Partition {partition} of topic {topic} with partition count {count} is not present."
+            raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
 
     async def _refresh_until_known(self, topic: str) -> None:
         attempts = 0

@@ -1,0 +1,67 @@
+"""A producer writes or refuses a record at each edge of its sizes and timeouts."""
+
+import asyncio
+
+import pytest
+
+from ottla.client import Admin, ApiError, ErrorCode, Producer
+from ottla.client.core.producer.batch import record_size
+from ottla.protocol.records.batch import HEADER_SIZE
+from tests.client.running import run
+
+
+@pytest.mark.parametrize("edge", [64, 8_192, 16_384, 65_536])
+def test_records_of_all_sizes_around_a_constant_are_written(
+    ottla_servers: str, topic: str, edge: int
+) -> None:
+    async def work() -> None:
+        sizes = range(max(0, edge - 100), edge + 2)
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            for size in sizes:
+                await producer.enqueue(topic, bytes(size))
+                await producer.enqueue(topic, bytes(size), key=b"", headers=[("ward", None)])
+            assert (await producer.send(topic, bytes(edge))).offset == 2 * len(sizes)
+
+    run(work)
+
+
+@pytest.mark.parametrize("limit", [1_000, 70_000])
+@pytest.mark.parametrize("setting", ["max_request_size", "buffer_memory"])
+def test_exactly_the_records_above_a_limit_are_refused(
+    ottla_servers: str, topic: str, setting: str, limit: int
+) -> None:
+    async def work() -> None:
+        sizes, refused = range(limit - 100, limit - 80), {}
+        async with Producer(bootstrap_servers=ottla_servers, **{setting: limit}) as producer:  # type: ignore[arg-type]
+            for size in sizes:
+                await producer.enqueue(topic, b"small")
+                try:
+                    await producer.enqueue(topic, bytes(size))
+                except ApiError as error:
+                    refused[size] = error.code
+        too_large = [size for size in sizes if HEADER_SIZE + record_size(None, bytes(size), ()) > limit]
+        assert refused == dict.fromkeys(too_large, ErrorCode.MESSAGE_TOO_LARGE)
+
+    run(work)
+
+
+def test_a_partition_that_was_just_added_gets_records(bootstrap: str, topic: str) -> None:
+    async def work() -> None:
+        async with Producer(bootstrap_servers=bootstrap) as producer:
+            await producer.send(topic, "1")
+            async with Admin(bootstrap_servers=bootstrap) as admin:
+                await admin.create_partitions({topic: 2})
+            assert (await producer.send(topic, "2", partition=1)).partition == 1
+
+    run(work)
+
+
+def test_concurrent_sends_are_written_in_the_order_of_the_calls(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        async with Producer(bootstrap_servers=ottla_servers, buffer_memory=200_000) as producer:
+            for start in (0, 90):  # the topic is new, then known
+                values = [bytes(30_000 if number % 3 else 10) for number in range(90)]
+                written = await asyncio.gather(*(producer.send(topic, value) for value in values))
+                assert [each.offset for each in written] == list(range(start, start + 90))
+
+    run(work)
