@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
     from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
     from ottla.client.core.consumer.share_session import Acknowledgement as Acknowledgement
+    from ottla.client.core.producer.transactions import TransactionState as TransactionState
     from ottla.client.producer import Producer as Producer
     from ottla.client.producing.deliveries import EarlierRecordFailed as EarlierRecordFailed
     from ottla.client.producing.deliveries import RecordMetadata as RecordMetadata
@@ -49,6 +50,7 @@ _MODULES = {
     "ShareConsumer": "ottla.client.share_consumer",
     "Topic": "ottla.client.topic",
     "TopicPartition": "ottla.protocol.ids",
+    "TransactionState": "ottla.client.core.producer.transactions",
     "UndecodableRecord": "ottla.client.topic",
     "nullable": "ottla.client.serde",
 }

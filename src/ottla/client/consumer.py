@@ -195,12 +195,14 @@ class Consumer(Generic[Key, Value]):
         that each record is processed exactly once. `producer` needs a `transactional_id`, and the consumer a
         `group_id`. A record that still fails after all retries is written to `dead_letter_topic`, as part of
         a transaction too. Without one, its error is raised, and the group reads it again later. A transaction
-        has up to `max_records`, and takes no more of them after 100 ms.
+        has up to `max_records`, and takes no more of them after 100 ms. From this call on, the consumer
+        reads only committed records, whatever its `isolation_level` is.
         """
         if not producer.has_transactions:
             raise ValueError("The producer needs the setting transactional_id.")
         membership = self._member()
         membership.commits_automatically = False  # offsets are committed by the transactions alone
+        self._fetcher.read_only_committed()
         with self._undecoded_until_stopped() as (stream, deserialize):
             await TransactionalProcessor(
                 stream,

@@ -14,7 +14,7 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
-from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions, TransactionState
 from ottla.client.ports import current_ports
 from ottla.client.producing.buffer import RecordBuffer
 from ottla.client.producing.deliveries import Deliveries, DeliveryCallback, RecordMetadata, settle
@@ -42,7 +42,7 @@ class Producer:
     @configured_by(ProducerSettings)
     def __init__(self, settings: ProducerSettings) -> None:
         self.cluster = cluster = Cluster(settings.addresses, settings)
-        transactions = (
+        self._transactions = transactions = (
             None
             if settings.transactional_id is None
             else Transactions(settings.transactional_id, settings.transaction_timeout_ms)
@@ -50,11 +50,13 @@ class Producer:
         self._core = core = ProducerCore(
             settings, cluster.view, current_ports().entropy, transactions=transactions
         )
-        self._transactions = None if transactions is None else TransactionCalls(cluster, core, transactions)
+        self._calls = None if transactions is None else TransactionCalls(cluster, core, transactions)
         self._deliveries = Deliveries(remembers_failures=transactions is None)
         partitioners = self._partitioners = Partitioners(settings, cluster, core)
-        self._sender = Sender(settings, cluster, core, partitioners, self._deliveries, self._transactions)
-        self._buffer = RecordBuffer(settings, core, partitioners, self._sender, self._deliveries)
+        self._sender = Sender(settings, cluster, core, partitioners, self._deliveries, self._calls)
+        self._buffer = RecordBuffer(
+            settings, core, partitioners, self._sender, self._deliveries, transactions
+        )
         self._telemetry = Telemetry(cluster, "producer")
         self._starting = asyncio.Lock()
 
@@ -72,9 +74,9 @@ class Producer:
                 await connect(self.cluster)
             self._sender.start()
             self._telemetry.start()
-            if self._transactions is not None:
+            if self._calls is not None:
                 try:
-                    await self._transactions.initialize()
+                    await self._calls.initialize()
                 except BaseException:
                     await self.close()
                     raise
@@ -82,10 +84,10 @@ class Producer:
     async def close(self) -> None:
         """Write the enqueued records, and disconnect. Raises ApiError if one could not be written.
 
-        An open transaction is aborted.
+        An open transaction is aborted, and an interrupted commit is completed.
         """
         try:
-            await self._abort_if_open()
+            await self._end_transaction()
             await self.flush()
         finally:
             await self._sender.close()
@@ -140,8 +142,8 @@ class Producer:
         """
         written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         if isinstance(topic, Topic) and topic.uses_schemas:
-            await topic.register()
-        name, value, key = _serialized(topic, value, key)
+            await self._register(topic)
+        name, value, key = serialized(topic, value, key)
         ticket = partial(settle, written)
         if (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
             batch = await self._buffer.wait_and_append(
@@ -200,8 +202,8 @@ class Producer:
             name = topic  # the usual case, without a call for each record
         else:
             if isinstance(topic, Topic) and topic.uses_schemas:
-                await topic.register()
-            name, value, key = _serialized(topic, value, key)
+                await self._register(topic)
+            name, value, key = serialized(topic, value, key)
         if (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
             await self._buffer.wait_and_append(
                 name, value, key, headers, partition, timestamp_ms, on_delivery
@@ -220,7 +222,9 @@ class Producer:
             partition = None
             if partition_hash is not None:
                 if topic not in partitioners:
+                    transaction = self._buffer.check_open()
                     await partitioners.find(topic)
+                    self._buffer.check_open(transaction)
                 partition = partition_hash % len(partitioners[topic].partitions)
             if append(topic, value, key, headers, partition, timestamp_ms) is None:
                 await self._buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
@@ -235,6 +239,11 @@ class Producer:
         await self._partitioners.find(topic)
         return self.cluster.view.partitions_of(topic)
 
+    async def _register(self, topic: Topic[Any, Any]) -> None:
+        transaction = self._buffer.check_open()
+        await topic.register()
+        self._buffer.check_open(transaction)
+
     # --- transactions ----------------------------------------------------------------------------
 
     @property
@@ -242,32 +251,59 @@ class Producer:
         """Whether this producer has a `transactional_id`."""
         return self._transactions is not None
 
+    @property
+    def transaction_state(self) -> TransactionState:
+        """The state of the current or last transaction, such as `OPEN`, `COMMITTED` or `ABORTED`."""
+        return self._transactional()[0].state
+
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
-        """Write all records of the `async with` block or none. An exception aborts the transaction."""
+        """Write all records of the `async with` block or none. An exception aborts the transaction.
+
+        A cancellation, such as that of `asyncio.timeout`, can come too late to stop the commit. The commit is
+        then completed before the block raises, and `transaction_state` has the outcome.
+        """
+        if self.transaction_state is TransactionState.ABORTING:  # an earlier abort was interrupted
+            await self.abort_transaction()
         self.begin_transaction()
         try:
             yield
             await self.commit_transaction()
-        except BaseException:
-            await self._abort_if_open()
-            raise
+        except BaseException as error:
+            was_committing = self.transaction_state is TransactionState.COMMITTING
+            await self._end_transaction()
+            is_committed = was_committing and self.transaction_state is TransactionState.COMMITTED
+            if not (is_committed and isinstance(error, CallTimedOut)):
+                raise
 
     def begin_transaction(self) -> None:
-        """Begin a transaction. Raises ApiError if the previous one is still open."""
-        self._transactional().begin()
+        """Begin a transaction. Raises ApiError if the previous one has not ended."""
+        self._transactional()[0].begin()
 
     async def commit_transaction(self) -> None:
-        """Write the enqueued records and commit. Raises ApiError if the transaction must be aborted."""
+        """Write the enqueued records and commit. Raises ApiError if the transaction must be aborted.
+
+        After CallTimedOut or a cancellation, the outcome is unknown. Call this method again to learn it.
+        """
+        transactions, calls = self._transactional()
+        if transactions.state is TransactionState.COMMITTED:
+            return
+        number = transactions.number
+        transactions.start_ending(commit=True)
+        self._buffer.revoke_allowance()
         await self.flush()
-        await self._transactional().end(commit=True)
+        await calls.end(number, commit=True)
 
     async def abort_transaction(self) -> None:
         """Discard the records and offsets of the transaction. Raises ApiError, CallTimedOut."""
+        transactions, calls = self._transactional()
+        number = transactions.number
+        transactions.start_ending(commit=False)
+        self._buffer.revoke_allowance()
         aborted = ApiError(ErrorCode.TRANSACTION_ABORTABLE, _ABORTED)
         self._deliveries.complete(self._core.fail_waiting(aborted))
         await self.flush()
-        await self._transactional().end(commit=False)
+        await calls.end(number, commit=False)
 
     async def send_offsets(
         self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
@@ -278,21 +314,26 @@ class Producer:
         in each partition, as a number or with metadata. If the consumer is no longer a member of the group,
         ApiError is raised.
         """
-        await self._transactional().commit_offsets(member, offsets)
+        await self._transactional()[1].commit_offsets(member, offsets)
 
-    async def _abort_if_open(self) -> None:
-        """Abort an open transaction. If that fails, the coordinator aborts it later."""
-        if self._transactions is not None and self._transactions.is_open:
+    async def _end_transaction(self) -> None:
+        """Complete an interrupted commit, or else abort. If that fails, the coordinator ends it later."""
+        if self._transactions is None:
+            return
+        if self._transactions.state is TransactionState.COMMITTING:
+            with suppress(ApiError, CallTimedOut):
+                await self.commit_transaction()
+        if self._transactions.may_abort:
             with suppress(ApiError, CallTimedOut):
                 await self.abort_transaction()
 
-    def _transactional(self) -> TransactionCalls:
-        if self._transactions is None:
+    def _transactional(self) -> tuple[Transactions, TransactionCalls]:
+        if self._transactions is None or self._calls is None:
             raise ValueError("Transactions need the setting transactional_id.")
-        return self._transactions
+        return self._transactions, self._calls
 
 
-def _serialized(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[str, bytes | None, bytes | None]:
+def serialized(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[str, bytes | None, bytes | None]:
     """Return the topic's name and the encoded value and key. Raises TypeError."""
     if isinstance(topic, Topic):
         return topic.name, *topic.serialize(value, key)

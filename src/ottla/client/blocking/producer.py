@@ -11,6 +11,7 @@ from ottla.client import producer
 from ottla.client.blocking.calling import BlockingClient, Caller, plain, waiting
 from ottla.client.configured_by import configured_by
 from ottla.client.core.producer.settings import ProducerSettings
+from ottla.client.core.producer.transactions import TransactionState, check_open
 from ottla.client.producing.deliveries import EarlierRecordFailed
 
 P = ParamSpec("P")
@@ -46,6 +47,11 @@ class _Feed:
         self._caller.run(self._make_calls)
         self._raise_failure()
 
+    def discard(self) -> None:
+        """Called after an abort. Wait until the client has refused the remaining calls, and ignore that."""
+        self._caller.run(self._make_calls)
+        self._failure = None
+
     def _raise_failure(self) -> None:
         failure, self._failure = self._failure, None
         if failure is not None:
@@ -71,6 +77,8 @@ def _later(
 ) -> Callable[Concatenate["Producer", P], None]:
     @wraps(method)
     def call(self: "Producer", /, *args: P.args, **kwargs: P.kwargs) -> None:
+        if self._client.has_transactions:
+            check_open(self._client.transaction_state)
         self._feed.add(*args, **kwargs)
 
     return call
@@ -130,8 +138,15 @@ class Producer(BlockingClient[producer.Producer]):
 
     def abort_transaction(self) -> None:
         """Discard the records and offsets of the transaction. Raises ApiError, CallTimedOut."""
-        self._feed.finish()
-        self._abort_transaction()
+        try:
+            self._abort_transaction()
+        finally:
+            self._feed.discard()
+
+    @property
+    def transaction_state(self) -> TransactionState:
+        """The state of the current or last transaction, such as `OPEN`, `COMMITTED` or `ABORTED`."""
+        return self._client.transaction_state
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
@@ -143,6 +158,9 @@ class Producer(BlockingClient[producer.Producer]):
             self._feed.finish()
         except BaseException as error:
             raised = error
-            self._caller.run(lambda: transaction.__aexit__(type(raised), raised, raised.__traceback__))
+            try:
+                self._caller.run(lambda: transaction.__aexit__(type(raised), raised, raised.__traceback__))
+            finally:
+                self._feed.discard()
             raise
         self._caller.run(lambda: transaction.__aexit__(None, None, None))

@@ -10,18 +10,28 @@ from typing import Generic
 from ottla.client.consuming.dead_letters import DeadLetters, described
 from ottla.client.consuming.record_stream import RawStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata, TransactionState
 from ottla.client.producer import Producer
 from ottla.client.topic import Key, RecordDeserializer, UndecodableRecord, Value, decode
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 _log = logging.getLogger("ottla.client")
 _TRANSACTION_S = 0.1
 """How long to add records to a transaction, as in Kafka Streams. Consumers of results wait for its end."""
+_REFUSED_RESULT = frozenset(
+    {
+        ErrorCode.MESSAGE_TOO_LARGE,
+        ErrorCode.RECORD_LIST_TOO_LARGE,
+        ErrorCode.INVALID_RECORD,
+        ErrorCode.INVALID_TIMESTAMP,
+    }
+)
+"""Errors that the content of a result causes, and not the state of the cluster."""
 
 
 class _RecordFailed(Exception):
-    """A record of a transaction could not be processed. `processed` is the number of those before it."""
+    """A record of a transaction could not be processed. `processed` is the number of those to retry first."""
 
     def __init__(self, processed: int, error: Exception) -> None:
         super().__init__()
@@ -47,6 +57,8 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._stream, self._deserialize, self._member = stream, deserialize, member
         self._producer, self._handler, self._max_records = producer, handler, max_records
         self._retry_delays_ms, self._dead_letters, self._stopped = retry_delays_ms, dead_letters, stopped
+        self._committed_count = 0
+        """Records of the last transaction if it was committed, which it can be despite a cancellation."""
 
     async def run(self) -> None:
         """Process records until `stopped` is set, and finish the current transaction."""
@@ -67,7 +79,11 @@ class TransactionalProcessor(Generic[Key, Value]):
         """Process records in as many transactions as necessary. After an error, the rest is read again."""
         try:
             while records and not self._stopped.is_set():
-                records = records[await self._transact_with_retries(records) :]
+                self._committed_count = 0
+                try:
+                    await self._transact_with_retries(records)
+                finally:
+                    records = records[self._committed_count :]
         except _RecordFailed as failed:
             if isinstance(failed.error, UndecodableRecord):
                 records = records[1:]
@@ -81,8 +97,8 @@ class TransactionalProcessor(Generic[Key, Value]):
                 {partition: unprocessed[partition] for partition in unprocessed.keys() & owned}
             )
 
-    async def _transact_with_retries(self, records: list[RawRecord]) -> int:
-        """Process the first records in one transaction, and return their number.
+    async def _transact_with_retries(self, records: list[RawRecord]) -> None:
+        """Process the first records in one transaction.
 
         If a record fails, those before it are committed first. Only the failed one is then tried again.
         """
@@ -109,8 +125,8 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     async def _transact(
         self, records: list[RawRecord], process: Callable[[RawRecord], Awaitable[None]]
-    ) -> int:
-        """Process the first records in one transaction, and return their number. Raises _RecordFailed.
+    ) -> None:
+        """Process the first records in one transaction, and set `_committed_count`. Raises _RecordFailed.
 
         Records of partitions that this consumer has lost are left out: others read them again.
         """
@@ -119,20 +135,28 @@ class TransactionalProcessor(Generic[Key, Value]):
         now_s = asyncio.get_running_loop().time
         ends_s = now_s() + _TRANSACTION_S
         count = 0
-        async with self._producer.transaction():
-            while count < len(records) and now_s() < ends_s:
-                record = records[count]
-                partition = TopicPartition(record.topic, record.partition)
-                if partition in owned:
-                    try:
-                        await process(record)
-                    except Exception as error:
-                        raise _RecordFailed(count, error) from error
-                    next_offsets[partition] = record.offset + 1
-                count += 1
-            if next_offsets:
-                await self._producer.send_offsets(member, next_offsets)
-        return count
+        try:
+            async with self._producer.transaction():
+                while count < len(records) and now_s() < ends_s:
+                    record = records[count]
+                    partition = TopicPartition(record.topic, record.partition)
+                    if partition in owned:
+                        try:
+                            await process(record)
+                        except Exception as error:
+                            raise _RecordFailed(count, error) from error
+                        next_offsets[partition] = record.offset + 1
+                    count += 1
+                if next_offsets:
+                    await self._producer.send_offsets(member, next_offsets)
+        except ApiError as error:
+            if error.code not in _REFUSED_RESULT:
+                raise
+            # Any of the records may have caused the result. Halve them until only that one is left.
+            raise _RecordFailed(count // 2, error) from error
+        finally:
+            if self._producer.transaction_state is TransactionState.COMMITTED:
+                self._committed_count = count
 
     async def _handle(self, record: RawRecord) -> None:
         await self._handler(await decode(record, self._deserialize))

@@ -8,6 +8,7 @@ from ottla.client.core.producer.batch import Batch, record_size
 from ottla.client.core.producer.partition_queue import PartitionQueue
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
+from ottla.client.core.producer.transactions import Transactions
 from ottla.client.ports import current_ports
 from ottla.client.producing.deliveries import Deliveries
 from ottla.client.producing.partitioners import Partitioners
@@ -38,7 +39,9 @@ class RecordBuffer:
         partitioners: Partitioners,
         sender: Sender,
         deliveries: Deliveries,
+        transactions: Transactions | None,
     ) -> None:
+        self._transactions = transactions
         self._settings, self._core, self._partitioners = settings, core, partitioners
         self._sender, self._deliveries = sender, deliveries
         self._wall_s = current_ports().wall_s
@@ -73,9 +76,8 @@ class RecordBuffer:
             size += len(value)
         if headers:
             size = _buffered_size(key, value, headers)
-        if size > self._bytes_left or topic in self._waiting:
-            return None
-        if (partitioner := self._partitioners.get(topic)) is None:
+        partitioner = self._partitioners.get(topic)
+        if size > self._bytes_left or partitioner is None or topic in self._waiting:
             return None
         if timestamp_ms is None:
             timestamp_ms = self._wall_ms
@@ -105,13 +107,18 @@ class RecordBuffer:
         ticket: Hashable | None = None,
     ) -> Batch:
         """Wait for earlier calls, metadata and memory, and add a record to a batch. Raises ApiError."""
-        self._sender.check_open()
+        transaction = self.check_open()
         self._deliveries.raise_failure()
         check_record(topic, headers, partition, timestamp_ms)
         size = _buffered_size(key, value, headers)
-        self._check_size(record_size(key, value, headers))
-        free = await self._wait_in_order(topic, partition, size)
-        self._sender.check_open()  # it may have been closed meanwhile
+        try:
+            self._check_size(record_size(key, value, headers))
+            free = await self._wait_in_order(topic, partition, size)
+        except ApiError as error:
+            if self._transactions is not None and transaction is not None:
+                self._transactions.prevent_commit(transaction, error)
+            raise
+        self.check_open(transaction)
         must_yield = self._renew_allowance(free, size)
         partitioner = self._partitioners[topic]
         queue = partitioner.partition(key, size) if partition is None else partitioner.partitions[partition]
@@ -122,6 +129,18 @@ class RecordBuffer:
         if must_yield:
             await asyncio.sleep(0)  # after appending, so that no later record overtakes this one
         return batch
+
+    def check_open(self, transaction: int | None = None) -> int | None:
+        """Raise an error unless records are accepted. Returns the number of the open transaction, if any.
+
+        After any wait, call it again with this number.
+        """
+        self._sender.check_open()
+        return None if self._transactions is None else self._transactions.check_open(transaction)
+
+    def revoke_allowance(self) -> None:
+        """Called when a transaction stops accepting records, because `append` does not check that."""
+        self._bytes_left = 0
 
     def _add_batch(self, queue: PartitionQueue) -> Batch:
         self._sender.wake()
@@ -207,7 +226,7 @@ def check_record(
 
 
 def _buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
-    """Return the bytes that a record occupies in the buffer. It is quicker than `record_size`, and no less."""
+    """Return the bytes that a record occupies in the buffer: a quick upper bound of `record_size`."""
     if headers:
         _check_headers(headers)
         return record_size(key, value, headers)

@@ -1,5 +1,6 @@
 """Calls the transaction coordinator for a producer."""
 
+import asyncio
 from collections.abc import Iterable, Mapping
 
 from ottla.client.cluster import Cluster
@@ -7,6 +8,7 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.call import ANYONE
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 
@@ -15,14 +17,8 @@ class TransactionCalls:
 
     def __init__(self, cluster: Cluster, core: ProducerCore, transactions: Transactions) -> None:
         self._cluster, self._core, self._transactions = cluster, core, transactions
-
-    @property
-    def is_open(self) -> bool:
-        """Whether a transaction has begun and not ended."""
-        return self._transactions.is_open
-
-    def begin(self) -> None:
-        self._transactions.begin()
+        self._calling = asyncio.Lock()
+        """FIFO lock, so that a transaction ends after its offsets were sent, and only once."""
 
     async def initialize(self) -> None:
         """Get a producer id. This fences older producers with the same transactional id."""
@@ -39,16 +35,32 @@ class TransactionCalls:
     async def commit_offsets(
         self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
     ) -> None:
-        for call in self._transactions.commit_offsets(member, offsets):
-            await self._cluster.call(call)
+        """Add offsets to the open transaction. If that fails or is cancelled, it can only be aborted."""
+        number = self._transactions.check_open()
+        try:
+            async with self._calling:
+                for call in self._transactions.commit_offsets(member, offsets):
+                    await self._cluster.call(call)
+        except BaseException as error:
+            code = error.code if isinstance(error, ApiError) else ErrorCode.TRANSACTION_ABORTABLE
+            self._transactions.prevent_commit(number, ApiError(code, f"send_offsets failed: {error!r}"))
+            raise
 
-    async def end(self, *, commit: bool) -> None:
-        """Commit or abort the transaction, whose records are all written or have failed."""
+    async def end(self, number: int, *, commit: bool) -> None:
+        """Commit or abort the transaction `number`, whose records are all written or have failed."""
         transactions = self._transactions
-        call, before = transactions.end(commit=commit), transactions.producer
-        if call is not None:
-            await self._cluster.call(call)
-        if transactions.needs_new_epoch:
-            await self.initialize()
-        elif transactions.producer != before:
-            self._core.set_producer_id(*transactions.producer)
+        async with self._calling:
+            if number != transactions.number:
+                raise ApiError(ErrorCode.INVALID_TXN_STATE, "Another call has ended the transaction.")
+            call, before = transactions.end(commit=commit), transactions.producer
+            try:
+                if call is not None:
+                    await self._cluster.call(call)
+                if transactions.needs_new_epoch:
+                    await self.initialize()
+                elif transactions.producer != before:
+                    self._core.set_producer_id(*transactions.producer)
+            except ApiError as error:
+                transactions.finish_ending(error)
+                raise
+            transactions.finish_ending()

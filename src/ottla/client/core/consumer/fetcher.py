@@ -93,6 +93,7 @@ class Fetcher:
 
     def __init__(self, settings: ConsumerSettings, view: ClusterView) -> None:
         self._settings, self._view = settings, view
+        self._read_committed = settings.read_committed
         self._positions: dict[TopicPartition, _Position] = {}
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
@@ -128,6 +129,14 @@ class Fetcher:
             position.is_paused, position.end_offset = before.is_paused, before.end_offset
             position.nearest_replica, position.topic_id = before.nearest_replica, before.topic_id
         self._positions[partition] = position
+
+    def read_only_committed(self) -> None:
+        """Switch to `read_committed`. Records that were fetched and not decoded are fetched again."""
+        if not self._read_committed:
+            self._read_committed = True
+            for partition in self.partitions:
+                if (offset := self.next_offset(partition)) is not None:
+                    self.seek(partition, offset)
 
     def pause(self, partition: TopicPartition, *, is_paused: bool) -> None:
         """Stop or continue fetching. Raises KeyError."""
@@ -323,7 +332,7 @@ class Fetcher:
             max_wait_ms=0 if session.is_closed else settings.fetch_max_wait_ms,
             min_bytes=settings.fetch_min_bytes,
             max_bytes=settings.fetch_max_bytes,
-            isolation_level=int(settings.read_committed),
+            isolation_level=int(self._read_committed),
             session_id=session.id,
             session_epoch=session.epoch,
             rack_id=settings.client_rack,
@@ -347,9 +356,7 @@ class Fetcher:
         code = error_code(data.error_code)
         position.is_unknown_to_node = code is ErrorCode.UNKNOWN_TOPIC_ID
         if code is ErrorCode.NONE:
-            position.end_offset = (
-                data.last_stable_offset if self._settings.read_committed else data.high_watermark
-            )
+            position.end_offset = data.last_stable_offset if self._read_committed else data.high_watermark
         if position.offset != asked or position.unread is not None:
             return None
         if code is not ErrorCode.NONE:
@@ -363,7 +370,7 @@ class Fetcher:
             partition,
             data,
             asked,
-            read_committed=self._settings.read_committed,
+            read_committed=self._read_committed,
             check_crcs=self._settings.check_crcs,
         )
         return position.unread

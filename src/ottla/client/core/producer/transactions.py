@@ -1,6 +1,7 @@
 """The state of a transactional producer and its requests, without I/O (KIP-98, KIP-890)."""
 
 from collections.abc import Iterable, Mapping
+from enum import Enum
 from itertools import groupby
 from typing import Final, NamedTuple
 
@@ -46,17 +47,48 @@ class ConsumerGroupMetadata(NamedTuple):
     instance_id: str | None = None
 
 
-class Transactions:
-    """The current transaction of a producer.
+class TransactionState(Enum):
+    """The state of a transactional producer, as in Java's `TransactionManager`. Each value describes it."""
 
-    After an `ApiError`, the application must abort the transaction, or close the producer if that fails too.
+    UNINITIALIZED = "the producer is not started"
+    READY = "no transaction has begun"
+    OPEN = "a transaction is open"
+    FLUSHING = "the transaction is writing its last records"
+    COMMITTING = "the outcome of the commit is not known yet. Call commit_transaction to wait for it"
+    COMMITTED = "the last transaction was committed"
+    ABORTABLE = "the transaction could not be committed, and must be aborted"
+    ABORTING = "the transaction is being aborted"
+    ABORTED = "the last transaction was aborted"
+    FAILED = "the producer has failed, and must be closed"
+
+
+_State = TransactionState
+_BETWEEN_TRANSACTIONS: Final = (_State.READY, _State.COMMITTED, _State.ABORTED)
+_MAY_ABORT: Final = (_State.OPEN, _State.FLUSHING, _State.ABORTABLE, _State.ABORTING)
+
+
+def check_open(state: TransactionState) -> None:
+    """Raise ApiError unless a producer in this state accepts records and offsets."""
+    if state is not _State.OPEN:
+        raise ApiError(ErrorCode.INVALID_TXN_STATE, f"Can't write outside a transaction: {state.value}.")
+
+
+class Transactions:
+    """The current transaction of a producer. A call that the state does not allow raises ApiError.
+
+    Only an open transaction accepts records and offsets. A commit or abort that was interrupted keeps its
+    state, and can be repeated. After EndTxn for a commit may have been sent, an abort is refused.
     """
 
     def __init__(self, transactional_id: str, timeout_ms: int) -> None:
         self.transactional_id, self._timeout_ms = transactional_id, timeout_ms
         self._coordinator = Coordinator(transactional_id, _TRANSACTION)
         self.producer = NO_PRODUCER
-        self.is_open = False
+        self.state = _State.UNINITIALIZED
+        self.number = 0
+        """Number of transactions that have begun."""
+        self._error: ApiError | None = None
+        """The error of a call of this transaction, which can then only be aborted."""
         self.failure: ApiError | None = None
         """The error of a record that was not written. The transaction can then only be aborted."""
         self._partitions: set[TopicPartition] = set()
@@ -78,7 +110,7 @@ class Transactions:
     @property
     def needs_new_epoch(self) -> bool:
         """Whether an aborted transaction lost sequence numbers, so that `initialize` is due (KIP-360)."""
-        return self.failure is not None and not self.is_open and not self._adds_implicitly
+        return self.failure is not None and self.state is _State.ABORTING and not self._adds_implicitly
 
     def initialize(self, transaction_version: int) -> Call[None]:
         """Get an epoch that fences older producers with the same id, and abort their transaction.
@@ -93,6 +125,8 @@ class Transactions:
                 ProducerIdAndEpoch(response.producer_id, response.producer_epoch),
                 None,
             )
+            if self.state is _State.UNINITIALIZED:
+                self.state = _State.READY
 
         request = InitProducerIdRequest(
             transactional_id=self.transactional_id,
@@ -104,12 +138,55 @@ class Transactions:
 
     def begin(self) -> None:
         """Begin a transaction. The coordinator learns of it with the first partition."""
-        if self.producer == NO_PRODUCER:
-            raise ApiError(ErrorCode.INVALID_TXN_STATE, "The producer has not been initialized.")
-        if self.is_open:
-            raise ApiError(ErrorCode.INVALID_TXN_STATE, "The last transaction has not ended yet.")
-        self.is_open, self.failure, self._is_started = True, None, False
+        self._require("begin a transaction", *_BETWEEN_TRANSACTIONS)
+        self.state = _State.OPEN
+        self.number += 1
+        self.failure = self._error = None
         self._partitions.clear()
+
+    @property
+    def may_abort(self) -> bool:
+        return self.state in _MAY_ABORT
+
+    def check_open(self, number: int | None = None) -> int:
+        """Return the number of the open transaction. Raises ApiError if there is none, or it is not `number`.
+
+        A call that waits checks again afterwards, so that its record never joins a later transaction.
+        """
+        if number is not None and number != self.number:
+            raise ApiError(ErrorCode.INVALID_TXN_STATE, "The transaction of this call has ended.")
+        check_open(self.state)
+        return self.number
+
+    def prevent_commit(self, number: int, error: ApiError) -> None:
+        """Called when records or offsets could not be added to the transaction `number`."""
+        if number == self.number and self.state in (_State.OPEN, _State.FLUSHING):
+            self._error = self._error or error
+
+    def start_ending(self, *, commit: bool) -> None:
+        """Accept no more records. Call `end` when all earlier ones are written or have failed."""
+        if not commit:
+            self._require("abort", *_MAY_ABORT)
+            self.state = _State.ABORTING
+        elif self.state is not _State.COMMITTING:
+            self._require("commit", _State.OPEN, _State.FLUSHING)
+            self.state = _State.FLUSHING
+
+    def finish_ending(self, error: ApiError | None = None) -> None:
+        """Called when the calls of a commit or abort have succeeded, or one was refused with `error`."""
+        if self.state is _State.COMMITTING:
+            self.state = _State.COMMITTED if error is None else _State.ABORTABLE
+        else:
+            self.state = _State.ABORTED if error is None else _State.FAILED
+        self._error = error
+
+    def _require(self, action: str, *allowed: TransactionState) -> None:
+        if self.state in allowed:
+            return
+        text = f"Can't {action}: {self.state.value}."
+        if self.state in (_State.ABORTABLE, _State.FAILED) and self._error is not None:
+            raise ApiError(self._error.code, f"{text} {self._error}")
+        raise ApiError(ErrorCode.INVALID_TXN_STATE, text)
 
     def may_send(self, partition: TopicPartition) -> bool:
         """Return whether records for `partition` can be sent now."""
@@ -188,18 +265,21 @@ class Transactions:
 
         Raises ApiError if the transaction can't be committed.
         """
-        if not self.is_open:
-            raise ApiError(ErrorCode.INVALID_TXN_STATE, "There is no transaction to end.")
-        if commit and self.failure is not None:
-            text = f"The transaction must be aborted, because a record was not written: {self.failure}"
-            raise ApiError(self.failure.code, text)
+        if commit:
+            self._require("commit", _State.FLUSHING, _State.COMMITTING)
+            if (error := self.failure or self._error) is not None:
+                self.state, self._error = _State.ABORTABLE, error
+                text = f"The transaction must be aborted, because a record was not written: {error}"
+                raise ApiError(error.code, text)
+            self.state = _State.COMMITTING
+        else:
+            self._require("abort", _State.ABORTING)
         if not self._is_started:
-            self.is_open = False
             return None
 
         def read(response: EndTxnResponse) -> None:
             raise_error(response.error_code, retriable=_RETRIABLE)
-            self.is_open = False
+            self._is_started = False
             if response.producer_id >= 0:
                 self.producer = ProducerIdAndEpoch(response.producer_id, response.producer_epoch)
 
