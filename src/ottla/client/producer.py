@@ -88,7 +88,10 @@ class Producer:
         """
         try:
             await self._end_transaction()
-            await self.flush()
+            await self._sender.flush()
+            while not self._core.is_idle:  # other tasks have added records meanwhile
+                await self._sender.flush()
+            self._deliveries.raise_failure()
         finally:
             await self._sender.close()
             await self._telemetry.close()
@@ -230,7 +233,7 @@ class Producer:
                 await self._buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
 
     async def flush(self) -> None:
-        """Wait until all records are written. Raises EarlierRecordFailed if one was not."""
+        """Wait until all earlier records are written. Raises EarlierRecordFailed if one was not."""
         await self._sender.flush()
         self._deliveries.raise_failure()
 

@@ -35,6 +35,11 @@ class Deliveries:
         self._failure: EarlierRecordFailed | None = None
         self._completed = asyncio.Event()
 
+    @property
+    def has_failure(self) -> bool:
+        """Whether a record has failed, and the application has not learned of it."""
+        return self._failure is not None
+
     def complete(self, outcomes: list[Outcome]) -> None:
         """Call the callbacks of all records in these batches, and wake up the waiting calls."""
         for outcome in outcomes:

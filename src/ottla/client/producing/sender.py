@@ -1,6 +1,7 @@
 """Sends the batches of a producer in a background task."""
 
 import asyncio
+import logging
 from functools import partial
 
 from ottla.client.attempt import CallTimedOut
@@ -19,6 +20,7 @@ from ottla.protocol.wire.messages.init_producer_id_response import InitProducerI
 from ottla.protocol.wire.messages.produce_response import ProduceResponse
 
 _TRANSACTION_TIMEOUT_NONE = 2_147_483_647
+_log = logging.getLogger("ottla.client")
 
 
 class Sender:
@@ -38,7 +40,9 @@ class Sender:
         self._refresh_all_ms = 0
         """When the metadata of all topics is too old."""
         self._changed = asyncio.Event()
-        self._flushing = False
+        self._flushes = 0
+        """Number of calls that wait in `flush`."""
+        self._is_closing = False
         self._runner: asyncio.Task[None] | None = None
         self._sends: dict[asyncio.Task[None], None] = {}
 
@@ -65,17 +69,19 @@ class Sender:
         self._changed.set()
 
     async def flush(self) -> None:
-        """Send all batches, and wait until they are complete."""
-        self._flushing = True
+        """Send the batches that exist now, and wait until they are complete."""
+        last = self._core.last_batch_number
+        self._flushes += 1
         self._changed.set()
         try:
-            while not self._core.is_idle:
+            while not self._core.is_complete_up_to(last):
                 await self._deliveries.wait_for_next()
         finally:
-            self._flushing = False
+            self._flushes -= 1
 
     async def close(self) -> None:
         """Stop at once. All unsent records fail."""
+        self._is_closing = True
         if self._runner is not None:
             tasks = (self._runner, *self._sends)
             for task in tasks:
@@ -84,6 +90,8 @@ class Sender:
 
     def _on_runner_end(self, runner: "asyncio.Task[None]") -> None:
         self._deliveries.complete(self._core.fail_waiting(_as_api_error(asyncio.CancelledError())))
+        if not self._is_closing and self._deliveries.has_failure:
+            _log.warning("A producer was not closed, and records were lost. Use `async with Producer(...)`.")
 
     async def _run(self) -> None:
         while True:
@@ -94,7 +102,7 @@ class Sender:
                 self._deliveries.complete(self._core.fail_waiting(_as_api_error(error)))
             now_ms = self._time_ms()
             self._deliveries.complete(self._core.expire(now_ms))
-            for send in self._core.ready(now_ms, flush=self._flushing):
+            for send in self._core.ready(now_ms, flush=self._flushes > 0):
                 task = asyncio.create_task(self._send(send))
                 self._sends[task] = None
                 task.add_done_callback(self._sends.pop)

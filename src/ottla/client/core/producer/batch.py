@@ -51,6 +51,7 @@ class Batch:
         "created_ms",
         "identity",
         "not_before_ms",
+        "number",
         "partition",
         "room",
         "sequence",
@@ -63,6 +64,8 @@ class Batch:
         self._size_max = size_max
         self.room = size_max - HEADER_SIZE
         """Bytes that can still be added, estimated from above. Negative after a single large record."""
+        self.number = 0
+        """Position among all batches of the producer. The halves of a split batch keep it."""
         self.count = 0
         """Number of records."""
         self.tickets: list[tuple[int, Hashable]] = []
@@ -109,6 +112,7 @@ class Batch:
     def split(self) -> "tuple[Batch, Batch]":
         """Split the batch in two, after the broker refused it as too large."""
         first, second = (Batch(self.partition, self.created_ms, self._size_max) for _ in range(2))
+        first.number = second.number = self.number
         middle = self.count // 2
         header = self._header(Codec.NONE)
         for record in records(assemble(header, self._records), 0, header):

@@ -92,6 +92,7 @@ class ProducerCore:
         self._identity: ProducerIdentity | None = None
         self._batch_size_max: dict[str, int] = {}
         """Sizes that the brokers accept, by topic, learned from batches that they refused as too large."""
+        self.last_batch_number = 0
         self.topics_to_refresh: set[str] = set()
         """Topics whose metadata must be refreshed. The caller clears the set."""
 
@@ -109,6 +110,10 @@ class ProducerCore:
         """Whether InitProducerId must be sent before any records."""
         is_due = self._transactions is None and self._identity is None and bool(self._queues)
         return self._settings.is_idempotent and is_due
+
+    def is_complete_up_to(self, batch_number: int) -> bool:
+        """Return whether this batch and all earlier ones are written or have failed."""
+        return all(queue.batches[0].number > batch_number for queue in self._queues.values())
 
     def set_producer_id(self, producer_id: int, epoch: int) -> None:
         """Set the producer id and epoch from the InitProducerId response."""
@@ -136,7 +141,9 @@ class ProducerCore:
         if queue.in_flight:
             size_max = self._batch_size_max.get(queue.partition.topic, self._settings.max_request_size)
         self._queues[queue.partition] = queue
-        return queue.add_batch(now_ms, size_max)
+        batch = queue.add_batch(now_ms, size_max)
+        batch.number = self.last_batch_number = self.last_batch_number + 1
+        return batch
 
     def ready(self, now_ms: int, *, flush: bool = False) -> list[Send]:
         """Return the requests to send now, whose batches are in flight from then on.
