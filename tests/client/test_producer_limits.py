@@ -1,12 +1,16 @@
 """A producer writes or refuses a record at each edge of its sizes and timeouts."""
 
 import asyncio
+from contextlib import ExitStack
 
 import pytest
 
 from ottla.client import Admin, ApiError, ErrorCode, Producer
 from ottla.client.core.producer.batch import record_size
 from ottla.protocol.records.batch import HEADER_SIZE
+from ottla.protocol.wire.messages.produce_request import ProduceRequest
+from ottla.testing import broker
+from tests.client.hostile_broker import hostile_broker
 from tests.client.running import run
 
 
@@ -63,5 +67,33 @@ def test_concurrent_sends_are_written_in_the_order_of_the_calls(ottla_servers: s
                 values = [bytes(30_000 if number % 3 else 10) for number in range(90)]
                 written = await asyncio.gather(*(producer.send(topic, value) for value in values))
                 assert [each.offset for each in written] == list(range(start, start + 90))
+
+    run(work)
+
+
+@pytest.mark.parametrize("timeout_ms", [0, 1, 300])
+def test_a_record_expires_on_time_while_the_broker_is_down(topic: str, timeout_ms: int) -> None:
+    async def work() -> None:
+        with ExitStack() as running:
+            servers = running.enter_context(broker()).bootstrap
+            async with Producer(bootstrap_servers=servers, delivery_timeout_ms=timeout_ms) as producer:
+                await producer.partitions_for(topic)
+                await asyncio.to_thread(running.close)
+                for _ in range(2):
+                    with pytest.raises(ApiError):
+                        await asyncio.wait_for(producer.send(topic, "1"), 20)
+
+    run(work)
+
+
+def test_a_record_expires_on_time_while_its_request_has_no_response() -> None:
+    async def work() -> None:
+        async with (
+            hostile_broker({ProduceRequest: b""}) as servers,
+            Producer(bootstrap_servers=servers, delivery_timeout_ms=100, acks=1) as producer,
+        ):
+            for _ in range(2):
+                with pytest.raises(ApiError, match="Expiring 1 record"):
+                    await asyncio.wait_for(producer.send("t", "1"), 20)
 
     run(work)

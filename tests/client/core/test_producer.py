@@ -170,13 +170,18 @@ def test_records_expire_after_the_delivery_timeout() -> None:
     ]
 
 
-def test_records_in_flight_do_not_expire() -> None:
+def test_records_expire_in_flight_and_a_late_response_is_ignored() -> None:
     producer = AProducer(delivery_timeout_ms=500)
     ticket = producer.append()
     send = producer.sent()
     producer.now_ms += 1_000
-    assert producer.expire() == []
-    assert producer.respond(send, base_offset=3) == [Delivered(ticket, T0, 3)]
+    assert [each.ticket for each in producer.expire()] == [ticket]
+    following = producer.append()
+    later = producer.sent()
+    assert producer.respond(producer.core.without_expired(send), base_offset=3) == []
+    assert producer.respond(producer.core.without_expired(later), base_offset=4) == [
+        Delivered(following, T0, 4)
+    ]
 
 
 def test_a_partition_without_a_leader_needs_new_metadata() -> None:

@@ -43,6 +43,8 @@ class Sender:
         self._flushes = 0
         """Number of calls that wait in `flush`."""
         self._is_closing = False
+        self._expiry: asyncio.TimerHandle | None = None
+        """Expires batches on time, whatever the tasks wait for. It is set while there are batches."""
         self._runner: asyncio.Task[None] | None = None
         self._sends: dict[asyncio.Task[None], None] = {}
 
@@ -67,6 +69,8 @@ class Sender:
     def wake(self) -> None:
         """Called when there may be something to send."""
         self._changed.set()
+        if self._expiry is None:
+            self._schedule_expiry(self._settings.delivery_timeout_ms)
 
     async def flush(self) -> None:
         """Send the batches that exist now, and wait until they are complete."""
@@ -89,9 +93,23 @@ class Sender:
             await asyncio.gather(*tasks, return_exceptions=True)
 
     def _on_runner_end(self, runner: "asyncio.Task[None]") -> None:
+        if self._expiry is not None:
+            self._expiry.cancel()
         self._deliveries.complete(self._core.fail_waiting(_as_api_error(asyncio.CancelledError())))
         if not self._is_closing and self._deliveries.has_failure:
             _log.warning("A producer was not closed, and records were lost. Use `async with Producer(...)`.")
+
+    def _schedule_expiry(self, delay_ms: int) -> None:
+        self._expiry = asyncio.get_running_loop().call_later(max(delay_ms, 1) / 1000, self._expire)
+
+    def _expire(self) -> None:
+        self._expiry, now_ms = None, self._time_ms()
+        expired = self._core.expire(now_ms)
+        if (next_ms := self._core.next_expiry()) is not None:
+            self._schedule_expiry(next_ms - now_ms)
+        if expired:
+            self._deliveries.complete(expired)
+            self._changed.set()
 
     async def _run(self) -> None:
         while True:
@@ -151,11 +169,12 @@ class Sender:
     async def _send(self, send: Send) -> None:
         core = self._core
         try:
-            outcomes = core.handle_response(send, await self._exchange(send), self._time_ms())
+            response = await self._exchange(send)
+            outcomes = core.handle_response(core.without_expired(send), response, self._time_ms())
         except Disconnected:
-            outcomes = core.handle_disconnect(send, self._time_ms())
+            outcomes = core.handle_disconnect(core.without_expired(send), self._time_ms())
         except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # such as a refused password
-            outcomes = core.handle_error(send, _as_api_error(error), self._time_ms())
+            outcomes = core.handle_error(core.without_expired(send), _as_api_error(error), self._time_ms())
         self._deliveries.complete(outcomes)
         self._changed.set()
 

@@ -229,11 +229,11 @@ class ProducerCore:
         ]
 
     def expire(self, now_ms: int) -> list[Outcome]:
-        """Fail the records that are older than `delivery.timeout.ms`."""
+        """Fail the records that are older than `delivery.timeout.ms`, also those in flight."""
         outcomes: list[Outcome] = []
         timeout = self._settings.delivery_timeout_ms
         for queue in list(self._queues.values()):
-            while queue.batches and not queue.in_flight and queue.batches[0].created_ms + timeout <= now_ms:
+            while queue.batches and queue.batches[0].created_ms + timeout <= now_ms:
                 batch = queue.batches[0]
                 message = (
                     f"Expiring {batch.count} record(s) for {batch.partition}:"
@@ -241,6 +241,17 @@ class ProducerCore:
                 )
                 outcomes.append(self._fail(batch, ErrorCode.REQUEST_TIMED_OUT, message))
         return outcomes
+
+    def next_expiry(self) -> int | None:
+        """Return the time at which the oldest batch expires, or None if there is none."""
+        oldest_ms = min((queue.batches[0].created_ms for queue in self._queues.values()), default=None)
+        return None if oldest_ms is None else oldest_ms + self._settings.delivery_timeout_ms
+
+    def without_expired(self, send: Send) -> Send:
+        """Return `send` without the batches that expired in flight. Call it before handling the result."""
+        queues = self._all_queues
+        batches = tuple(batch for batch in send.batches if batch in queues[batch.partition].batches)
+        return Send(send.node, batches, send.version_max)
 
     def fail_waiting(self, error: ApiError) -> list[Outcome]:
         """Fail the records that are not in flight."""

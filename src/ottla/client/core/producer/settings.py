@@ -46,7 +46,10 @@ class ProducerSettings(ClientSettings):
     compression_zstd_level: int = 3
     """From -131072 (fastest) to 22 (smallest)."""
     delivery_timeout_ms: int = 120_000
-    """How long writing a record may take in total, including retries. Then the record fails."""
+    """How long writing a record may take in total, including retries. Then the record fails.
+
+    The time starts when the record is in the buffer. A record that fails in flight may have been written.
+    """
     retries: int = 2_147_483_647
     """How often to retry a failed batch. Usually `delivery_timeout_ms` ends the retries first."""
     transactional_id: str | None = None
