@@ -5,13 +5,15 @@ from contextlib import ExitStack
 
 import pytest
 
-from ottla.client import Admin, ApiError, ErrorCode, Producer
+from ottla.client import Admin, ApiError, ErrorCode, Producer, Topic
 from ottla.client.core.producer.batch import record_size
+from ottla.client.schemas import JsonSchema, SchemaRegistry
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.wire.messages.produce_request import ProduceRequest
 from ottla.testing import broker
 from tests.client.hostile_broker import hostile_broker
 from tests.client.running import run
+from tests.client.schema_registry import schema_registry
 
 
 @pytest.mark.parametrize("edge", [64, 8_192, 16_384, 65_536])
@@ -97,3 +99,31 @@ def test_a_record_expires_on_time_while_its_request_has_no_response() -> None:
                     await asyncio.wait_for(producer.send("t", "1"), 20)
 
     run(work)
+
+
+def test_flush_returns_while_another_task_keeps_writing(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        delivered: list[object] = []
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.enqueue(topic, "first", on_delivery=delivered.append)
+            flushing = asyncio.create_task(producer.flush())
+            async with asyncio.timeout(20):
+                while not flushing.done():
+                    await producer.enqueue(topic, "later")
+                    await asyncio.sleep(0)
+            assert delivered
+
+    run(work)
+
+
+def test_concurrent_sends_keep_their_order_while_a_schema_is_registered(
+    ottla_servers: str, topic: str
+) -> None:
+    async def work(url: str) -> None:
+        numbers = Topic(topic, value=JsonSchema(SchemaRegistry(url), int))
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            written = await asyncio.gather(*(producer.send(numbers, number) for number in range(50)))
+        assert [each.offset for each in written] == list(range(50))
+
+    with schema_registry() as url:
+        run(lambda: work(url))

@@ -1,6 +1,7 @@
 """The producer: writes records to topics."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
@@ -59,6 +60,8 @@ class Producer:
         )
         self._telemetry = Telemetry(cluster, "producer")
         self._starting = asyncio.Lock()
+        self._registering = defaultdict[str, asyncio.Lock](asyncio.Lock)
+        """FIFO lock of each topic, so that records keep their order while its schemas are registered."""
 
     async def start(self, *, wait: bool = True) -> None:
         """Connect. With a `transactional_id`, replace older producers that have the same one.
@@ -244,7 +247,8 @@ class Producer:
 
     async def _register(self, topic: Topic[Any, Any]) -> None:
         transaction = self._buffer.check_open()
-        await topic.register()
+        async with self._registering[topic.name]:
+            await topic.register()
         self._buffer.check_open(transaction)
 
     # --- transactions ----------------------------------------------------------------------------
