@@ -54,7 +54,7 @@ def test_json_with_a_wrong_type_is_an_error(type_: Any) -> None:
 
 @pytest.mark.parametrize("type_", [bytes, str, int, Plain, Fast, Checked])
 def test_data_of_another_type_is_refused(type_: Any) -> None:
-    with pytest.raises((TypeError, ValueError), match=r"1\.5 is not"):
+    with pytest.raises((TypeError, ValueError), match=r"float|model_type"):
         serde_for(type_).serialize(1.5)
 
 

@@ -96,7 +96,9 @@ def test_a_result_that_does_not_fit_its_topic_names_the_topic() -> None:
     app = App("words")
     wrong: Any = NUMBERS
     app.stream(WORDS).to(wrong)
-    with pytest.raises(TypeError, match="A result for the topic numbers can't be encoded: 'a' is not an int"):
+    with pytest.raises(
+        TypeError, match="A result for the topic numbers can't be encoded: this str is not an"
+    ):
         TopologyTestDriver(app).send(WORDS, "a", key="k")
 
 

@@ -11,7 +11,7 @@ from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.connecting import connect
-from ottla.client.consuming.dead_letters import DeadLetters
+from ottla.client.consuming.dead_letters import PRODUCER_SETTINGS, DeadLetters
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.membership import Membership, RebalanceListener
 from ottla.client.consuming.record_processor import Handler, RecordProcessor
@@ -169,6 +169,7 @@ class Consumer(Generic[Key, Value]):
             if dead_letter_topic is not None:
                 names = {each.name for each in fields(ClientSettings)}
                 shared = {name: value for name, value in vars(self._settings).items() if name in names}
+                shared |= PRODUCER_SETTINGS
                 letters = DeadLetters(dead_letter_topic, await stack.enter_async_context(Producer(**shared)))
             await RecordProcessor(
                 stream,

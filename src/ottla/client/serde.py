@@ -3,6 +3,9 @@
 from struct import Struct, error
 from typing import Any, Generic, Protocol, TypeVar, cast, runtime_checkable
 
+from ottla.client.invalid_data import InvalidData
+from ottla.client.json_serdes import Json, PydanticJson, has_pydantic_model
+
 T = TypeVar("T")
 _INT64 = Struct(">q")
 
@@ -49,7 +52,9 @@ class RawBytes:
             return data
         if isinstance(data, str):
             return data.encode()
-        raise TypeError(f"A key or value is bytes, text or None, not {data!r}. Use a Topic for other types.")
+        raise InvalidData(
+            f"A key or value is bytes, text or None, not {type(data).__name__}. Use a Topic for other types."
+        )
 
     def deserialize(self, data: bytes | None) -> bytes | None:
         return data
@@ -72,7 +77,10 @@ class Text:
         return data.encode() if data.__class__ is str else _checked(data, str).encode()
 
     def deserialize(self, data: bytes | None) -> str:
-        return data.decode() if data is not None else _not_null(data)
+        try:
+            return data.decode() if data is not None else _not_null(data)
+        except UnicodeDecodeError:
+            raise InvalidData("it is not UTF-8") from None
 
 
 class Long:
@@ -82,47 +90,15 @@ class Long:
         try:
             return _INT64.pack(data)
         except error:
-            raise ValueError(f"{_not_null(data)!r} is not an integer of 64 bits") from None
+            raise InvalidData(f"this {type(_not_null(data)).__name__} is not an integer of 64 bits") from None
 
     def deserialize(self, data: bytes | None) -> int:
         try:
             number: int = _INT64.unpack(data)[0]  # type: ignore[arg-type]  # None raises TypeError
         except (error, TypeError):
             size = len(_not_null(data))
-            raise ValueError(f"{size} bytes instead of the {_INT64.size} of an integer") from None
+            raise InvalidData(f"{size} bytes instead of the {_INT64.size} of an integer") from None
         return number
-
-
-class Json(Generic[T]):
-    """JSON for `msgspec` structs, dataclasses, typed dictionaries, `dict`, `list` and similar types."""
-
-    def __init__(self, type_: type[T]) -> None:
-        from msgspec.json import Decoder, Encoder
-
-        self._encode, self._decode = Encoder().encode, Decoder(type_).decode
-        has_fields = hasattr(type_, "__dataclass_fields__") or hasattr(type_, "__struct_fields__")
-        self._class: type = type_ if has_fields else object
-
-    def serialize(self, data: T) -> bytes:
-        return self._encode(_checked(data, self._class))
-
-    def deserialize(self, data: bytes | None) -> T:
-        return self._decode(_not_null(data))
-
-
-class PydanticJson(Generic[T]):
-    """JSON of a pydantic model."""
-
-    def __init__(self, model: Any) -> None:
-        self._model = model
-
-    def serialize(self, data: T) -> bytes:
-        text: str = _checked(cast(Any, data), self._model).model_dump_json()
-        return text.encode()
-
-    def deserialize(self, data: bytes | None) -> T:
-        found: T = self._model.model_validate_json(_not_null(data))
-        return found
 
 
 class _Nullable(Generic[T]):
@@ -151,7 +127,7 @@ def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
     type_ = cast(type[T], given)  # or list[int] and the like, which are not classes
     if type_ in _SIMPLE:
         return _SIMPLE[type_]
-    return PydanticJson(type_) if hasattr(type_, "model_validate_json") else Json(type_)
+    return PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)
 
 
 _FORMAT_NAMES: dict[type, str] = {
@@ -190,10 +166,10 @@ def all_schema_serdes(serde: "Serde[Any]") -> list[UsesSchemas]:
 def _checked(data: T, type_: type) -> T:
     if isinstance(_not_null(data), type_):
         return data
-    raise TypeError(f"{data!r} is not of type {type_.__name__}")
+    raise InvalidData(f"Expected `{type_.__name__}`, got `{type(data).__name__}`")
 
 
 def _not_null(data: T | None) -> T:
     if data is None:
-        raise ValueError("it is null")
+        raise InvalidData("it is null")
     return data

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.invalid_data import describe_error
 from ottla.client.serde import RawBytes, Serde, all_schema_serdes, schema_serde, serde_for
 from ottla.protocol.errors import KafkaError
 
@@ -66,7 +67,7 @@ class Topic(Generic[Key, Value]):
                 try:
                     await serde.look_up(data)
                 except ValueError as error:
-                    raise UndecodableRecord(record, f"It can't be decoded: {error}") from error
+                    raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
         return self.deserialize(record)
 
     def serialize(self, value: Value | None, key: Key | None) -> tuple[bytes | None, bytes | None]:
@@ -74,7 +75,9 @@ class Topic(Generic[Key, Value]):
         try:
             return self.value.serialize(value), self.key.serialize(key)
         except (TypeError, ValueError, AttributeError) as error:
-            raise TypeError(f"A record for topic {self.name} can't be encoded: {error}") from error
+            raise TypeError(
+                f"A record for topic {self.name} can't be encoded: {describe_error(error)}"
+            ) from None
 
     def deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
         """Decode key and value. Raises UndecodableRecord, RegistryError."""
@@ -84,7 +87,7 @@ class Topic(Generic[Key, Value]):
             part = "value"
             value = self.value.deserialize(record.value)
         except (TypeError, ValueError) as error:
-            raise UndecodableRecord(record, f"The {part} can't be decoded: {error}") from error
+            raise UndecodableRecord(record, f"The {part} can't be decoded: {describe_error(error)}") from None
         return ConsumerRecord(
             record.topic, record.partition, record.offset, record.timestamp, key, value, *record[6:]
         )

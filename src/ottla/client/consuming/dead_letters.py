@@ -4,9 +4,17 @@ import logging
 from typing import Any
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.invalid_data import describe_error
 from ottla.client.producer import Producer
 from ottla.client.serde import RegistryError
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.records.records import Header
 
+PRODUCER_SETTINGS: dict[str, Any] = {"max_request_size": 2**31 - 1, "compression_type": "gzip"}
+"""For a producer that writes only dead letters. A record may have fit its topic only in compressed form."""
+_MESSAGE_CHARACTERS_MAX = 2_000
+"""The message of a handler's error can contain a whole value."""
+_TOO_LARGE = frozenset({ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE})
 _log = logging.getLogger("ottla.client")
 
 
@@ -21,21 +29,53 @@ class DeadLetters:
         self._topic, self._producer = topic, producer
 
     async def send(self, record: RawRecord, error: Exception) -> None:
-        """Write a record that has failed with `error`. A RegistryError is raised: the record is valid."""
+        """Write a dead letter. If it is too large, write one without the content of the record.
+
+        In a transaction the error is raised instead, because the transaction must be aborted first.
+        If `error` is a RegistryError, it is raised: the record is valid.
+        """
         if isinstance(error, RegistryError):
             raise error
-        _log.warning("%s goes to topic %s: %r", described(record), self._topic, error)
-        details = {
-            "topic": record.topic,
-            "partition": str(record.partition),
-            "offset": str(record.offset),
-            "exception.class.name": type(error).__name__,
-            "exception.message": str(error),
-        }
-        headers = [(f"__connect.errors.{name}", text.encode()) for name, text in details.items()]
-        await self._producer.send(
-            self._topic, record.value, key=record.key, headers=[*record.headers, *headers]
+        _log.warning("%s goes to topic %s: %s", described(record), self._topic, loggable(error))
+        headers = [*record.headers, *_error_headers(record, error)]
+        try:
+            await self._producer.send(self._topic, record.value, key=record.key, headers=headers)
+        except ApiError as refusal:
+            if self._producer.has_transactions or not is_too_large(refusal):
+                raise
+            await self.send_without_content(record, error)
+
+    async def send_without_content(self, record: RawRecord, error: Exception) -> None:
+        """Write a dead letter that has only the place of the record, as its key, and the error's headers."""
+        _log.warning(
+            "%s is too large for topic %s, which gets only its place. "
+            "Check the topic's max.message.bytes and the producer's max_request_size.",
+            described(record),
+            self._topic,
         )
+        place = f"{record.topic}-{record.partition}, offset {record.offset}"
+        await self._producer.send(self._topic, None, key=place, headers=_error_headers(record, error))
+
+
+def is_too_large(error: Exception) -> bool:
+    """Return whether the producer or the broker has refused a record because of its size."""
+    return isinstance(error, ApiError) and error.code in _TOO_LARGE
+
+
+def loggable(error: Exception) -> str:
+    """Return a text about the error of a record or its handler, without the content of the record."""
+    return f"{type(error).__name__}: {error}" if isinstance(error, KafkaError) else describe_error(error)
+
+
+def _error_headers(record: RawRecord, error: Exception) -> list[Header]:
+    details = {
+        "topic": record.topic,
+        "partition": str(record.partition),
+        "offset": str(record.offset),
+        "exception.class.name": type(error).__name__,
+        "exception.message": str(error)[:_MESSAGE_CHARACTERS_MAX],
+    }
+    return [(f"__connect.errors.{name}", text.encode(errors="replace")) for name, text in details.items()]
 
 
 def described(record: ConsumerRecord[Any, Any]) -> str:

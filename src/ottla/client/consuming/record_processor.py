@@ -10,7 +10,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Generic, TypeVar
 
-from ottla.client.consuming.dead_letters import DeadLetters, described
+from ottla.client.consuming.dead_letters import DeadLetters, described, loggable
 from ottla.client.consuming.record_stream import RawStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.serde import RegistryError
@@ -120,7 +120,7 @@ class RecordProcessor(Generic[Key, Value]):
             try:
                 await self._handle(record)
             except Exception as error:  # noqa: BLE001  # tried again
-                _log.warning("%s, retrying in %d ms: %r", described(record), delay_ms, error)
+                _log.warning("%s, retrying in %d ms: %s", described(record), delay_ms, loggable(error))
                 await asyncio.sleep(delay_ms / 1000)
             else:
                 return

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Generic
 
-from ottla.client.consuming.dead_letters import DeadLetters, described
+from ottla.client.consuming.dead_letters import DeadLetters, described, is_too_large, loggable
 from ottla.client.consuming.record_stream import RawStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, TransactionState
@@ -113,15 +113,24 @@ class TransactionalProcessor(Generic[Key, Value]):
                 if not delays_ms or isinstance(failed.error, UndecodableRecord):
                     if self._dead_letters is None:
                         raise
-                    return await self._transact(
-                        records[:1], partial(self._dead_letters.send, error=failed.error)
-                    )
-                _log.warning("%s, retrying in %d ms: %r", described(records[0]), delays_ms[0], failed.error)
+                    return await self._transact_dead_letter(self._dead_letters, records[0], failed.error)
+                _log.warning(
+                    "%s, retrying in %d ms: %s", described(records[0]), delays_ms[0], loggable(failed.error)
+                )
             except Exception as error:
                 if not delays_ms:
                     raise
                 _log.warning("The transaction was aborted. Retrying in %d ms: %r", delays_ms[0], error)
             await asyncio.sleep(delays_ms.popleft() / 1000)
+
+    async def _transact_dead_letter(self, letters: DeadLetters, record: RawRecord, error: Exception) -> int:
+        """Write the dead letter of a record in a transaction, without its content if that is too large."""
+        try:
+            return await self._transact([record], partial(letters.send, error=error))
+        except _RecordFailed as refused:
+            if not is_too_large(refused.error):
+                raise
+        return await self._transact([record], partial(letters.send_without_content, error=error))
 
     async def _transact(
         self, records: list[RawRecord], process: Callable[[RawRecord], Awaitable[None]]

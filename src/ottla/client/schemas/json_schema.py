@@ -2,8 +2,9 @@
 
 from typing import TypeVar
 
-from msgspec.json import Decoder, Encoder, encode, schema
+from msgspec.json import encode, schema
 
+from ottla.client.json_serdes import Json
 from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registered import RegisteredSerde
 from ottla.client.schemas.registry import SchemaRegistry
@@ -16,10 +17,10 @@ class JsonSchema(RegisteredSerde[T]):
 
     def __init__(self, registry: SchemaRegistry, type_: type[T]) -> None:
         super().__init__(registry, Schema("JSON", encode(schema(type_)).decode()))
-        self._to_json, self._from_json = Encoder().encode, Decoder(type_).decode
+        self._json = Json(type_)
 
     def _encode(self, data: T) -> bytes:
-        return self._to_json(data)
+        return self._json.serialize(data)
 
     def _decode(self, data: bytes, schema: Schema) -> T:
-        return self._from_json(data)
+        return self._json.deserialize(data)

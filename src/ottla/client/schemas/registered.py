@@ -4,6 +4,7 @@ from abc import ABC, abstractmethod
 from struct import Struct
 from typing import Generic, TypeVar
 
+from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.serde import RegistryError
@@ -41,7 +42,7 @@ class RegisteredSerde(ABC, Generic[T]):
 
     def serialize(self, data: T) -> bytes:
         if data is None:
-            raise ValueError("it is null")
+            raise InvalidData("it is null")
         if self._header is None:
             raise RegistryError("The schema has no id yet. Call `register(subject)` before `serialize`.")
         return self._header + self._encode(data)
@@ -50,7 +51,7 @@ class RegisteredSerde(ABC, Generic[T]):
         """Decode data. If its schema is not loaded yet, block the thread until the registry responds."""
         id_ = None if data is None else _schema_id(data)
         if data is None or id_ is None:
-            raise ValueError("it was written without a schema")
+            raise InvalidData("it was written without a schema")
         return self._decode(data[_HEADER.size :], self._registry.find_blocking(id_))
 
     def _use_id(self, id_: int) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 
+from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.backends import MockClient, RestClient, Schema
 
 
@@ -34,7 +35,7 @@ class SchemaRegistry:
         if schema_id not in self._schemas:
             found = self._backend.find(schema_id)
             if found is None:
-                raise ValueError(f"the registry has no schema with the id {schema_id}")
+                raise InvalidData(f"the registry has no schema with the id {schema_id}")
             self._schemas[schema_id] = found
         return self._schemas[schema_id]
 

@@ -1,0 +1,22 @@
+"""Describes errors without the content of records. Keys, values and headers are private."""
+
+from pathlib import PurePath
+from traceback import walk_tb
+
+
+class InvalidData(TypeError, ValueError):
+    """A serde refuses a key or value. The text names fields and types, and never contains the data."""
+
+
+def describe_error(error: BaseException) -> str:
+    """Return a text about an error that is safe to log.
+
+    The text of an error from other code can quote a record. So only its class and source line are returned.
+    """
+    if isinstance(error, InvalidData):
+        return str(error)
+    places = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
+    if not places:
+        return type(error).__name__
+    path, line = places[-1]
+    return f"{type(error).__name__} ({PurePath(path).name}, line {line})"

@@ -1,0 +1,122 @@
+"""JSON for typed objects, with msgspec or pydantic."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import fields, is_dataclass
+from operator import attrgetter
+from typing import Any, Generic, NamedTuple, TypeVar, get_args
+
+from ottla.client.invalid_data import InvalidData
+from ottla.client.round_trip import check_reads_back, from_msgspec
+
+T = TypeVar("T")
+_ERRORS_SHOWN_MAX = 5
+
+
+class _FlatDataclass(NamedTuple):
+    """A dataclass whose fields have types that JSON keeps exactly."""
+
+    class_: type
+    values_of: Callable[[Any], tuple[Any, ...]]
+    types: list[Any]
+
+
+class Json(Generic[T]):
+    """JSON for `msgspec` structs, dataclasses, typed dictionaries, `dict`, `list` and similar types."""
+
+    def __init__(self, type_: type[T]) -> None:
+        from msgspec.json import Decoder, Encoder
+
+        self._encode, self._decode = Encoder().encode, Decoder(type_).decode
+        self._flat = _flat_dataclass(type_)
+
+    def serialize(self, data: T) -> bytes:
+        if data is None:
+            raise InvalidData("it is null")
+        try:
+            encoded = self._encode(data)
+            if self._flat is not None and type(data) is self._flat.class_:
+                # Cheaper than decoding. NaN and infinity are written as null.
+                _, values_of, types = self._flat
+                if [*map(type, values_of(data))] == types and encoded.find(b"null") < 0:
+                    return encoded
+            read = self._decode(encoded)
+        except TypeError as error:  # names only the type that JSON lacks
+            raise InvalidData(str(error)) from None
+        except ValueError as error:
+            raise from_msgspec(error) from None
+        if read != data:
+            check_reads_back(data, read)
+        return encoded
+
+    def deserialize(self, data: bytes | None) -> T:
+        if data is None:
+            raise InvalidData("it is null")
+        try:
+            return self._decode(data)
+        except (ValueError, RecursionError) as error:
+            raise from_msgspec(error) from None
+
+
+class PydanticJson(Generic[T]):
+    """JSON for a pydantic model, or a type with models in it, such as `list[Model]`."""
+
+    def __init__(self, type_: type[T]) -> None:
+        from pydantic import TypeAdapter, ValidationError
+
+        self._adapter, self._validation_error = TypeAdapter(type_), ValidationError
+        fields = list(_pydantic_fields(self._adapter.core_schema))
+        self._names = {name for name, _ in fields} | {str(each.get("validation_alias")) for _, each in fields}
+        # An alias that is only for output can't be read back.
+        self._by_alias = all(
+            "validation_alias" in each for _, each in fields if "serialization_alias" in each
+        )
+
+    def serialize(self, data: T) -> bytes:
+        if data is None:
+            raise InvalidData("it is null")
+        try:  # pydantic's warnings quote the data
+            encoded = self._adapter.dump_json(data, by_alias=self._by_alias, warnings=False)
+        except ValueError:
+            raise InvalidData(f"pydantic can't write this `{type(data).__name__}` as JSON") from None
+        check_reads_back(data, self.deserialize(encoded))
+        return encoded
+
+    def deserialize(self, data: bytes | None) -> T:
+        if data is None:
+            raise InvalidData("it is null")
+        try:
+            return self._adapter.validate_json(data)
+        except self._validation_error as error:
+            shown = error.errors()[:_ERRORS_SHOWN_MAX]
+            texts = (f"{each['type']} - at `{self._path(each['loc'])}`" for each in shown)
+            raise InvalidData("; ".join(texts)) from None
+
+    def _path(self, location: tuple[int | str, ...]) -> str:
+        """Return a path with only the names of fields. Other parts can be keys of a dictionary."""
+        return "$" + "".join(f".{part}" if part in self._names else "[...]" for part in location)
+
+
+def has_pydantic_model(type_: Any) -> bool:
+    """Return whether a type is a pydantic model, or has one among its arguments at any depth."""
+    return hasattr(type_, "model_validate_json") or any(map(has_pydantic_model, get_args(type_)))
+
+
+def _flat_dataclass(type_: Any) -> _FlatDataclass | None:
+    if not (isinstance(type_, type) and is_dataclass(type_)) or hasattr(type_, "__post_init__"):
+        return None
+    types = {each.name: each.type for each in fields(type_)}
+    is_flat = all(each in (str, int, float, bool) for each in types.values())
+    if not is_flat or len(types) <= 1:  # `attrgetter` returns a tuple only for several names
+        return None
+    return _FlatDataclass(type_, attrgetter(*types), list(types.values()))
+
+
+def _pydantic_fields(schema: Any) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield name and definition of each field of each model in one of pydantic's core schemas."""
+    if isinstance(schema, dict):
+        if schema.get("type") == "model-fields":
+            yield from schema["fields"].items()
+        schema = list(schema.values())
+    if isinstance(schema, list | tuple):
+        for inner in schema:
+            yield from _pydantic_fields(inner)

@@ -1,0 +1,62 @@
+"""The rule of all built-in serdes: data reads back equal, or is refused when it is written."""
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import fields, is_dataclass
+from typing import Any
+
+from ottla.client.invalid_data import InvalidData
+
+_MSGSPEC_PATH = re.compile(r" - at (`key` in )?`\$[^`]*`\Z")
+_MSGSPEC_TEXTS_WITHOUT_DATA = ("Expected `", "Object missing required", "JSON is malformed", "Input data was")
+
+Tolerance = Callable[[Any, Any], bool]
+"""Returns whether a format may read the first argument back as the second, although they are not equal."""
+
+
+def check_reads_back(written: Any, read: Any, tolerates: Tolerance | None = None) -> None:
+    """Raise InvalidData, with the path of the first difference, unless `read` has the content of `written`.
+
+    Objects are compared field by field, so their classes need no `__eq__`.
+    """
+    _compare(written, read, "$", tolerates)
+
+
+def field_names(data: Any) -> list[str] | None:
+    """Return the fields of a dataclass, struct, attrs class or pydantic model. None for other objects."""
+    class_ = type(data)
+    if is_dataclass(class_):
+        return [each.name for each in fields(class_)]
+    if hasattr(class_, "__attrs_attrs__"):
+        return [each.name for each in class_.__attrs_attrs__]
+    if hasattr(class_, "model_fields"):
+        return [*class_.model_fields, "model_extra"]
+    return list(class_.__struct_fields__) if hasattr(class_, "__struct_fields__") else None
+
+
+def from_msgspec(error: Exception) -> InvalidData:
+    """Convert an error of msgspec. Its text can quote a value, for example one that is not in an enum."""
+    text = str(error)
+    if error.__cause__ is None and text.startswith(_MSGSPEC_TEXTS_WITHOUT_DATA):
+        return InvalidData(text)
+    path = _MSGSPEC_PATH.search(text)
+    return InvalidData(f"Invalid value{path[0] if path else ''}")
+
+
+def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) -> None:
+    if written == read:
+        return
+    if type(written) is type(read) and (names := field_names(written)) is not None:
+        for name in names:
+            _compare(getattr(written, name, None), getattr(read, name, None), f"{path}.{name}", tolerates)
+    elif type(written) is type(read) and isinstance(written, list | tuple) and len(written) == len(read):
+        for index, (item, read_item) in enumerate(zip(written, read, strict=True)):
+            _compare(item, read_item, f"{path}[{index}]", tolerates)
+    elif isinstance(written, Mapping) and isinstance(read, Mapping):
+        if not written.keys() <= read.keys():
+            raise InvalidData(f"A key would not be read back equal - at `{path}`")
+        for key, item in written.items():  # `read` can have more keys: the defaults of a schema
+            _compare(item, read[key], f"{path}[...]", tolerates)
+    elif tolerates is None or not tolerates(written, read):
+        was, becomes = type(written).__name__, type(read).__name__
+        raise InvalidData(f"`{was}` would be read back as a different `{becomes}` - at `{path}`")

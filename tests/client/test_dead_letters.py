@@ -1,0 +1,96 @@
+"""A record that fails reaches the dead-letter topic at any size, and its content stays out of the log."""
+
+from random import Random
+from typing import Any
+
+import pytest
+from pydantic import BaseModel
+
+from ottla.client import Admin, Consumer, ConsumerRecord, Producer, Topic
+from tests.client.running import run
+
+LARGE = Random(0).randbytes(2_000_000)
+
+
+class Dose(BaseModel):
+    milligrams: int
+
+
+def dead_letter_of(
+    servers: str, topic: str, value: bytes, *, in_transactions: bool, bytes_max: int = 1_000_000
+) -> ConsumerRecord[Any, Any]:
+    """Process a record that fails and then a valid one. `bytes_max` is the dead-letter topic's limit."""
+    dead, letters = f"{topic}.dead", []
+
+    async def work() -> None:
+        async with Admin(bootstrap_servers=servers) as admin:
+            await admin.create_topic(topic, configs={"max.message.bytes": "3000000"})
+            await admin.create_topic(dead, configs={"max.message.bytes": str(bytes_max)})
+        async with Producer(bootstrap_servers=servers, max_request_size=3_000_000) as producer:
+            await producer.send(topic, value, key=b"key", headers=[("ward", b"3")], partition=0)
+            await producer.send(topic, b'{"milligrams":1}', key=b"key", partition=0)
+        doses = Topic(topic, value=Dose)
+        async with Consumer(
+            doses, bootstrap_servers=servers, group_id=topic, auto_offset_reset="earliest"
+        ) as consumer:
+
+            async def handle(record: ConsumerRecord[Any, Dose]) -> None:
+                if record.offset == 0:
+                    raise LookupError(record.value)
+                consumer.stop()
+
+            if in_transactions:
+                async with Producer(
+                    bootstrap_servers=servers, transactional_id=topic, max_request_size=3_000_000
+                ) as producer:
+                    await consumer.process_in_transactions(
+                        handle, producer, retry_delays_ms=(1,), dead_letter_topic=dead
+                    )
+            else:
+                await consumer.process(handle, retry_delays_ms=(1,), dead_letter_topic=dead)
+        async with Consumer(dead, bootstrap_servers=servers, auto_offset_reset="earliest") as reader:
+            letters.append(await anext(aiter(reader)))
+
+    run(work)
+    return letters[0]
+
+
+@pytest.mark.parametrize("in_transactions", [False, True])
+@pytest.mark.parametrize(
+    ("value", "reason"),
+    [(b'{"milligrams":"Ana 987654321"}', "$.milligrams"), (b'{"milligrams":987654321}', "LookupError")],
+)
+def test_the_log_names_the_place_and_the_reason_but_not_the_data(
+    ottla_servers: str,
+    topic: str,
+    caplog: pytest.LogCaptureFixture,
+    value: bytes,
+    reason: str,
+    in_transactions: bool,
+) -> None:
+    assert dead_letter_of(ottla_servers, topic, value, in_transactions=in_transactions).value == value
+    assert "987654321" not in caplog.text
+    assert f"{topic}-0 at offset 0" in caplog.text
+    assert reason in caplog.text
+
+
+@pytest.mark.parametrize("in_transactions", [False, True])
+def test_a_large_record_arrives_if_the_topic_accepts_it(
+    ottla_servers: str, topic: str, in_transactions: bool
+) -> None:
+    letter = dead_letter_of(ottla_servers, topic, LARGE, in_transactions=in_transactions, bytes_max=3_000_000)
+    assert (letter.key, letter.value) == (b"key", LARGE)
+
+
+def test_a_large_record_arrives_if_it_fits_in_compressed_form(ottla_servers: str, topic: str) -> None:
+    value = b"x" * 2_000_000
+    assert dead_letter_of(ottla_servers, topic, value, in_transactions=False).value == value
+
+
+@pytest.mark.parametrize("in_transactions", [False, True])
+def test_only_the_place_of_a_record_arrives_if_the_topic_refuses_its_size(
+    ottla_servers: str, topic: str, in_transactions: bool
+) -> None:
+    letter = dead_letter_of(ottla_servers, topic, LARGE, in_transactions=in_transactions)
+    assert (letter.key, letter.value) == (f"{topic}-0, offset 0".encode(), None)
+    assert dict(letter.headers)["__connect.errors.offset"] == b"0"

@@ -1,0 +1,188 @@
+"""A value that is written as JSON reads back equal, or is refused. No error quotes the value."""
+
+import math
+from dataclasses import dataclass, make_dataclass
+from datetime import UTC, datetime
+from decimal import Decimal
+from enum import Enum
+from traceback import format_exception
+from typing import Any
+
+import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+from msgspec import Struct, defstruct
+from pydantic import BaseModel, ConfigDict, Field, create_model
+
+from ottla.client import ConsumerRecord, Topic, UndecodableRecord
+from ottla.client.schemas import JsonSchema, SchemaRegistry
+from ottla.client.serde import Serde, serde_for
+
+SECRET = "Ana Ruiz"
+
+
+class Aliased(BaseModel):
+    dose: int = Field(0, alias="doseMg")
+
+
+class AliasedForOutput(BaseModel):
+    dose: int = Field(0, serialization_alias="doseMg")
+
+
+class Admitted(BaseModel):
+    bed: int
+
+
+class Discharged(BaseModel):
+    bed: int
+
+
+class Moved(BaseModel):
+    ward: str
+
+
+class Doses(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+    by_name: dict[str, int] = {}
+
+
+class Blood(Enum):
+    A = "A"
+
+
+@dataclass
+class Reading:
+    n: int
+    level: float = 0.0
+
+
+@dataclass(eq=False)
+class Incomparable:
+    n: int
+
+
+class Sample(Struct, forbid_unknown_fields=True):
+    blood: Blood
+    level: float | None = None
+
+
+class Custom:
+    def serialize(self, data: Any) -> bytes:
+        return bytes(int(data))
+
+    def deserialize(self, data: bytes | None) -> Any:
+        return int(data or b"")
+
+
+def json_schema(type_: Any) -> Serde[Any]:
+    serde = JsonSchema(SchemaRegistry("mock://round-trips"), type_)
+    serde.register_blocking("values")
+    return serde
+
+
+@pytest.mark.parametrize(
+    ("type_", "value"),
+    [
+        (Aliased, Aliased(doseMg=50)),
+        (AliasedForOutput, AliasedForOutput(dose=50)),
+        (list[Aliased], [Aliased(doseMg=50)]),
+        (dict[str, list[Moved]], {"a": [Moved(ward="b")]}),
+        (Admitted | Moved, Moved(ward="b")),
+    ],
+)
+def test_pydantic_models_read_back_equal(type_: Any, value: Any) -> None:
+    serde = serde_for(type_)
+    assert serde.deserialize(serde.serialize(value)) == value
+
+
+def test_a_class_needs_no_equality() -> None:
+    assert serde_for(Incomparable).serialize(Incomparable(1)) == b'{"n":1}'
+
+
+@pytest.mark.parametrize(
+    ("type_", "value", "reason"),
+    [
+        (Reading, Reading(SECRET), r"\$\.n"),  # type: ignore[arg-type]
+        (json_schema(Reading), Reading(SECRET), r"\$\.n"),  # type: ignore[arg-type]
+        (Reading, Reading(1, math.nan), r"\$\.level"),
+        (Sample, Sample(Blood.A, math.inf), r"\$\.level"),
+        (Admitted, Admitted.model_construct(bed=SECRET), r"\$\.bed"),
+        (
+            Admitted | Discharged,
+            Discharged(bed=1),
+            "`Discharged` would be read back as a different `Admitted`",
+        ),
+        (dict, {SECRET: math.nan}, "`float` would be read back"),
+        (dict, {1: SECRET}, "A key"),
+        (dict, [SECRET], "Expected `object`"),
+        (Reading, SECRET, "got `str`"),
+        (int, SECRET, "not an integer"),
+        (bytes, SECRET, "got `str`"),
+        (None, [SECRET], "not list"),
+        (Custom(), SECRET, r"ValueError \(test_json_round_trips.py, line"),
+    ],
+)
+def test_a_value_that_would_change_is_refused_and_not_quoted(type_: Any, value: Any, reason: str) -> None:
+    with pytest.raises(TypeError, match=reason) as raised:
+        Topic("a", value=type_).serialize(value, None)
+    assert SECRET not in "".join(format_exception(raised.value))
+
+
+@pytest.mark.parametrize(
+    ("type_", "text", "reason"),
+    [
+        (Admitted, '{"bed":"%s"}', r"\$\.bed"),
+        (Aliased, '{"doseMg":"%s"}', r"\$\.doseMg"),
+        (Admitted, "%s", "json_invalid"),
+        (Doses, '{"by_name":{"%s":"x"}}', r"\$\.by_name"),
+        (Doses, '{"%s":1}', "extra_forbidden"),
+        (Sample, '{"blood":"%s"}', r"\$\.blood"),
+        (Sample, '{"%s":1}', "Invalid value"),
+        (Custom(), "%s", "ValueError"),
+    ],
+)
+def test_an_undecodable_record_is_not_quoted(type_: Any, text: str, reason: str) -> None:
+    record: Any = ConsumerRecord._make(["a", 0, 7, 0, None, (text % SECRET).encode(), (), 0, 0, 0])
+    with pytest.raises(UndecodableRecord, match=f"a-0 at offset 7.*{reason}") as raised:
+        Topic("a", value=type_).deserialize(record)
+    assert SECRET not in "".join(format_exception(raised.value))
+
+
+TEXTS = st.text('añ"\0😀', max_size=3)
+VALID: dict[Any, st.SearchStrategy[Any]] = {
+    int: st.integers(-(2**63), 2**63 - 1),
+    float: st.floats(allow_nan=False, allow_infinity=False),
+    bool: st.booleans(),
+    str: TEXTS,
+    datetime: st.datetimes(timezones=st.just(UTC)),
+    Decimal: st.decimals(-1000, 1000, places=2),
+    float | None: st.none() | st.just(1.5),
+    list[int]: st.lists(st.integers(0, 9), max_size=2),
+    dict[str, str]: st.dictionaries(TEXTS, TEXTS, max_size=2),
+}
+ANYTHING = st.one_of(*VALID.values(), st.floats(), st.binary(max_size=3), st.tuples(TEXTS))
+
+
+@pytest.mark.parametrize("kind", ["plain", "dict", "dataclass", "struct", "pydantic", "schema"])
+@settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@given(st.data())
+def test_valid_values_read_back_equal_and_others_do_so_or_are_refused(kind: str, data: st.DataObject) -> None:
+    hint, is_valid = data.draw(st.sampled_from(list(VALID))), data.draw(st.booleans())
+    value = data.draw(VALID[hint] if is_valid else ANYTHING)
+    fields: Any = [("n", int), ("field", hint)]
+    type_: Any = hint
+    if kind == "dict":
+        type_, value = dict[str, hint], {"field": value}  # type: ignore[valid-type]
+    elif kind == "pydantic":
+        type_ = create_model("Made", field=(hint, ...))
+        value = type_.model_construct(field=value)
+    elif kind != "plain":
+        type_ = defstruct("Made", fields) if kind == "struct" else make_dataclass("Made", fields)
+        value = type_(1, value)
+    serde = json_schema(type_) if kind == "schema" else serde_for(type_)
+    try:
+        encoded = serde.serialize(value)
+    except (TypeError, ValueError):
+        assert not is_valid or value is None
+    else:
+        assert serde.deserialize(encoded) == value
