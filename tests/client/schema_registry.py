@@ -11,13 +11,16 @@ from urllib.request import urlopen
 
 class _Handler(BaseHTTPRequestHandler):
     schemas: list[dict[str, Any]]
-    subjects: set[str]
+    subjects: dict[str, dict[str, Any]]
+    """The latest schema of each subject, which is served for every version."""
 
     def do_GET(self) -> None:
         path = self.path.partition("?")[0].strip("/").split("/")
         id_ = int(path[2]) if path[:2] == ["schemas", "ids"] else 0
         if path == ["subjects"]:
             self._respond(200, sorted(self.subjects))
+        elif path[0] == "subjects" and path[1] in self.subjects:
+            self._respond(200, self.subjects[path[1]])
         elif 1 <= id_ <= len(self.schemas):
             self._respond(200, self.schemas[id_ - 1])
         else:
@@ -27,9 +30,10 @@ class _Handler(BaseHTTPRequestHandler):
         schema = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         if schema not in self.schemas:
             self.schemas.append(schema)
-        self.subjects.add(self.path.split("/")[2])
         id_ = self.schemas.index(schema) + 1
-        self._respond(200, {"id": id_, "version": 1, "subject": self.path.split("/")[2], **schema})
+        subject = self.path.split("/")[2]
+        self.subjects[subject] = {"id": id_, "version": 1, "subject": subject, **schema}
+        self._respond(200, self.subjects[subject])
 
     def log_message(self, *of: Any) -> None:
         """Print nothing."""
@@ -52,7 +56,7 @@ def subjects(url: str) -> list[str]:
 @contextmanager
 def schema_registry() -> Iterator[str]:
     """Run a registry and yield its URL."""
-    handler = type("Handler", (_Handler,), {"schemas": [], "subjects": set()})
+    handler = type("Handler", (_Handler,), {"schemas": [], "subjects": {}})
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         thread = Thread(target=server.serve_forever, args=(0.01,))
         thread.start()

@@ -123,7 +123,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                 _log.warning("The transaction was aborted. Retrying in %d ms: %r", delays_ms[0], error)
             await asyncio.sleep(delays_ms.popleft() / 1000)
 
-    async def _transact_dead_letter(self, letters: DeadLetters, record: RawRecord, error: Exception) -> int:
+    async def _transact_dead_letter(self, letters: DeadLetters, record: RawRecord, error: Exception) -> None:
         """Write the dead letter of a record in a transaction, without its content if that is too large."""
         try:
             return await self._transact([record], partial(letters.send, error=error))

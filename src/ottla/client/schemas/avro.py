@@ -1,41 +1,128 @@
 """Avro with registered schemas."""
 
 import json
+import math
+from collections.abc import Sequence
+from datetime import datetime, time
 from io import BytesIO
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from fastavro import parse_schema, schemaless_reader, schemaless_writer
-from msgspec import convert, to_builtins
+from fastavro.validation import ValidationError, validate
+from msgspec import convert
 
+from ottla.client.invalid_data import InvalidData
+from ottla.client.round_trip import check_reads_back, from_msgspec
+from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
 from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registered import RegisteredSerde
 from ottla.client.schemas.registry import SchemaRegistry
 
 T = TypeVar("T")
+_FLOAT_PRECISION: Final = 2**-23
+_FLOAT_MIN: Final = 2**-149
 
 
 class Avro(RegisteredSerde[T]):
     """Avro records as objects of `type_`: a dataclass, a `msgspec` struct or `dict`.
 
-    Records that were written with another version of the schema are converted to this one.
+    Records that were written with another version of the schema are converted to this one. In a union, an
+    object is written as the record that has the name of its class. A value that would not be read back equal
+    is refused, but `float` and the types in milliseconds round to their precision.
     """
 
-    def __init__(self, registry: SchemaRegistry, schema: str, type_: type[T]) -> None:
-        """`schema` is the Avro schema as JSON text."""
-        super().__init__(registry, Schema("AVRO", schema))
-        self._type, self._parsed = type_, parse_schema(json.loads(schema))
-        self._writers: dict[str, Any] = {}
+    def __init__(
+        self, registry: SchemaRegistry, schema: str, type_: type[T], *, references: Sequence[str] = ()
+    ) -> None:
+        """`schema` is the Avro schema as JSON text. `references` are the schemas of types that it only names.
+
+        The schema is registered with these types included.
+        """
+        whole = _with_references(schema, references)
+        super().__init__(registry, Schema("AVRO", json.dumps(whole) if references else schema))
+        self._named: dict[str, Any] = {}
+        self._type, self._parsed = type_, parse_schema(whole, self._named)
+        self._writers: dict[Schema, Any] = {self._schema: self._parsed}
+        self._needs_names = _has_union_of_records(self._parsed, self._named)
 
     def _encode(self, data: T) -> bytes:
-        out = BytesIO()
-        schemaless_writer(out, self._parsed, to_builtins(data, builtin_types=(bytes,)))
-        return out.getvalue()
+        out, datum = BytesIO(), None
+        try:
+            datum = to_datum(data, self._parsed, self._named)
+            schemaless_writer(out, self._parsed, datum)
+        except Exception:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
+            raise InvalidData(f"it does not match the Avro schema{self._invalid_field(datum)}") from None
+        encoded = out.getvalue()
+        read = self._decode(encoded, self._schema)
+        if read != data:
+            check_reads_back(without_names(data), read, _is_rounded)
+        return encoded
 
     def _decode(self, data: bytes, schema: Schema) -> T:
-        if schema.text not in self._writers:
-            self._writers[schema.text] = parse_schema(json.loads(schema.text))
         try:
-            found = schemaless_reader(BytesIO(data), self._writers[schema.text], self._parsed)
-        except Exception as error:  # fastavro raises many kinds for invalid data
-            raise ValueError(f"it is not valid Avro: {error!r}") from error
-        return convert(found, self._type)
+            if schema not in self._writers:
+                self._writers[schema] = parse_schema(_with_references(schema.text, schema.references))
+            writer = self._writers[schema]
+            reader = None if writer is self._parsed else self._parsed
+            datum = schemaless_reader(BytesIO(data), writer, reader, return_record_name=self._needs_names)
+        except Exception as error:  # noqa: BLE001  # as in `_encode`
+            raise InvalidData(f"it is not valid Avro for this schema: {type(error).__name__}") from None
+        try:
+            found: T = from_datum(datum, self._type) if self._needs_names else convert(datum, self._type)
+        except (TypeError, ValueError) as error:
+            raise from_msgspec(error) from None
+        return found
+
+    def _invalid_field(self, datum: Any) -> str:
+        """Return the end of an error's text: the first field that does not match, if fastavro finds it."""
+        try:
+            validate(datum, self._parsed)
+        except ValidationError as error:
+            return f" - at `{error.errors[0].field}`" if error.errors[0].field else ""
+        except Exception:  # noqa: BLE001, S110  # the conversion of a logical type has failed again
+            pass
+        return ""
+
+
+def _is_rounded(written: Any, read: Any) -> bool:
+    """Return whether `read` is `written` with the precision of a `float`, or in whole milliseconds."""
+    if isinstance(written, float) and isinstance(read, float):
+        is_close = math.isclose(written, read, rel_tol=_FLOAT_PRECISION, abs_tol=_FLOAT_MIN)
+        return is_close or (math.isnan(written) and math.isnan(read))
+    if isinstance(written, datetime | time):
+        return bool(written.replace(microsecond=written.microsecond // 1000 * 1000) == read)
+    return False
+
+
+def _has_union_of_records(schema: Any, named: dict[str, Any]) -> bool:
+    if isinstance(schema, list):
+        branches = [named.get(each) if isinstance(each, str) else each for each in schema]
+        records = [each for each in branches if each is not None and each["type"] == "record"]
+        return len(records) > 1 or any(_has_union_of_records(each, named) for each in schema)
+    if not isinstance(schema, dict):
+        return False
+    inner = [schema.get("items"), schema.get("values"), *(each["type"] for each in schema.get("fields", ()))]
+    return any(_has_union_of_records(each, named) for each in inner)
+
+
+def _with_references(text: str, references: Sequence[str]) -> Any:
+    """Return a schema in which the first use of each referenced type is replaced by its definition."""
+    unused = {_full_name(each["name"], each.get("namespace")): each for each in map(json.loads, references)}
+
+    def include(schema: Any, namespace: str | None) -> Any:
+        if isinstance(schema, list):
+            return [include(each, namespace) for each in schema]
+        if isinstance(schema, str):
+            definition = unused.pop(_full_name(schema, namespace), None) or unused.pop(schema, None)
+            return schema if definition is None else include({"namespace": "", **definition}, None)
+        if schema["type"] == "record":
+            inner = _full_name(schema["name"], schema.get("namespace", namespace)).rpartition(".")[0]
+            return {**schema, "fields": [include(each, inner) for each in schema["fields"]]}
+        types = {key: include(schema[key], namespace) for key in ("type", "items", "values") if key in schema}
+        return schema | types
+
+    return include(json.loads(text), None) if references else json.loads(text)
+
+
+def _full_name(name: str, namespace: str | None) -> str:
+    return f"{namespace}.{name}" if namespace and "." not in name else name

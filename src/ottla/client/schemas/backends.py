@@ -26,11 +26,19 @@ class Schema(NamedTuple):
 
     kind: str
     text: str
+    references: tuple[str, ...] = ()
+    """Texts of the Avro schemas that this one refers to, directly or not."""
+
+
+class _Reference(Struct, frozen=True):
+    subject: str
+    version: int
 
 
 class _SchemaResponse(Struct):
     schema: str
     kind: str = field(name="schemaType", default="AVRO")
+    references: list[_Reference] | None = None
 
 
 class _IdResponse(Struct):
@@ -54,7 +62,10 @@ class RestClient:
     def find(self, schema_id: int) -> Schema | None:
         """Return a schema, or None if no schema has this id. Raises RegistryError."""
         found = self._request("GET", f"/schemas/ids/{schema_id}", _SchemaResponse)
-        return None if found is None else Schema(found.kind, found.schema)
+        if found is None:
+            return None
+        # Only Avro needs the writer's schema to decode a record.
+        return Schema(found.kind, found.schema, self._referenced(found) if found.kind == "AVRO" else ())
 
     def register(self, subject: str, schema: Schema) -> int:
         """Add a schema to a subject, and return its id. Raises RegistryError."""
@@ -63,6 +74,20 @@ class RestClient:
             "POST", path, _IdResponse, {"schema": schema.text, "schemaType": schema.kind}
         ).id
         return id_
+
+    def _referenced(self, schema: _SchemaResponse) -> tuple[str, ...]:
+        """Load the texts of all schemas that `schema` refers to, directly or not. Raises RegistryError."""
+        texts: dict[_Reference, str] = {}
+        references = list(schema.references or ())
+        for each in references:  # also visits the references that the loop appends
+            if each not in texts:
+                path = f"/subjects/{quote(each.subject, safe='')}/versions/{each.version}?deleted=true"
+                found = self._request("GET", path, _SchemaResponse)
+                if found is None:
+                    raise RegistryError(f"The schema registry lacks the referenced schema {path}")
+                texts[each] = found.schema
+                references += found.references or ()
+        return tuple(texts.values())
 
     def _request(self, method: str, path: str, type_: type, body: Mapping[str, str] | None = None) -> Any:
         """Return the response as a `type_`, or None if a GET finds no schema.

@@ -1,0 +1,119 @@
+"""Converts objects to the dictionaries that fastavro writes, and back."""
+
+from collections.abc import Mapping
+from dataclasses import fields, is_dataclass
+from datetime import date, datetime, time
+from decimal import Decimal
+from functools import cache
+from types import NoneType, UnionType
+from typing import Any, Final, Union, get_args, get_origin, get_type_hints
+from uuid import UUID
+
+from msgspec import Struct, convert, structs, to_builtins
+
+from ottla.client.round_trip import field_names
+
+_LOGICAL_TYPES: Final = (datetime, date, time, Decimal, UUID)
+_SCALARS: Final = frozenset({NoneType, bool, int, float, str, bytes})
+_RECORD_NAME: Final = "-type"
+"""fastavro's key for the name of a record in a union. Its other notation is a tuple of name and record."""
+
+
+def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
+    """Return what fastavro writes for `data`. `named` has the parsed schemas of all named types."""
+    if type(data) in _SCALARS:
+        return data
+    if isinstance(schema, list):
+        return _to_branch(data, schema, named)
+    if isinstance(schema, str):
+        schema = named.get(schema, {"type": schema})
+    kind = schema["type"]
+    if kind == "record" and (values := _field_values(data)) is not None:
+        types = {each["name"]: each["type"] for each in schema["fields"]}
+        return {name: to_datum(value, types[name], named) for name, value in values.items() if name in types}
+    if kind == "array" and isinstance(data, list | tuple | set | frozenset):
+        return [to_datum(item, schema["items"], named) for item in data]
+    if kind == "map" and isinstance(data, Mapping):
+        return {to_builtins(key): to_datum(item, schema["values"], named) for key, item in data.items()}
+    if "logicalType" in schema and isinstance(data, _LOGICAL_TYPES):
+        return data
+    return to_builtins(data, builtin_types=(bytes,))
+
+
+def from_datum(datum: Any, type_: Any) -> Any:
+    """Return the object for what fastavro has read with the names of records. Raises ValueError, TypeError.
+
+    msgspec can't choose among the classes of a union. Here the name of the record chooses.
+    """
+    name, datum = datum if isinstance(datum, tuple) else ("", datum)
+    if datum is not None and get_origin(type_) in (Union, UnionType):
+        options = [each for each in get_args(type_) if each is not NoneType]
+        matches = [each for each in options if _is_named(each, name)] or options
+        type_ = matches[0] if len(matches) == 1 else type_
+    elif datum is None and NoneType in get_args(type_):
+        return None
+    origin, arguments = get_origin(type_), get_args(type_)
+    if isinstance(datum, dict) and (attributes := _attributes(type_)):
+        return type_(**{to: from_datum(datum[key], hint) for key, to, hint in attributes if key in datum})
+    if isinstance(datum, list) and origin is list:
+        return [from_datum(item, arguments[0]) for item in datum]
+    if isinstance(datum, dict) and origin is dict:
+        return {convert(key, arguments[0]): from_datum(item, arguments[1]) for key, item in datum.items()}
+    return convert(without_names(datum), type_)
+
+
+def without_names(datum: Any) -> Any:
+    """Return `datum` without the names that choose the branches of unions."""
+    if isinstance(datum, tuple) and len(datum) == 2:  # name and value
+        return without_names(datum[1])
+    if isinstance(datum, dict):
+        return {key: without_names(value) for key, value in datum.items() if key != _RECORD_NAME}
+    return [without_names(item) for item in datum] if isinstance(datum, list) else datum
+
+
+def _to_branch(data: Any, union: list[Any], named: Mapping[str, Any]) -> Any:
+    """Convert data for a union. An object is written as the record that has the name of its class."""
+    branches = [named.get(each, each) if isinstance(each, str) else each for each in union if each != "null"]
+    if len(branches) == 1 and not isinstance(data, tuple):
+        return to_datum(data, branches[0], named)
+    records = [each for each in branches if isinstance(each, dict) and each["type"] == "record"]
+    chosen = None
+    if isinstance(data, tuple) and len(data) == 2 and data[0] in [each["name"] for each in records]:
+        chosen, data = data
+    elif isinstance(data, Mapping):
+        chosen = data.get(_RECORD_NAME)
+    for record in records:
+        if record["name"] == chosen or _is_named(type(data), record["name"]):
+            return {**to_datum(data, record, named), _RECORD_NAME: record["name"]}
+    for branch in branches:
+        if isinstance(data, list | tuple) and isinstance(branch, dict) and branch["type"] == "array":
+            return to_datum(data, branch, named)
+    has_logical_type = any(isinstance(each, dict) and ("logicalType" in each or records) for each in branches)
+    return to_builtins(data, builtin_types=(bytes, *_LOGICAL_TYPES) if has_logical_type else (bytes,))
+
+
+def _is_named(class_: Any, full_name: str) -> bool:
+    return getattr(class_, "__name__", None) == full_name.rpartition(".")[2]
+
+
+def _field_values(data: Any) -> Mapping[str, Any] | None:
+    """Return the fields of an object by their names in the schema, or None if it has no fields."""
+    if isinstance(data, Mapping):
+        return data
+    if isinstance(data, Struct):
+        values = dict(zip(data.__struct_encode_fields__, structs.astuple(data), strict=True))
+        config = data.__struct_config__
+        return values if config.tag_field is None else {config.tag_field: config.tag, **values}
+    names = field_names(data)
+    return None if names is None else {name: getattr(data, name) for name in names}
+
+
+@cache
+def _attributes(type_: Any) -> list[tuple[str, str, Any]]:
+    """Return name in the schema, attribute and type of each field of a dataclass or struct."""
+    if isinstance(type_, type) and issubclass(type_, Struct):
+        return [(each.encode_name, each.name, each.type) for each in structs.fields(type_)]
+    if not is_dataclass(type_):
+        return []
+    hints = get_type_hints(type_, include_extras=True)
+    return [(each.name, each.name, hints[each.name]) for each in fields(type_) if each.init]
