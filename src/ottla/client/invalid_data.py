@@ -1,6 +1,5 @@
 """Describes errors without the content of records. Keys, values and headers are private."""
 
-from pathlib import PurePath
 from traceback import walk_tb
 
 
@@ -19,4 +18,4 @@ def describe_error(error: BaseException) -> str:
     if not places:
         return type(error).__name__
     path, line = places[-1]
-    return f"{type(error).__name__} ({PurePath(path).name}, line {line})"
+    return f"{type(error).__name__} ({path.rpartition('/')[2]}, line {line})"
