@@ -20,6 +20,7 @@ from ottla.server.node.config_support import check_node_supported
 from ottla.server.node.node import Node, Platform
 from ottla.server.node.quick_start import Ports, alone_properties, choose_ports, format_on_first_use
 from ottla.server.runtime.disk.local_disk import LocalDisk
+from ottla.server.runtime.disk.open_files import divide_open_files
 from ottla.server.runtime.loop.clock import Clock
 from ottla.testing.kafka import Kafka
 from ottla.testing.loop_thread import LoopThread
@@ -111,7 +112,7 @@ class _Supervisor:
     """Starts and stops a node on a loop thread, and kills the node if it halts or does not respond."""
 
     def __init__(self, config: NodeConfig, disk: LocalDisk, loop: LoopThread) -> None:
-        platform = Platform(disk, SystemEntropy(), Clock(), self._halt)
+        platform = Platform(disk, SystemEntropy(), Clock(), self._halt, divide_open_files().connections)
         self._loop = loop
         self._halted: Future[str] = Future()
         """Gets the reason when the node halts."""

@@ -19,6 +19,7 @@ from ottla.server.requests import tls_listener
 from ottla.server.requests.admission import Admission
 from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.connection_rates import ConnectionRates
+from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.requests.tls_listener import TlsListener
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
@@ -62,9 +63,10 @@ def listening(story: Callable[[Port], Coroutine[Any, Any, None]], per_address_ma
         listener = TlsListener(
             Greeter,
             lambda: context,
-            lambda host, reason: failures.append(reason),
-            tasks,
-            Admission(limits, rates, Clock()),
+            log_failure=lambda host, reason: failures.append(reason),
+            tasks=tasks,
+            sockets=SocketLimit(100, Clock()),
+            admission=Admission(limits, rates, Clock()),
         )
         port = listener.listen("127.0.0.1", 0, 10)
         await story(port)

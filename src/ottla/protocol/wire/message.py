@@ -32,8 +32,8 @@ class Message:
     def write(self, out: bytearray, version: int) -> None:
         """Append the encoded message to `out`.
 
-        Raises UnsupportedVersion if a field is set that the version does not have. `out` may then have a part
-        of the message.
+        Raises UnsupportedVersion if a field is set that the version does not have, and StringTooLong. `out`
+        may then have a part of the message.
         """
         raise NotImplementedError
 

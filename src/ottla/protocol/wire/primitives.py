@@ -38,7 +38,8 @@ ZERO_UUID = bytes(16)
 ELEMENTS_MAX = 200_000
 _UNKNOWN_TAG = 20
 """Weight of an unknown tagged field in the limit for elements. Normal messages have few or none."""
-_STRING_MAX = 0x7FFF
+STRING_MAX = 0x7FFF
+"""The longest string in bytes, in every version."""
 
 
 class ProtocolError(Exception):
@@ -47,6 +48,13 @@ class ProtocolError(Exception):
 
 class UnsupportedVersion(KafkaError):
     """The version does not exist, or it does not have a field that is set."""
+
+
+class StringTooLong(ValueError):
+    """A string can't be encoded, because it has more than 32,767 bytes."""
+
+    def __init__(self, size: int) -> None:
+        super().__init__(f"A string of {size} bytes is too long for the protocol, which allows {STRING_MAX}")
 
 
 class Reader:
@@ -311,7 +319,7 @@ class Reader:
 
     def _text(self, start: int, size: int) -> str:
         end = start + size
-        if end > len(self.frame) or size > _STRING_MAX:
+        if end > len(self.frame) or size > STRING_MAX:
             raise self._short(size)
         self.at = end
         try:
@@ -379,7 +387,10 @@ def put_varlong(out: bytearray, value: int) -> None:
 
 def put_string(out: bytearray, text: str) -> None:
     data = text.encode()
-    out += pack_int16(len(data))
+    try:
+        out += pack_int16(len(data))
+    except struct.error:
+        raise StringTooLong(len(data)) from None
     out += data
 
 
@@ -395,9 +406,10 @@ def put_compact_string(out: bytearray, text: str) -> None:
     size = len(data) + 1
     if size < 0x80:
         out.append(size)
-    else:
-        assert size <= _STRING_MAX + 1, "a string fits into 16 bits in every version"
+    elif len(data) <= STRING_MAX:
         put_unsigned_varint(out, size)
+    else:
+        raise StringTooLong(len(data))
     out += data
 
 

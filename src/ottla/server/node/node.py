@@ -45,6 +45,8 @@ class Platform:
     clock: Clock
     halt: Callable[[str], None]
     """Called when the node cannot continue. Must end it immediately."""
+    sockets_max: int = 2**31 - 1
+    """How many connections the node can accept, and still open its files."""
 
 
 class Node:
@@ -67,6 +69,7 @@ class Node:
             quota_windows(config.values),
             idle_max_ms=config.values.number("connections.max.idle.ms"),
             frame_bytes_max=config.values.number("socket.request.max.bytes"),
+            sockets_max=platform.sockets_max,
             backlog=config.values.number("socket.listen.backlog.size"),
         )
 

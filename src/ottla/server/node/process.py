@@ -24,6 +24,7 @@ from ottla.server.node.stop_signals import on_stop_signal
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.runtime.disk.local_disk import LocalDisk
+from ottla.server.runtime.disk.open_files import divide_open_files, raise_open_files_limit
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.peers.broker_lifecycle import RegistrationFailed
 
@@ -52,6 +53,7 @@ def run_node(
     check_node_supported(config)
     warn_about_ignored(config)
     config = _with_host_name(config)
+    raise_open_files_limit()
     try:
         check_ports(config.listeners)
         with DirectoryLocks((*config.log_dirs, config.metadata_log_dir)):
@@ -136,7 +138,7 @@ async def _start(node: Node) -> None:
 
 def _local_platform() -> Platform:
     disk = LocalDisk(lambda path, error: _log.error("Failed to remove %s: %s", path, error))
-    return Platform(disk, SystemEntropy(), Clock(), _halt)
+    return Platform(disk, SystemEntropy(), Clock(), _halt, divide_open_files().connections)
 
 
 def _with_host_name(config: NodeConfig) -> NodeConfig:

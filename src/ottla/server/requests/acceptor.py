@@ -15,6 +15,7 @@ from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.listener import Listener, bind_hosts
 from ottla.server.requests.loop_batch import LoopBatch
 from ottla.server.requests.receive_buffers import ReceiveBuffers
+from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.requests.tls_listener import TlsListener
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
@@ -33,10 +34,14 @@ class Acceptor:
         *,
         idle_max_ms: int,
         frame_bytes_max: int,
-        backlog: int = 1_024,
+        sockets_max: int,
+        backlog: int,
     ) -> None:
         self._clock, self._deadlines, self._tasks = clock, deadlines, tasks
-        self._idle_max_ms, self._frame_bytes_max, self._backlog = idle_max_ms, frame_bytes_max, backlog
+        self._idle_max_ms, self._frame_bytes_max = idle_max_ms, frame_bytes_max
+        # The event loop may accept a whole backlog before the first of these sockets is refused.
+        self._backlog = min(backlog, max(1, sockets_max // 16))
+        self._sockets = SocketLimit(sockets_max, clock)
         self.limits = ConnectionLimits()
         """Limits for clients. Connections to controller listeners are not limited."""
         self.rates = ConnectionRates(windows)
@@ -63,13 +68,20 @@ class Acceptor:
 
         `tls` returns the context for a new connection. None if the listener is not encrypted.
         """
-        on_open = self._opened_by_client if listener.kind == "broker" else self._opened
+        on_open = partial(self._opened, listener)
         create = partial(self._accept, pipeline, on_open)
         if self._sweep is None and self._idle_max_ms >= 0:
             self._sweep = self._deadlines.after(self._idle_max_ms, self._close_idle)
         if tls is not None:
             admission = Admission(self.limits, self.rates, self._clock) if listener.kind == "broker" else None
-            encrypted = TlsListener(create, tls, pipeline.log_failed_handshake, self._tasks, admission)
+            encrypted = TlsListener(
+                create,
+                tls,
+                log_failure=pipeline.log_failed_handshake,
+                tasks=self._tasks,
+                sockets=self._sockets,
+                admission=admission,
+            )
             self._servers[encrypted] = listener
             return encrypted.listen(listener.host, listener.port, self._backlog)
         server = await asyncio.get_running_loop().create_server(
@@ -121,14 +133,20 @@ class Acceptor:
             on_close=self._forget,
         )
 
-    def _opened(self, connection: Connection) -> None:
+    def _opened(self, listener: Listener, connection: Connection) -> None:
         connection.last_active_ms = self._clock.mono_ms()
         self._connections[connection.identity] = connection
         if self._closed:
             connection.transport.close()
+        is_for_controller = listener.kind == "controller"
+        if not self._sockets.add(
+            connection, partial(_evict, connection), is_for_controller=is_for_controller
+        ):
+            connection.transport.abort()
+        elif not is_for_controller:
+            self._opened_by_client(connection)
 
     def _opened_by_client(self, connection: Connection) -> None:
-        self._opened(connection)
         self._clients[connection] = None
         address_max = self.limits.add(connection)
         if address_max is not None:
@@ -150,6 +168,7 @@ class Acceptor:
         self._connections.pop(connection.identity, None)
         self._clients.pop(connection, None)
         self.limits.remove(connection)
+        self._sockets.remove(connection)
 
     def _close_idle(self) -> None:
         """Close connections without requests or pending responses for `connections.max.idle.ms`."""
@@ -160,6 +179,14 @@ class Acceptor:
             elif now_ms - connection.last_active_ms >= self._idle_max_ms:
                 connection.transport.close()
         self._sweep = self._deadlines.after(max(1_000, self._idle_max_ms // 4), self._close_idle)
+
+
+def _evict(connection: Connection) -> bool:
+    """Close the connection if its client must log in and has not done so. Return whether it is closed."""
+    if connection.login is None or connection.login.identity is not None:
+        return False
+    connection.transport.abort()
+    return True
 
 
 async def _close(servers: list[asyncio.AbstractServer | TlsListener]) -> None:

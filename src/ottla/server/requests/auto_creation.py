@@ -26,6 +26,8 @@ _RESERVED_MS = 500
 Consumers of the topic request its metadata as soon as it is deleted. Without this pause, that would create
 the topic before the client that deleted it can create it again, with its own configuration.
 """
+_TOPICS_MAX = 1_000
+"""Topics that are created for one request. The client repeats its request, and then gets the next ones."""
 _EXISTS = frozenset({ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS})
 
 
@@ -65,10 +67,10 @@ class AutoCreation:
             topic
             for topic in topics
             if topic.name not in self._being_created and self._reserved_until_ms.get(topic.name, 0) <= now_ms
-        ]
+        ][:_TOPICS_MAX]
         if requested:
             self._being_created.update(topic.name for topic in requested)
-            self._tasks.start(self._create(requested, session))
+            self._tasks.start_for_client(self._create(requested, session))
 
     async def _create(self, topics: list[CreatableTopic], session: Session | None) -> None:
         names = [topic.name for topic in topics]

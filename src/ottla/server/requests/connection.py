@@ -165,7 +165,10 @@ class Connection(asyncio.BufferedProtocol):
         peer = transport.get_extra_info("peername")
         if peer:
             self.client_host, self.client_port = java_text(peer[0]), peer[1]
-        self._pipeline.open_session(self)
+        try:
+            self._pipeline.open_session(self)
+        except Exception as fault:  # noqa: BLE001  an odd certificate costs one connection, not the node
+            self.fail(fault)
         if self._on_open is not None:
             self._on_open(self)
 
@@ -343,8 +346,6 @@ class Connection(asyncio.BufferedProtocol):
                 next_start, response = self.repeated.handle(data, start)
             if next_start == start:
                 next_start, response = self._start_any(data, start)
-        except (ProtocolError, UnsupportedVersion) as error:
-            self.close_for(str(error))
         except Exception as fault:  # noqa: BLE001  a bug costs one connection, not the node
             self.fail(fault)
         if isinstance(response, Deferred):
@@ -370,7 +371,7 @@ class Connection(asyncio.BufferedProtocol):
     def _enqueue_pending(self, deferred: Deferred[ResponseFrame], *, overlaps: bool) -> None:
         response = _PendingResponse(deferred, overlaps=overlaps)
         self._pending.append(response)
-        deferred.read(partial(self._on_settled, response))
+        deferred.read(partial(self._on_settled, response), self.fail)
 
     # --- responses ------------------------------------------------------------------------------
 
@@ -431,9 +432,13 @@ class Connection(asyncio.BufferedProtocol):
             self.transport.resume_reading()
 
     def fail(self, fault: Exception) -> None:
-        """Disconnect the peer because a handler raised `fault`. The peer can't know the outcome."""
+        """Disconnect the peer because its request raised `fault`. The peer can't know the outcome."""
         self.gathered = None
-        self._pipeline.log_fault(self, fault)
+        if isinstance(fault, ProtocolError | UnsupportedVersion):
+            self._pipeline.log_protocol_error(self, str(fault))
+        else:
+            self._pipeline.log_fault(self, fault)
+        self.pause(PauseReason.ENDING)
         self.flush()
         self.transport.close()
 
@@ -443,9 +448,7 @@ class Connection(asyncio.BufferedProtocol):
 
     def close_for(self, reason: str) -> None:
         """Disconnect the peer because it broke the protocol. Earlier responses are still written."""
-        self._pipeline.log_protocol_error(self, reason)
-        self.flush()
-        self.transport.close()
+        self.fail(ProtocolError(reason))
 
 
 def _is_produce(data: memoryview, start: int) -> bool:

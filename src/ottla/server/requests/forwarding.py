@@ -91,4 +91,4 @@ def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Bytes:
 def _read_response(frame: Bytes, context: RequestContext) -> Message:
     body, key, version = memoryview(frame)[_SIZE_BYTES:], context.header.key, context.version
     _, body_at = read_response_header(body, response_header_version(key, version))
-    return response_class(key).read(Reader(body, body_at), version)
+    return response_class(key).read(Reader(body, body_at, elements_max=len(body)), version)

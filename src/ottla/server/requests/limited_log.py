@@ -5,25 +5,39 @@ from typing import Final
 
 from ottla.protocol.now import Now
 
-_LINES_PER_SECOND_MAX: Final = 20
+_NAME_CHARACTERS_MAX: Final = 255
+"""Longer than the name of any topic."""
 
 
 class LimitedLog:
-    """Writes a limited number of lines per second, and counts the others."""
+    """Writes a limited number of lines in each period, and counts the others."""
 
-    def __init__(self, logger: logging.Logger, summary: str) -> None:
+    def __init__(
+        self, logger: logging.Logger, summary: str, *, lines_max: int = 20, period_ms: int = 1_000
+    ) -> None:
         """`summary` is the line about the omitted ones, with `%s` for their number."""
         self._logger, self._summary = logger, summary
-        self._second = self._logged = self._omitted = 0
+        self._lines_max, self._period_ms = lines_max, period_ms
+        self._period = self._logged = self._omitted = 0
 
     def info(self, now: Now, text: str, *arguments: object) -> None:
-        second = now.mono_ms // 1_000
-        if second != self._second:
+        if self.admits(now.mono_ms):
+            self._logger.info(text, *arguments)
+
+    def admits(self, mono_ms: int) -> bool:
+        """Count a line, and return whether the caller may write it."""
+        period = mono_ms // self._period_ms
+        if period != self._period:
             if self._omitted:
                 self._logger.info(self._summary, self._omitted)
-            self._second, self._logged, self._omitted = second, 0, 0
-        if self._logged == _LINES_PER_SECOND_MAX:
+            self._period, self._logged, self._omitted = period, 0, 0
+        if self._logged == self._lines_max:
             self._omitted += 1
-            return
+            return False
         self._logged += 1
-        self._logger.info(text, *arguments)
+        return True
+
+
+def shortened(name: str) -> str:
+    """Return a name that a client has chosen, cut if it is too long for a log."""
+    return name if len(name) <= _NAME_CHARACTERS_MAX else f"{name[:_NAME_CHARACTERS_MAX]}..."

@@ -15,12 +15,13 @@ from ottla.protocol.authorization import Session
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.headers import RequestHeader, read_header
 from ottla.protocol.wire.message import Message
-from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion
+from ottla.protocol.wire.primitives import ProtocolError, Reader, StringTooLong, UnsupportedVersion
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.api import Api
 from ottla.server.requests.connection import Connection, ResponseFrame
 from ottla.server.requests.context import RequestContext, Services
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
+from ottla.server.requests.error_texts import cut_error_texts
 from ottla.server.requests.limited_log import LimitedLog
 from ottla.server.requests.listener import Listener
 from ottla.server.requests.listener_security import OPEN, ListenerSecurity
@@ -53,6 +54,7 @@ class RequestPipeline:
         self.logins = Logins(listener.name, security, services)
         self._clock = services.clock
         self._errors = LimitedLog(_log, "Closed %s more connections that broke the protocol")
+        self._faults = LimitedLog(_log, "%s more requests failed", lines_max=20, period_ms=60_000)
 
     def open_session(self, connection: Connection) -> None:
         self.logins.open_session(connection)
@@ -103,7 +105,8 @@ class RequestPipeline:
         self._errors.info(self._clock.now(), "Closing connection from %s: %s", connection.client_host, reason)
 
     def log_fault(self, connection: Connection, fault: Exception) -> None:
-        _log.error("Unexpected error handling a request of %s", connection.client_host, exc_info=fault)
+        if self._faults.admits(self._clock.mono_ms()):
+            _log.error("Unexpected error handling a request of %s", connection.client_host, exc_info=fault)
 
     def _handle(
         self, api: Api, frame: memoryview, context: RequestContext
@@ -159,7 +162,13 @@ class RequestPipeline:
         out = bytearray(_HEAD.pack(0, header.correlation_id))
         if header.version >= api.entry.flexible_from and header.key != _API_VERSIONS:
             out.append(0)
-        response.write(out, header.version)
+        body_at = len(out)
+        try:
+            response.write(out, header.version)
+        except StringTooLong:
+            cut_error_texts(response)
+            del out[body_at:]
+            response.write(out, header.version)
         _SIZE.pack_into(out, 0, len(out) - 4)
         return out
 

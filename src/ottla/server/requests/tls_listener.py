@@ -9,6 +9,7 @@ from collections.abc import Callable
 from ottla.protocol.ip_addresses import java_text
 from ottla.server.requests.admission import Admission
 from ottla.server.requests.listener import bind_hosts
+from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.runtime.loop.tasks import Tasks
 
 _log = logging.getLogger("kafka.network.Acceptor")
@@ -24,8 +25,10 @@ class TlsListener:
         self,
         create_connection: Callable[[], asyncio.BaseProtocol],
         context: Callable[[], ssl.SSLContext],
+        *,
         log_failure: Callable[[str, str], None],
         tasks: Tasks,
+        sockets: SocketLimit,
         admission: Admission | None = None,
     ) -> None:
         """`log_failure` gets the address of a client, and why its handshake failed.
@@ -34,6 +37,7 @@ class TlsListener:
         """
         self._create_connection, self._context, self._tasks = create_connection, context, tasks
         self._log_failure, self._admission = log_failure, admission
+        self._socket_limit = sockets
         self._sockets: list[socket.socket] = []
         self._accepting: list[asyncio.Task[None]] = []
 
@@ -64,7 +68,19 @@ class TlsListener:
                 _log.warning("Failed to accept a connection: %s", error)
                 await asyncio.sleep(_PAUSE_S)
             else:
-                self._tasks.start(self._open(accepted, java_text(address[0])))
+                self._start_handshake(accepted, java_text(address[0]))
+                await asyncio.sleep(0)  # `sock_accept` does not yield while connections are waiting
+
+    def _start_handshake(self, accepted: socket.socket, client_host: str) -> None:
+        def on_end(handshake: "asyncio.Task[None]") -> None:
+            self._socket_limit.remove(accepted)
+            if handshake.cancelled() or handshake.exception() is not None:
+                accepted.close()
+
+        handshake = self._tasks.start_for_client(self._open(accepted, client_host))
+        handshake.add_done_callback(on_end)
+        if not self._socket_limit.add(accepted, handshake.cancel, is_for_controller=self._admission is None):
+            handshake.cancel()
 
     async def _open(self, accepted: socket.socket, client_host: str) -> None:
         if self._admission is None:

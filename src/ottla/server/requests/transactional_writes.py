@@ -8,9 +8,8 @@ from typing import TypeVar
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
-from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
-from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.runtime.partitions.partition import Partition
 
@@ -50,9 +49,8 @@ def when_verified(
     if verified.available is not None:  # the usual case if this broker is the coordinator
         return write(verified.available)
     keep_request()
-    deferred: Deferred[Response] = Deferred()
 
-    def on_verified(errors: Refused) -> None:
+    def on_verified(errors: Refused) -> Deferred[Response]:
         refused = dict(errors)
         if not add:
             # The transaction may have ended meanwhile. The log does not notice, because older clients use one
@@ -61,18 +59,10 @@ def when_verified(
                 after = partition.log.producer(producer.id)
                 if after != before and not _is_open(after, producer):
                     refused[topic_partition] = ErrorCode.INVALID_TXN_STATE
-        try:
-            response = write(refused)
-        except ProtocolError as error:
-            context.connection.close_for(str(error))  # a refused request with acks=0
-            return
-        if isinstance(response, Deferred):
-            response.read(deferred.settle)
-        else:
-            deferred.settle(response)
+        response = write(refused)
+        return response if isinstance(response, Deferred) else settled(response)
 
-    verified.read(on_verified)
-    return deferred
+    return verified.and_then(on_verified)
 
 
 def is_in_transaction(

@@ -17,6 +17,7 @@ from typing import Any, Generic, Protocol, TypeVar
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.protocol.now import Now
+from ottla.protocol.wire.primitives import StringTooLong
 from ottla.server.core.state_machine.decision import NO_TICKET, Command, Context, Event, Timer
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.clock import Clock
@@ -52,7 +53,7 @@ class MachineLog(Protocol[Written]):
     """The log of a machine."""
 
     def fits(self, records: Sequence[Written]) -> bool:
-        """Return whether each record is small enough for a batch."""
+        """Return whether each record is small enough for a batch. Raises StringTooLong."""
 
     def append(self, records: Sequence[Written]) -> int:
         """Append all records or none, and return the offset after the last one.
@@ -169,12 +170,18 @@ class MachineRunner(Generic[State, Soft, Record]):
         """Return the batch that the decision belongs to, or None if it is complete without one."""
         try:
             decision = self.machine.decide(self.state, self.soft, command, ticket, self._clock.now())
-        except AssertionError:
-            if self._on_fault is None:
+            fits = not decision.records or self._fits(decision.records)
+            state = (
+                self.machine.apply_all(self.state, decision.records) if decision.records and fits else None
+            )
+        except Exception as fault:
+            # Nothing has changed yet. Only an assertion says that the state was wrong before.
+            if self._on_fault is None or not isinstance(fault, AssertionError):
+                self._pending.pop(ticket, None)
                 raise
             self._on_fault(command)
             return self._discard({ticket})
-        if decision.records and not self._log.fits(decision.records):
+        if not fits:
             return self._discard({ticket, *(response.ticket for response in decision.responses)})
         responses = [(self._pending.pop(ticket), response) for ticket, response in decision.responses]
         if self._batch is None and not decision.records:
@@ -183,7 +190,8 @@ class MachineRunner(Generic[State, Soft, Record]):
             self._complete(self._end, responses, decision.effects, decision.timers)
             return None
         batch = self._batch or self._start_batch()
-        self.state = self.machine.apply_all(self.state, decision.records)
+        if state is not None:
+            self.state = state
         self.soft = decision.soft
         batch.records += decision.records
         batch.tickets += [ticket for ticket, _ in decision.responses]
@@ -192,6 +200,13 @@ class MachineRunner(Generic[State, Soft, Record]):
         batch.log_lines += decision.log_lines
         batch.timers.update(decision.timers)
         return batch
+
+    def _fits(self, records: Sequence[Record]) -> bool:
+        try:
+            return self._log.fits(records)
+        except StringTooLong as error:
+            self._log_line(f"A command is refused, because its records can't be encoded. {error}")
+            return False
 
     def _discard(self, tickets: set[Ticket]) -> "_Batch[State, Soft, Record] | None":
         """Refuse the commands of a decision that can't take effect."""

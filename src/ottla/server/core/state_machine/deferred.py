@@ -6,6 +6,11 @@ from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
 U = TypeVar("U")
+OnFault = Callable[[Exception], None]
+
+
+def _raise(fault: Exception) -> None:
+    raise fault
 
 
 class Deferred(Generic[T]):
@@ -13,43 +18,60 @@ class Deferred(Generic[T]):
 
     The code that creates it owns its timeout. The callback must only note the result, because it runs in the
     middle of the step that settles it.
+
+    An exception in a transformation goes to the reader. The code that settles the result, such as a commit
+    that completes the requests of many clients, does not notice it.
     """
 
-    __slots__ = ("_abandoned", "_callback", "_settled", "_transformations", "_value")
+    __slots__ = ("_callback", "_fault", "_on_fault", "_settled", "_transformations", "_value")
     _value: T
 
     def __init__(self) -> None:
         self._callback: Callable[[T], None] | None = None
+        self._on_fault: OnFault = _raise
         self._transformations: tuple[Callable[[Any], Any], ...] = ()
+        self._fault: Exception | None = None
         self._settled = False
-        self._abandoned = False
 
     def settle(self, value: T) -> None:
         """Set the result. Transformations run first, then the callback."""
         assert not self._settled, "a result is set once"
-        for transform in self._transformations:
-            value = transform(value)
-        self._settled, self._value = True, value
-        self._notify()
+        try:
+            for transform in self._transformations:
+                value = transform(value)
+        except Exception as fault:  # noqa: BLE001  the reader gets it
+            self.fail(fault)
+        else:
+            self._settled, self._value = True, value
+            self._notify()
+
+    def fail(self, fault: Exception) -> None:
+        """Give the reader an exception in place of the result. Only the first exception is kept."""
+        if self._fault is None:
+            self._fault = fault
+            if self._callback is not None:
+                self._on_fault(fault)
 
     @property
     def available(self) -> T | None:
         """The result, or None if it is not available yet."""
         return self._value if self._settled else None
 
-    def read(self, callback: Callable[[T], None]) -> None:
-        """Call `callback` with the result, immediately if it is available."""
+    def read(self, callback: Callable[[T], None], on_fault: OnFault = _raise) -> None:
+        """Call `callback` with the result or `on_fault` with the exception, as soon as it exists."""
         assert self._callback is None, "a result is read once"
-        self._callback = callback
+        self._callback, self._on_fault = callback, on_fault
         if self._settled:
             self._notify()
+        elif self._fault is not None:
+            on_fault(self._fault)
 
     def abandon(self) -> None:
         """Drop the callback, because the connection that waited for the result is closed."""
-        self._abandoned, self._callback = True, None
+        self._callback = _delivered
 
     def then(self, transform: "Callable[[T], U]") -> "Deferred[U]":
-        """Transform the result when it arrives. `transform` must not raise.
+        """Transform the result when it arrives.
 
         Returns self, not a new object, because each request has several transformations. They run in order.
         """
@@ -63,11 +85,17 @@ class Deferred(Generic[T]):
     def and_then(self, start: "Callable[[T], Deferred[U]]") -> "Deferred[U]":
         """Start another operation with the result when it arrives, and return the result of that."""
         last: Deferred[U] = Deferred()
-        self.read(lambda value: start(value).read(last.settle))
+        self.then(start).read(lambda started: started.read(last.settle, last.fail), last.fail)
         return last
 
+    def recover(self, replace: Callable[[Exception], T]) -> "Deferred[T]":
+        """Return the result, or what `replace` returns for the exception."""
+        recovered: Deferred[T] = Deferred()
+        self.read(recovered.settle, lambda fault: recovered.settle(replace(fault)))
+        return recovered
+
     def _notify(self) -> None:
-        if self._callback is not None and not self._abandoned:
+        if self._callback is not None:
             # The callback often refers to its request, and that to this object. Without the cycle both are
             # freed immediately, and no garbage collection delays the event loop.
             callback, self._callback = self._callback, _delivered
@@ -96,7 +124,7 @@ def all_of(deferreds: Sequence[Deferred[T]]) -> Deferred[list[T]]:
             together.settle([results[index] for index in range(len(deferreds))])
 
     for index, deferred in enumerate(deferreds):
-        deferred.read(partial(note, index))
+        deferred.read(partial(note, index), together.fail)
     if not deferreds:
         together.settle([])
     return together

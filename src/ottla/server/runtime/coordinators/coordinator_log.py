@@ -55,7 +55,8 @@ class CoordinatorLog(Generic[Record]):
             raise ApiError(ErrorCode.NOT_COORDINATOR)
         first, now = self._partition.log.log_end_offset, self._clock.now()
         try:
-            for batch, transaction_version in self._batches(records, now.wall_ms):
+            # All records are encoded before the first one is appended, because encoding can fail.
+            for batch, transaction_version in list(self._batches(records, now.wall_ms)):
                 self._append(batch, transaction_version, now)
         except ApiError:
             if self._partition.log.log_end_offset > first:

@@ -10,6 +10,7 @@ from functools import partial
 from ottla.protocol.ports import Buffer
 from ottla.protocol.ports import File as FilePort
 from ottla.server.runtime.disk.descriptors import Descriptors
+from ottla.server.runtime.disk.open_files import divide_open_files
 from ottla.server.runtime.disk.replacements import Replacement, Replacements, replace_all, sync_dir
 
 
@@ -58,7 +59,7 @@ class LocalDisk:
     """The disk of this machine. Threads sync and remove files, and call back on the event loop."""
 
     def __init__(self, on_failed_removal: Callable[[str, OSError], None]) -> None:
-        self._descriptors = Descriptors()
+        self._descriptors = Descriptors(divide_open_files().logs)
         self._on_failed_removal = on_failed_removal
         # Separate threads, so that the quorum never waits for a sync behind a long removal.
         self._syncing = ThreadPoolExecutor(2, thread_name_prefix="sync")

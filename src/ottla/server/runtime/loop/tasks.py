@@ -1,8 +1,11 @@
-"""Background tasks of a node. If one fails, the node stops."""
+"""Background tasks of a node. If one fails, the node stops, unless the task worked for one client."""
 
 import asyncio
+import logging
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any
+
+_log = logging.getLogger("ottla.server")
 
 
 class Tasks:
@@ -10,15 +13,27 @@ class Tasks:
 
     def __init__(self, on_failure: Callable[[BaseException], None]) -> None:
         self._on_failure = on_failure
-        self._running: dict[asyncio.Task[Any], None] = {}
-        """In the order in which they were started. They are cancelled in the same order."""
+        self._running: dict[asyncio.Task[Any], Callable[[BaseException], None]] = {}
+        """What to call if each fails, in the order in which they were started and are cancelled."""
 
     def start(self, work: Coroutine[Any, Any, Any]) -> "asyncio.Task[Any]":
         """Run `work` as a task. Call `on_failure` if it raises an exception, which is always a bug."""
-        task = asyncio.get_running_loop().create_task(work)
-        self._running[task] = None
-        task.add_done_callback(self._ended)
-        return task
+        return self._start(work, self._on_failure)
+
+    def start_for_client(
+        self, work: Coroutine[Any, Any, Any], on_fault: Callable[[Exception], None] | None = None
+    ) -> "asyncio.Task[Any]":
+        """Run `work` for one client. If it raises an exception, pass that to `on_fault` or log it."""
+
+        def contain(error: BaseException) -> None:
+            if not isinstance(error, Exception):
+                self._on_failure(error)
+            elif on_fault is None:
+                _log.error("Unexpected error in the work for a client", exc_info=error)
+            else:
+                on_fault(error)
+
+        return self._start(work, contain)
 
     async def cancel(self) -> None:
         """Cancel all tasks and wait until they have ended."""
@@ -37,7 +52,15 @@ class Tasks:
             task.remove_done_callback(self._ended)
             task.cancel()
 
+    def _start(
+        self, work: Coroutine[Any, Any, Any], on_failure: Callable[[BaseException], None]
+    ) -> "asyncio.Task[Any]":
+        task = asyncio.get_running_loop().create_task(work)
+        self._running[task] = on_failure
+        task.add_done_callback(self._ended)
+        return task
+
     def _ended(self, task: "asyncio.Task[Any]") -> None:
-        self._running.pop(task, None)
+        on_failure = self._running.pop(task)
         if not task.cancelled() and (error := task.exception()) is not None:
-            self._on_failure(error)
+            on_failure(error)

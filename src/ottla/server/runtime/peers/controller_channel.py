@@ -3,7 +3,8 @@
 Kafka's `NodeToControllerChannelManager`.
 
 If the controller can't be reached or returns NOT_CONTROLLER, the request is retried with a back-off of 2 to
-50 ms, until it succeeds or times out.
+50 ms, until it succeeds or times out. A client's request is not retried if the connection breaks after it was
+sent: if the request has stopped one controller, it must not stop the next.
 """
 
 import asyncio
@@ -53,13 +54,13 @@ class ControllerChannel:
         self._last_failure = ""
         """Why the last attempt to reach the controller failed."""
 
-    async def request(self, request: Message, timeout_s: float) -> Any:
+    async def request(self, request: Message, timeout_s: float, *, is_from_client: bool = False) -> Any:
         """Return the response of the active controller. Raises ControllerUnreachable, UnsupportedVersion."""
         failures = 0
         try:
             async with asyncio.timeout(timeout_s):
                 while True:
-                    response = await self._try(request)
+                    response = await self._try(request, is_from_client=is_from_client)
                     if response is not None:
                         return response
                     failures += 1
@@ -78,7 +79,7 @@ class ControllerChannel:
         frame = bytearray()
         put_request_header(frame, key, version, 0, self._client_id)
         request.write(frame, version)
-        enveloped = await self.request(_envelope(bytes(frame), session), timeout_s)
+        enveloped = await self.request(_envelope(bytes(frame), session), timeout_s, is_from_client=True)
         if enveloped.error_code:
             raise ApiError(ErrorCode(enveloped.error_code))
         _, body_at = read_response_header(enveloped.response_data, response_header_version(key, version))
@@ -90,7 +91,7 @@ class ControllerChannel:
         Return the response frame, REQUEST_TIMED_OUT, or the error in the controller's EnvelopeResponse.
         """
         deferred: Deferred[Bytes | ApiError] = Deferred()
-        self._tasks.start(self._forward(frame, session, timeout_s, deferred))
+        self._tasks.start_for_client(self._forward(frame, session, timeout_s, deferred), deferred.fail)
         return deferred
 
     def close(self) -> None:
@@ -101,7 +102,7 @@ class ControllerChannel:
         self, frame: bytes, session: Session, timeout_s: float, deferred: Deferred[Bytes | ApiError]
     ) -> None:
         try:
-            response = await self.request(_envelope(frame, session), timeout_s)
+            response = await self.request(_envelope(frame, session), timeout_s, is_from_client=True)
         except ControllerUnreachable:
             deferred.settle(ApiError(ErrorCode.REQUEST_TIMED_OUT))
             return
@@ -111,27 +112,32 @@ class ControllerChannel:
         else:
             deferred.settle(len(data).to_bytes(4, "big") + data)
 
-    async def _try(self, request: Message) -> Any:
-        """Send the request once. Return None if it must be retried."""
+    async def _try(self, request: Message, *, is_from_client: bool) -> Any:
+        """Send the request once. Return None if it must be retried. Raises ControllerUnreachable."""
         address = self._find(self._listener)
         if address is None:
             return None
+        channel = None
         try:
             channel = await self._open(address)
             response = await channel.request(request)
         except Disconnected as error:
             self._last_failure = str(error)
+            if is_from_client and channel is not None:
+                raise ControllerUnreachable(str(error)) from error
             return None
         self._last_failure = ""
         if getattr(response, "error_code", 0) == ErrorCode.NOT_CONTROLLER:
-            channel.close()
+            if channel is self._channel:
+                self._channel = None
+            channel.retire()  # other requests on it still get their responses
             return None
         return response
 
     async def _open(self, address: Address) -> Channel:
         async with self._opening:
             channel = self._channel
-            if channel is None or channel.closed or (channel.host, channel.port) != address:
+            if channel is None or channel.is_broken or (channel.host, channel.port) != address:
                 self.close()
                 channel = self._channel = await self._dialer.connect(
                     self._listener, *address, self._client_id

@@ -39,7 +39,9 @@ class _EpochLog:
         return self._driver.core.high_watermark or 0
 
     def fits(self, records: Sequence[MetadataRecord]) -> bool:
-        """Return True: batches of the metadata log have no limit."""
+        """Return True if all records can be encoded: batches have no limit. Raises StringTooLong."""
+        for record in records:
+            encode_metadata_record(record.message, record.version)
         return True
 
     def append(self, records: Sequence[MetadataRecord]) -> int:

@@ -23,6 +23,8 @@ _REBALANCE_TIMEOUT_FROM = 1
 _KNOWN_MEMBER_ID_FROM = 4
 _NULLABLE_PROTOCOL_FROM = 7
 _SKIPPED_ASSIGNMENT_FROM = 9
+_PREFIX_CHARACTERS_MAX = 8_000
+"""The id of a member must fit into a string of the protocol, or no member of its group gets a response."""
 
 
 def join_group(
@@ -65,7 +67,7 @@ def _command(request: JoinGroupRequest, context: RequestContext) -> JoinGroup:
 def _new_member_id(request: JoinGroupRequest, context: RequestContext) -> str:
     """Return the id of the instance or of the client, followed by a random id in Java's notation."""
     digits = context.entropy.uuid().hex()
-    prefix = request.group_instance_id or context.client_id or ""
+    prefix = (request.group_instance_id or context.client_id or "")[:_PREFIX_CHARACTERS_MAX]
     return f"{prefix}-{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:]}"
 
 

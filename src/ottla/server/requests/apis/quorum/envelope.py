@@ -1,10 +1,11 @@
 """Envelope (key 58): forward a client's request from a broker to the active controller (KIP-590).
 
 Errors: INVALID_REQUEST for an API that brokers do not forward, UNSUPPORTED_VERSION for a request that can't
-be decoded, PRINCIPAL_DESERIALIZATION_FAILURE, NOT_CONTROLLER.
+be decoded, PRINCIPAL_DESERIALIZATION_FAILURE, NOT_CONTROLLER, UNKNOWN_SERVER_ERROR for a bug.
 Permission: CLUSTER_ACTION on the cluster. The embedded request needs the client's own permissions.
 """
 
+from functools import partial
 from ipaddress import ip_address
 
 from ottla.protocol.authorization import Operation, Principal, Session
@@ -30,11 +31,25 @@ def envelope(
     session = _session(request)
     try:
         response = context.handle_embedded(request.request_data, session)
-    except AclsNotLoaded as error:
-        raise ApiError(ErrorCode.NOT_CONTROLLER) from error  # the broker tries again
-    except (ProtocolError, UnsupportedVersion) as error:
-        raise ApiError(ErrorCode.UNSUPPORTED_VERSION) from error
-    return response.then(_wrap) if isinstance(response, Deferred) else _wrap(response)
+    except Exception as fault:  # noqa: BLE001  the connection also has the requests of other clients
+        return _refuse(context, fault)
+    if isinstance(response, Deferred):
+        return response.then(_wrap).recover(partial(_refuse, context))
+    return _wrap(response)
+
+
+def _refuse(context: RequestContext, fault: Exception) -> EnvelopeResponse:
+    """Return the response for an embedded request that raised `fault`."""
+    match fault:
+        case ApiError():
+            return EnvelopeResponse(error_code=fault.code)
+        case AclsNotLoaded():
+            return EnvelopeResponse(error_code=ErrorCode.NOT_CONTROLLER)  # the broker tries again
+        case ProtocolError() | UnsupportedVersion():
+            return EnvelopeResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
+        case _:
+            context.pipeline.log_fault(context.connection, fault)
+            return EnvelopeResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR)
 
 
 def _session(request: EnvelopeRequest) -> Session:

@@ -1,0 +1,21 @@
+"""Error texts that repeat what a client has sent, and can therefore be too long for the protocol."""
+
+from typing import Final
+
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import STRING_MAX
+
+_KEPT_CHARACTERS: Final = 1_000
+
+
+def cut_error_texts(message: Message) -> None:
+    """Cut the error texts of a response, and of all its parts, that can't be encoded."""
+    for name in message.__slots__:
+        value = getattr(message, name)
+        if isinstance(value, str):
+            if name.endswith(("error_message", "status_detail")) and len(value.encode()) > STRING_MAX:
+                setattr(message, name, f"{value[:_KEPT_CHARACTERS]}...")
+            continue
+        for part in value if isinstance(value, list) else [value]:
+            if isinstance(part, Message):
+                cut_error_texts(part)

@@ -1,0 +1,53 @@
+"""Limits the accepted sockets, so that the logs always get the file descriptors that they need."""
+
+import logging
+from collections import OrderedDict
+from collections.abc import Callable
+from typing import Final
+
+from ottla.server.requests.limited_log import LimitedLog
+from ottla.server.runtime.loop.clock import Clock
+
+_log = logging.getLogger("kafka.network.Acceptor")
+_CONTROLLER_SHARE: Final = 8
+"""One in this many sockets is reserved for the listeners of the controller."""
+
+
+class SocketLimit:
+    """Counts sockets. At the limit, a new one replaces the oldest whose client has not logged in."""
+
+    def __init__(self, sockets_max: int, clock: Clock) -> None:
+        self._sockets_max, self._clock = sockets_max, clock
+        self._owners: set[object] = set()
+        self._evictions: OrderedDict[object, Callable[[], bool]] = OrderedDict()
+        self._refusals = LimitedLog(_log, "Rejected %s more connections", lines_max=1)
+
+    def add(self, owner: object, evict: Callable[[], bool], *, is_for_controller: bool) -> bool:
+        """Count the socket of `owner`. Return False if the caller must close it.
+
+        `evict` closes the socket unless its client has logged in, and returns whether it did.
+        """
+        reserve = 0 if is_for_controller else self._sockets_max // _CONTROLLER_SHARE
+        if len(self._owners) >= self._sockets_max - reserve and not self._evict_one():
+            self._refusals.info(
+                self._clock.now(),
+                "Rejected a connection, because %d are open. Raise the limit of open files (ulimit -n).",
+                len(self._owners),
+            )
+            return False
+        self._owners.add(owner)
+        self._evictions[owner] = evict
+        return True
+
+    def remove(self, owner: object) -> None:
+        """Forget a socket, unless it was not counted."""
+        self._owners.discard(owner)
+        self._evictions.pop(owner, None)
+
+    def _evict_one(self) -> bool:
+        while self._evictions:
+            owner, evict = self._evictions.popitem(last=False)
+            if evict():
+                self._owners.remove(owner)
+                return True
+        return False

@@ -1,0 +1,57 @@
+"""Connections never take the file descriptors that the logs need."""
+
+import resource
+import socket
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from pathlib import Path
+
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.server.requests.socket_limit import SocketLimit
+from ottla.server.runtime.loop.clock import Clock
+from tests.system.differential.batches import batch
+from tests.system.differential.recorder import Connection, Recorder
+from tests.system.differential.sections.requests import append
+from tests.system.e2e.ottla_node import OttlaNode
+from tests.system.fuzz.listeners import BEFORE_LOGIN, BROKER, TLS, choose_ports, listener_settings, log_in
+
+
+class _LimitedNode(OttlaNode):
+    """A node that starts with a soft limit of 128 open files, and a hard limit of 256."""
+
+    def command(self) -> list[str]:
+        return ["sh", "-c", 'ulimit -S -n 128 && ulimit -H -n 256 && exec "$@"', "sh", *super().command()]
+
+
+@contextmanager
+def _running(node: OttlaNode) -> Iterator[None]:
+    try:
+        node.start()
+        yield
+    finally:
+        node.kill()
+
+
+def test_idle_connections_without_a_login_stop_neither_logs_nor_other_clients(tmp_path: Path) -> None:
+    ports = choose_ports()
+    overrides = [f"{name}={value}" for name, value in listener_settings(ports, tmp_path).items()]
+    node = _LimitedNode(tmp_path, port=ports[BROKER], overrides=overrides)
+    with _running(node), closing(Recorder(node.port)) as recorder, ExitStack() as idle:
+        assert node.process is not None
+        for number in range(400):
+            port = ports[TLS if number % 2 else BEFORE_LOGIN]
+            idle.enter_context(socket.create_connection(("127.0.0.1", port), timeout=10))
+            recorder.send("api_versions", 0, ApiVersionsRequest())
+        recorder.create("many", 100)
+        append(recorder, "many", batch("a"))
+        with closing(Connection(ports[BEFORE_LOGIN])) as newcomer:
+            log_in(newcomer, "eve")
+        assert resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE) == (256, 256)
+    assert "Too many open files" not in node.output.read_text()
+
+
+def test_clients_that_have_logged_in_leave_sockets_for_the_controller() -> None:
+    limit = SocketLimit(16, Clock())
+    clients = [limit.add(object(), lambda: False, is_for_controller=False) for _ in range(20)]
+    nodes = [limit.add(object(), lambda: False, is_for_controller=True) for _ in range(20)]
+    assert (sum(clients), sum(nodes)) == (14, 2)
