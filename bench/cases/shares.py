@@ -5,7 +5,6 @@ from contextlib import closing
 from typing import Any, Final
 
 from tests.support.waiting import wait_until
-from tests.system.e2e.features import enable_share_groups
 
 from bench.cases.case import BOTH, case
 from bench.cases.clients import produce, text
@@ -44,7 +43,6 @@ _ACCEPT: Final = 1
 def through_a_group(contender: Contender) -> Figures:
     """One member gets 500 records at a time, and accepts them with the next request."""
     nodes, count = contender.shared(settings=_SETTINGS), int(_COUNT * contender.scale)
-    enable_share_groups(nodes.port, 2)
     with nodes.topic() as topic, closing(nodes.client()) as client:
         produce(nodes.bootstrap, topic, count, text(100), batch_num_messages=_AT_ONCE)
         topic_id = _join(client, topic)

@@ -19,13 +19,12 @@ from typing import NamedTuple
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 from tests.support.paths import FRAMEWORKS
-from tests.system.e2e.features import enable_streams_groups
 
 from bench.cases.case import Case
 from bench.cases.latency import percentiles
 from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
-from bench.nodes import ROOT, Nodes
+from bench.nodes import ROOT
 from bench.stream_apps import STEPS
 from ottla.client import Admin
 from ottla.client.core.admin.streams_groups import describe_streams_group
@@ -51,7 +50,7 @@ class _Sample(NamedTuple):
 
 
 def _run(contender: Contender, library: str, step: str) -> Figures:
-    nodes, count = _nodes(contender), int(_RECORDS * contender.scale)
+    nodes, count = contender.shared(), int(_RECORDS * contender.scale)
     with nodes.topic(configs=_KEPT) as topic:
         nodes.create([f"{topic}-out", f"{topic}-table"], configs=_KEPT)
         _write(nodes.bootstrap, f"{topic}-table", _KEYS)
@@ -72,13 +71,6 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
         CPU_PER_RECORD: (last.cpu_s - first.cpu_s) / records * 1e6,
         RECORDS: records / (last.time_s - first.time_s),
     }
-
-
-def _nodes(contender: Contender) -> Nodes:
-    """Return a node with groups for streams applications, which ottla.streams needs."""
-    nodes = contender.shared()
-    enable_streams_groups(nodes.port)
-    return nodes
 
 
 def _write(bootstrap: str, topic: str, count: int, *, keys: int = _KEYS, value: bytes = b"72") -> None:
@@ -129,7 +121,7 @@ def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Samp
 
 def _latency(contender: Contender, library: str) -> Figures:
     """Measure the time from the timestamp of a record to its result, at 200 records per second."""
-    nodes, count = _nodes(contender), int(2_000 * contender.scale)
+    nodes, count = contender.shared(), int(2_000 * contender.scale)
     with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
         nodes.create([f"{topic}-out"], configs=_KEPT)
         results = _results(nodes.bootstrap, topic)
@@ -152,7 +144,7 @@ def _latency(contender: Contender, library: str) -> Figures:
 
 def _restart(contender: Contender, library: str) -> Figures:
     """Measure the time from the start of an application with 1 GB of state to its first result."""
-    nodes, count = _nodes(contender), int(1_000_000 * contender.scale)
+    nodes, count = contender.shared(), int(1_000_000 * contender.scale)
     with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
         nodes.create([f"{topic}-out"], configs=_KEPT)
         nodes.create([f"{topic}-latest-changelog"], configs={"cleanup.policy": "compact"})
@@ -166,7 +158,7 @@ def _restart(contender: Contender, library: str) -> Figures:
 
 def _takeover(contender: Contender) -> Figures:
     """Measure the time from SIGTERM for the owner of a task to the first committed result of its standby."""
-    nodes, count = _nodes(contender), int(100_000 * contender.scale)
+    nodes, count = contender.shared(), int(100_000 * contender.scale)
     with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as first, TemporaryDirectory() as second:
         nodes.create([f"{topic}-out"], configs=_KEPT)
         _write(nodes.bootstrap, topic, count, keys=count)

@@ -172,6 +172,13 @@ def test_log_lines_have_the_format_of_kafka(tmp_path: Path) -> None:
     assert all(re.fullmatch(pattern, line) for line in lines), lines
 
 
+def test_a_node_says_that_it_is_ready_without_a_terminal(tmp_path: Path) -> None:
+    (port,) = free_ports(1)
+    with started(["--port", str(port)], tmp_path) as process:
+        stop(process)
+    assert f"is ready: Kafka clients connect to localhost:{port}" in (tmp_path / "out").read_text()
+
+
 def test_a_node_prints_the_port_that_it_selected(tmp_path: Path) -> None:
     with started(["--port", "0"], tmp_path, until="bootstrap.servers="):
         [address] = re.findall(

@@ -12,15 +12,13 @@ from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.testing import broker
 from tests.client.running import run
-from tests.system.e2e.features import disable_new_groups, enable_share_groups
+from tests.system.e2e.features import disable_new_groups
 
 
 @pytest.fixture(params=["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))])
 def share_servers(request: pytest.FixtureRequest) -> str:
     """The address of a node on which share groups are enabled."""
     servers: str = request.getfixturevalue(f"{request.param}_servers")
-    if request.param == "ottla":
-        enable_share_groups(int(servers.rpartition(":")[2]))
     return servers
 
 

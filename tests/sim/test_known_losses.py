@@ -88,6 +88,17 @@ def test_the_last_replica_in_sync_loses_power(seed: int) -> None:
 
 
 @pytest.mark.proof
+def test_the_last_replica_in_sync_returns_first_with_an_empty_disk(seed: int) -> None:
+    """KIP-966: it led again, and the other replicas truncated their logs."""
+    simulate(
+        seed,
+        Fault(2.0, Kind.RESTART, "broker-1", 8.0),
+        Fault(4.0, Kind.RESTART, "broker-2", 6.0),
+        Fault(6.0, Kind.WIPE, "broker-3", 1.0),
+    )
+
+
+@pytest.mark.proof
 def test_controllers_lose_power_one_after_the_other(seed: int) -> None:
     """A voter that had lost unsynced records voted for a candidate without all committed records."""
     simulate(seed, *(Fault(2.0 + 0.4 * turn, Kind.POWER, Role.ACTIVE, 1.0) for turn in range(12)))

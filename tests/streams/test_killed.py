@@ -84,7 +84,6 @@ def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OurClust
         brokers=3,
         apache=apache,
         properties=_PROPERTIES,
-        format_arguments=("--feature", "streams.version=1"),
     ) as running:
         yield running
 

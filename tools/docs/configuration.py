@@ -1,6 +1,5 @@
 """Generate docs/configuration.md from the definitions, the status of each key and the tests of its effect."""
 
-import tomllib
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -29,14 +28,13 @@ from ottla.server.config.definitions import (
     ConfigKey,
     Definitions,
 )
-from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
+from ottla.server.config.meanings import meanings
 from ottla.server.config.support import Reasons
 from ottla.server.node.config_files import environment_properties
 from ottla.server.node.quick_start import Ports, alone_properties
 
 _HERE: Final = Path(__file__).parent
 _VARIABLES: Final = ("KAFKA_LOG_RETENTION_MS", "KAFKA_NODE_ID", "KAFKA_MY__OWN_KEY", "KAFKA_MY___OWN_KEY")
-_UNITS: Final = {1: "", 60_000: ", in minutes", 3_600_000: ", in hours"}
 
 
 class Kind(NamedTuple):
@@ -56,34 +54,24 @@ def configuration_page() -> str:
 
 
 def _kinds() -> tuple[Kind, ...]:
-    meanings = tomllib.loads((_HERE / "meanings.toml").read_text(encoding="utf-8"))
-    broker = _meanings_from_topics(meanings["topic"]) | meanings["broker"]
+    described = meanings()
+    broker = described["broker"]
     return (
         Kind("Brokers", BROKER, BROKER_EFFECTS, broker, support.BROKER_UNSUPPORTED, support.BROKER_IGNORED),
-        Kind("Keys that only Ottla has", OWN_BROKER, OWN_EFFECTS, meanings["own"], {}, {}),
-        Kind("Brokers with an authorizer", AUTHORIZER, AUTHORIZER_EFFECTS, meanings["authorizer"], {}, {}),
-        Kind("Brokers, only dynamic", DYNAMIC_BROKER, DYNAMIC_EFFECTS, meanings["dynamic"], {}, {}),
+        Kind("Keys that only Ottla has", OWN_BROKER, OWN_EFFECTS, described["own"], {}, {}),
+        Kind("Brokers with an authorizer", AUTHORIZER, AUTHORIZER_EFFECTS, described["authorizer"], {}, {}),
+        Kind("Brokers, only dynamic", DYNAMIC_BROKER, DYNAMIC_EFFECTS, described["dynamic"], {}, {}),
         Kind(
             "Topics",
             TOPIC,
             TOPIC_EFFECTS,
-            meanings["topic"],
+            described["topic"],
             support.TOPIC_UNSUPPORTED,
             support.TOPIC_IGNORED,
         ),
-        Kind("Groups", GROUP, GROUP_EFFECTS, meanings["group"], {}, support.GROUP_IGNORED),
+        Kind("Groups", GROUP, GROUP_EFFECTS, described["group"], {}, support.GROUP_IGNORED),
         Kind("Client metrics", CLIENT_METRICS, {}, {}, {}, support.CLIENT_METRICS_IGNORED),
     )
-
-
-def _meanings_from_topics(meanings: Mapping[str, str]) -> dict[str, str]:
-    """Describe the broker keys that are defaults of topic keys. Returns descriptions by broker key."""
-    return {
-        broker: f"`{topic}` of topics that don't set it{_UNITS[factor]}"
-        for topic, synonyms in TOPIC_SYNONYMS.items()
-        if topic in meanings
-        for broker, factor in synonyms
-    }
 
 
 def _head() -> str:

@@ -40,7 +40,6 @@ _NEED_OWN_JVM = frozenset(
     }
 )
 """Tools that exit the JVM or read from the terminal."""
-_WITHOUT_ELR = ("--feature", "eligible.leader.replicas.version=0")
 
 
 def main(names: list[str]) -> None:
@@ -63,13 +62,13 @@ def _nodes(
     if brokers == 0:
         return nullcontext({})
     if brokers > 1:
-        return apache_cluster(directory, brokers, _WITHOUT_ELR)
+        return apache_cluster(directory, brokers)
     return _one_node(directory / "node", settings)
 
 
 @contextmanager
 def _one_node(directory: Path, settings: Mapping[str, str]) -> Iterator[Mapping[int, Node]]:
-    with apache_kafka(directory, overrides=settings, format_arguments=_WITHOUT_ELR) as node:
+    with apache_kafka(directory, overrides=settings) as node:
         yield {1: node}
 
 

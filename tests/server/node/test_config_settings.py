@@ -9,6 +9,7 @@ from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import BROKER, TOPOLOGY_DESCRIPTIONS
 from ottla.server.config.support import BROKER_SUPPORTED
 from ottla.server.config.topic_defaults import topic_defaults
+from ottla.server.core.controller.settings import Quorum
 from ottla.server.core.log.config import LogConfig
 from ottla.server.node.config_rules import NodeConfigRules
 from ottla.server.node.config_settings import (
@@ -99,6 +100,10 @@ def test_a_key_changes_the_settings_of_a_component(name: str) -> None:
     assert list(settings({**GIVEN, name: another_value(name)})) != list(settings(GIVEN))
 
 
+def _quorum() -> Quorum:
+    return Quorum((1,), 1)
+
+
 def another_value(name: str) -> str:
     if name in TEXTS:
         return TEXTS[name]
@@ -131,7 +136,7 @@ def settings(properties: Mapping[str, str]) -> Iterator[Any]:
     yield snapshot_schedule(values, 0)
     yield snapshot_retention(values)
     yield LogConfig.of(topic_defaults(values))
-    yield controller_config(values, cluster_id="c", rules=RULES, voter_ids=(1,), kraft_version=1)
+    yield controller_config(values, cluster_id="c", rules=RULES, quorum=_quorum)
 
 
 def test_the_defaults_of_a_single_node_have_an_effect() -> None:

@@ -29,18 +29,8 @@ def jars(version: str) -> Path:
 
 KAFKA_LIB = jars(LATEST)
 CLUSTER_ID = "T0ttlaTestClusterIdAAA"
-_OTTLA_FEATURE_LEVELS = {
-    "metadata.version": 25,
-    "transaction.version": 2,
-    "group.version": 1,
-    "eligible.leader.replicas.version": 0,
-    "share.version": 0,
-    "streams.version": 0,
-}
-OTTLA_FEATURES = tuple(
-    argument for name, level in _OTTLA_FEATURE_LEVELS.items() for argument in ("--feature", f"{name}={level}")
-)
-"""Arguments of `kafka-storage format` for the same feature levels as in a new directory of Ottla."""
+WITHOUT_NEW_GROUPS = ("--feature", "share.version=0", "--feature", "streams.version=0")
+"""Arguments of `kafka-storage format` for a cluster without share groups and streams groups."""
 _FAST_START = (
     "-XX:TieredStopAtLevel=1",
     "-XX:+UseSerialGC",

@@ -1,6 +1,6 @@
 """Members of Kafka Streams applications get the same responses as from Apache Kafka 4.4.0 (KIP-1071).
 
-These requests need a cluster of their own, because they enable the feature `streams.version`.
+These requests need a cluster of their own, because the other recordings disable `streams.version`.
 """
 
 import os

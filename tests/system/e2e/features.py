@@ -1,8 +1,4 @@
-"""Enables and disables features of a running node.
-
-A new directory of `ottla start` has `share.version` and `streams.version`, so that versions of Kafka before
-4.2 can't open it.
-"""
+"""Disables features of a running node."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
@@ -10,24 +6,11 @@ from ottla.server.core.metadata.features import SHARE_VERSION, STREAMS_VERSION
 from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
 
-_UPGRADE, _DOWNGRADE = 1, 2
-
-
-def enable_share_groups(port: int, level: int = 1) -> None:
-    """Finalize `share.version` on the node at this port, as soon as all controllers have registered.
-
-    Level 2 adds dead-letter queues.
-    """
-    _update(port, FeatureUpdateKey(feature=SHARE_VERSION, max_version_level=level, upgrade_type=_UPGRADE))
-
-
-def enable_streams_groups(port: int) -> None:
-    """Finalize `streams.version` 1 on the node at this port."""
-    _update(port, FeatureUpdateKey(feature=STREAMS_VERSION, max_version_level=1, upgrade_type=_UPGRADE))
+_DOWNGRADE = 2
 
 
 def disable_new_groups(port: int) -> None:
-    """Let brokers of Kafka 4.0 and 4.1 join the cluster of the node at this port."""
+    """Disable share groups and streams groups in the cluster of the node at this port."""
     for feature in (SHARE_VERSION, STREAMS_VERSION):
         _update(port, FeatureUpdateKey(feature=feature, max_version_level=0, upgrade_type=_DOWNGRADE))
 

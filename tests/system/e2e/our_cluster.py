@@ -49,9 +49,7 @@ class OurCluster:
     apache: Collection[int] = ()
     """Ids of the nodes that run Apache Kafka."""
     release: str = LATEST
-    """The release of Apache Kafka for these nodes."""
-    format_arguments: Sequence[str] = ()
-    """Additional arguments of `kafka-storage format`."""
+    """The release of Apache Kafka for these nodes. The cluster has the features of this release."""
     nodes: dict[int, OttlaNode] = field(default_factory=dict, init=False)
 
     def __post_init__(self) -> None:
@@ -89,7 +87,7 @@ class OurCluster:
 
     def format(self, node: OttlaNode, cluster_id: str = CLUSTER_ID) -> None:
         """Format a node. Uses Apache Kafka's tool if all controllers run Apache Kafka."""
-        arguments = ["format", "-t", cluster_id, "-c", str(node.properties), "-g", *self.format_arguments]
+        arguments = ["format", "-t", cluster_id, "-c", str(node.properties), "-g", "-r", self.release]
         controllers = {node_id for node_id, node in self.nodes.items() if "controller" in _roles_of(node)}
         if controllers <= set(self.apache):
             completed = run_tool("kafka.tools.StorageTool", *arguments, version=self.release)

@@ -1,7 +1,9 @@
 """The services of compose.yaml work, here as processes on this machine."""
 
 import os
+import re
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -43,6 +45,29 @@ def test_the_commands_of_the_readme_work_with_the_compose_cluster(cluster: Compo
     read = tool("kafka-console-consumer", *bootstrap, *topic, "--from-beginning", "--max-messages", "3")
     assert created == "Created topic ejemplo.\n"
     assert sorted(read.split()) == ["dos", "tres", "uno"]
+
+
+def test_the_streams_example_of_the_readme_and_a_share_consumer_work(
+    cluster: ComposedCluster, tmp_path: Path
+) -> None:
+    servers = cluster.address("localhost", 29092)
+    (example,) = re.findall(
+        r"```python\n(from ottla.streams .*?)\ndriver =", (ROOT / "README.md").read_text(), re.DOTALL
+    )
+    for topic in ("lines", "totals"):
+        tool("kafka-topics", "--bootstrap-server", servers, "--create", "--topic", topic)
+    earliest = ("--add-config", "share.auto.offset.reset=earliest")
+    tool("kafka-configs", "--bootstrap-server", servers, "--alter", "--group", "workers", *earliest)
+    tool("kafka-console-producer", "--bootstrap-server", servers, "--topic", "lines", stdin="Hello\n")
+    command = [sys.executable, "-c", example.replace("localhost:9092", servers) + "app.run()"]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "src"), "TMPDIR": str(tmp_path)}
+    with subprocess.Popen(command, cwd=tmp_path, env=environment) as app:
+        try:
+            reading = ("--topic", "totals", "--group", "workers", "--max-messages", "1")
+            total = tool("kafka-console-share-consumer", "--bootstrap-server", servers, *reading)
+        finally:
+            app.kill()
+    assert total.encode() == (1).to_bytes(8) + b"\n"
 
 
 def test_clients_on_the_host_receive_the_published_ports(cluster: ComposedCluster) -> None:

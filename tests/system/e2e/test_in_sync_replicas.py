@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 from confluent_kafka import KafkaError, Message, Producer
 
-from ottla.cli.main import run
 from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import our_cluster
 from tests.system.e2e.replicated import TIMEOUT_S, Replicated
@@ -75,8 +74,6 @@ def test_an_eligible_leader_replica_is_elected_when_the_isr_is_empty(
     tmp_path: Path,
 ) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=3) as cluster:
-        feature = ["--feature", "eligible.leader.replicas.version=1"]
-        assert run(["features", "--bootstrap-server", cluster.bootstrap, "upgrade", *feature]) == 0
         one, two, _ = cluster.nodes_with("broker")
         orders = Replicated(cluster.bootstrap)
         orders.create(replicas=[1, 2], min_insync_replicas="2")

@@ -46,7 +46,7 @@ def test_kafka_administration_tools_work(node: OttlaNode, tmp_path: Path) -> Non
     assert "low_watermark: 2" in tool(node, "DeleteRecordsCommand", "--offset-json-file", str(offsets))
     assert "kept:0:2" in tool(node, "GetOffsetShell", "--topic", "kept", "--time", "earliest")
     assert '"partition":"kept-0"' in tool(node, "LogDirsCommand", "--describe")
-    assert "4.0-IV3" in tool(node, "FeatureCommand", "describe")
+    assert "4.4-IV2" in tool(node, "FeatureCommand", "describe")
     assert "LeaderId:               1" in tool(node, "MetadataQuorumCommand", "describe", "--status")
 
 

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Consumer, Producer
 
-from tests.support.oracle.apache_kafka import LATEST, ApacheKafka
-from tests.system.e2e.features import disable_new_groups
+from ottla.cli.kafka.storage import main as storage
+from tests.support.oracle.apache_kafka import CLUSTER_ID, LATEST, ApacheKafka
 from tests.system.e2e.ottla_node import OttlaNode
 from tests.system.interchange.releases import each_release
 
@@ -52,8 +52,9 @@ def hand_over(tmp_path: Path, ending: str, release: str) -> None:
     ours = OttlaNode(tmp_path, overrides=[f"{key}={value}" for key, value in session.items()])
     kafka = ApacheKafka(tmp_path, overrides=session, version=release)
     kafka.port = ours.port
+    arguments = ["format", "-t", CLUSTER_ID, "-c", str(kafka.configure()), "--standalone", "-r", release]
+    assert storage.run(arguments) == 0
     ours.start()
-    disable_new_groups(ours.port)
     produce(ours.bootstrap, "1", "2")
     assert consume(ours.bootstrap, 2) == [b"1", b"2"]
     getattr(ours, ending)()

@@ -1,11 +1,15 @@
 """`ottla start --nodes` starts a local cluster."""
 
 import os
+import shutil
 import signal
 from pathlib import Path
 
+import pytest
 from confluent_kafka.admin import AdminClient
 
+from ottla.server.node.config_files import file_properties
+from ottla.server.node.local_cluster.configuration import local_nodes, prepare
 from tests.cli.test_start import refused, started, stop
 from tests.support.waiting import wait_until
 
@@ -56,3 +60,20 @@ def test_a_cluster_rejects_the_directory_of_a_single_node(tmp_path: Path) -> Non
     (tmp_path / "data").mkdir()
     (tmp_path / "data/meta.properties").touch()
     assert "data holds the data of a single node." in refused(["--nodes", "3", "--port", "0"], tmp_path)
+
+
+def test_three_nodes_accept_a_write_only_with_two_replicas_in_sync(tmp_path: Path) -> None:
+    assert {node.settings["min.insync.replicas"] for node in local_nodes(tmp_path, 3, 0, [])} == {"2"}
+
+
+@pytest.mark.parametrize("lost", [0, 2])
+def test_a_node_whose_folder_was_lost_is_created_again(tmp_path: Path, lost: int) -> None:
+    before = local_nodes(tmp_path, 3, 0, [])
+    prepare(before)
+    shutil.rmtree(before[lost].folder)
+    nodes = local_nodes(tmp_path, 3, 0, [])
+    prepare(nodes)
+    assert len({file_properties(f"{node.folder}/data/meta.properties")["cluster.id"] for node in nodes}) == 1
+    assert (
+        nodes[lost].settings["controller.quorum.voters"] == before[lost].settings["controller.quorum.voters"]
+    )

@@ -37,7 +37,7 @@ def test_controllers_that_were_killed_are_shown_as_down_with_the_consequences(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def shown() -> tuple[set[int], str]:
-        assert run(["cluster", cluster.bootstrap, "--json"]) == 0
+        assert run(["cluster", cluster.bootstrap, "--json"]) == 3
         shown = json.loads(capsys.readouterr().out)
         return {each["id"] for each in shown["nodes"] if not each["alive"]}, shown["findings"][0]["what"]
 

@@ -32,7 +32,6 @@ from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, Fet
 from tests.support.oracle.apache_kafka import apache_kafka, run_tool
 from tests.support.waiting import wait_until, wait_until_async
 from tests.system.differential.recorder import Connection, Recorder
-from tests.system.e2e.features import enable_share_groups
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
 from tests.system.e2e.served import serving
 
@@ -58,7 +57,6 @@ def test_the_topic_of_the_share_coordinator_has_its_configured_properties(tmp_pa
 def bootstrap(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """The address of a node on which share groups are enabled."""
     with serving(tmp_path_factory.mktemp("sharing")) as node:
-        enable_share_groups(node.port)
         yield f"localhost:{node.port}"
 
 
@@ -163,7 +161,6 @@ def with_dead_letters(request: pytest.FixtureRequest, tmp_path: Path) -> Iterato
     key = "errors.deadletterqueue.auto.create.topics.enable"
     if request.param == "ottla":
         with serving(tmp_path, f"{key}=true") as node:
-            enable_share_groups(node.port, 2)
             yield f"localhost:{node.port}"
     else:
         with apache_kafka(tmp_path, overrides={key: "true"}) as kafka:
@@ -238,7 +235,6 @@ def test_consumers_go_on_when_a_broker_dies(tmp_path: Path) -> None:
             await asyncio.gather(*consumers)
 
     with our_cluster(tmp_path, combined=3) as cluster:
-        enable_share_groups(cluster.nodes[1].port)
         asyncio.run(work(cluster))
 
 

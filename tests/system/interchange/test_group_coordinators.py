@@ -21,7 +21,6 @@ from ottla.protocol.wire.messages.offset_commit_request import (
 from ottla.protocol.wire.messages.share_group_describe_request import ShareGroupDescribeRequest
 from ottla.protocol.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
 from tests.support.waiting import wait_until
-from tests.system.e2e.features import enable_share_groups, enable_streams_groups
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
 from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.moving_tasks import MovingTasks
@@ -53,8 +52,6 @@ STATES["streams"] = (*STATES["consumer"], "NotReady")
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[OurCluster]:
     with our_cluster(tmp_path, controllers=1, brokers=2, apache={APACHE}, properties=PROPERTIES) as cluster:
-        enable_streams_groups(cluster.nodes[OURS].port)
-        enable_share_groups(cluster.nodes[OURS].port)
         compacted = {"cleanup.policy": "compact"}
         topics = [
             NewTopic("t", 4, replica_assignment=[[OURS, APACHE]] * 4),

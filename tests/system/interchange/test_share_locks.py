@@ -19,7 +19,6 @@ from ottla.protocol.wire.messages.share_acknowledge_request import (
 )
 from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, FetchTopic, ShareFetchRequest
 from tests.support.waiting import wait_until
-from tests.system.e2e.features import enable_share_groups
 from tests.system.e2e.our_cluster import our_cluster
 from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.random_directories.broker import GROUP, Broker
@@ -39,7 +38,6 @@ PROPERTIES = {
 @pytest.mark.parametrize(("coordinator", "leader"), [(OURS, APACHE), (APACHE, OURS)], ids=["ours", "apache"])
 def test_locks_outlive_the_coordinator(tmp_path: Path, coordinator: int, leader: int) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, apache={APACHE}, properties=PROPERTIES) as cluster:
-        enable_share_groups(cluster.nodes[OURS].port)
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
         names = ("__consumer_offsets", "__share_group_state")
         topics = [NewTopic(name, 3, replica_assignment=[[coordinator, leader]] * 3) for name in names]

@@ -18,7 +18,9 @@ usage: ottla cluster [HOST:PORT] [OPTIONS]
        ottla cluster cluster-id | list-endpoints | api-versions | unregister | unregister-controller
                                                                 as kafka-cluster does
 
-{OPTIONS}"""
+{OPTIONS}
+The exit code is 3 if clients are refused or one more failure could stop them, and 1 if no broker answers.
+"""
 _KAFKA_SUBCOMMANDS: Final = (
     "api-versions",
     "cluster-id",
@@ -40,7 +42,13 @@ def run(arguments: list[str]) -> int:
 
         return cluster_tool.run(arguments)
 
-    return show(Overview("cluster", HELP, _fetch_state, screen, as_json), arguments)
+    return show(
+        Overview("cluster", HELP, _fetch_state, screen, as_json, has_problems=_has_problems), arguments
+    )
+
+
+def _has_problems(state: ClusterState) -> bool:
+    return any(finding.severity is not Severity.UNTIDY for finding in findings(state))
 
 
 async def _fetch_state(cluster: Cluster, name: str | None) -> ClusterState:

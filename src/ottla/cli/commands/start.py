@@ -157,7 +157,7 @@ def _start(given: StartArguments) -> None:
     on_terminal = sys.stdout.isatty() and given.log_format == "text"
     configure_logging(given.log_format, level="WARN" if on_terminal else "INFO")
     welcome = _print_secure_welcome if given.secure else _print_welcome
-    on_started = welcome if on_terminal else _print_address if given.port == 0 else None
+    on_started = welcome if on_terminal else _print_address if given.port == 0 else _log_ready
     environment = environment_properties(os.environ) if given.environment else {}
     if given.properties_file is not None:
         from ottla.server.node.jaas_file import with_jaas_file
@@ -224,21 +224,31 @@ def _remove(directory: str) -> None:
 
 def _print_address(node: "Node") -> None:
     """Print the address for programs that started the node on any free port."""
-    served = ",".join(f"{each.host}:{each.port}" for each in node.config.advertised if each.kind == "broker")
-    _print(f"bootstrap.servers={served}\n")
+    _log_ready(node)
+    _print(f"bootstrap.servers={','.join(_addresses(node))}\n")
+
+
+def _log_ready(node: "Node") -> None:
+    """End the log of the start with the line that a user at a terminal sees."""
+    import logging
+
+    if "broker" in node.config.roles:
+        logging.getLogger("kafka.server.KafkaRaftServer").info("%s", _ready_line(node))
+
+
+def _ready_line(node: "Node") -> str:
+    from ottla import __version__
+
+    return f"Ottla {__version__} is ready: Kafka clients connect to {', '.join(_addresses(node))}"
+
+
+def _addresses(node: "Node") -> list[str]:
+    return [f"{each.host}:{each.port}" for each in node.config.advertised if each.kind == "broker"]
 
 
 def _print_welcome(node: "Node") -> None:
     """Print addresses and hints for a user at a terminal."""
-    from ottla import __version__
-
-    config = node.config
-    served = ", ".join(f"{each.host}:{each.port}" for each in config.advertised if each.kind == "broker")
-    _print(
-        f"Ottla {__version__} is ready: Kafka clients connect to {served}\n"
-        f"  data   {', '.join(config.log_dirs)}\n"
-        "  stop   Ctrl-C\n"
-    )
+    _print(f"{_ready_line(node)}\n  data   {', '.join(node.config.log_dirs)}\n  stop   Ctrl-C\n")
 
 
 def _print_secure_welcome(node: "Node") -> None:

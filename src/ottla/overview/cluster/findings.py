@@ -72,13 +72,11 @@ def _is_late(node: NodeState) -> bool:
 def _partitions(state: ClusterState) -> Iterator[Finding]:
     offline, under_min = state.offline(), state.under_min_isr()
     if offline:
-        holders = sorted({broker for name in offline for broker in state.partitions[name].isr})
         yield Finding(
             Severity.BAD,
             f"Clients can't read or write {_joined(offline)}: no leader.",
             Suggestion(
-                f"Start broker {' or '.join(map(str, holders))}, which has all records. To elect another "
-                "replica and lose the newest records:",
+                f"{_recovery_advice(state, offline)} To elect another replica and lose the newest records:",
                 _election_command(state, "unclean"),
             ),
         )
@@ -111,6 +109,15 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
         )
     if state.moving:
         yield Finding(Severity.UNTIDY, f"Being moved to other brokers: {_joined(sorted(state.moving))}.")
+
+
+def _recovery_advice(state: ClusterState, offline: Iterable[TopicPartition]) -> str:
+    """Name the brokers that can lead without a loss: in-sync and eligible leader replicas (KIP-966)."""
+    partitions = [state.partitions[name] for name in offline]
+    holders = sorted({broker for each in partitions for broker in (*each.isr, *(each.elr or ()))})
+    if not holders:
+        return "Start the brokers that are down. None is known to have all records."
+    return f"Start broker {' or '.join(map(str, holders))}, which has all records if its disk is intact."
 
 
 def _election_command(state: ClusterState, kind: str) -> tuple[str, ...]:

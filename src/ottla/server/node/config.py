@@ -1,5 +1,6 @@
 """The configuration of a node: server.properties after validation."""
 
+import os
 from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
 
@@ -33,6 +34,13 @@ class NodeConfig(NamedTuple):
     protocols: Mapping[str, SecurityProtocol]
     """The security protocol of each listener that this node has or connects to, by name."""
     values: BrokerValues
+
+    def with_absolute_paths(self) -> "NodeConfig":
+        """Return this configuration with the directories as a running node reports and compares them."""
+        return self._replace(
+            log_dirs=tuple(map(os.path.abspath, self.log_dirs)),
+            metadata_log_dir=os.path.abspath(self.metadata_log_dir),
+        )
 
     @property
     def controller_listener(self) -> Listener:

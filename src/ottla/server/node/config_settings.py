@@ -1,9 +1,10 @@
 """Converts the configuration into the settings of each part of a node."""
 
+from collections.abc import Callable
 from dataclasses import fields
 
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.core.controller.settings import ConfigRules, ControllerConfig
+from ottla.server.core.controller.settings import ConfigRules, ControllerConfig, Quorum
 from ottla.server.core.groups.config import (
     GroupsConfig,
     GroupSetting,
@@ -270,15 +271,13 @@ def controller_config(
     *,
     cluster_id: str,
     rules: ConfigRules,
-    voter_ids: tuple[int, ...],
-    kraft_version: int,
+    quorum: Callable[[], Quorum],
 ) -> ControllerConfig:
     return ControllerConfig(
         node_id=values.number("node.id"),
         cluster_id=cluster_id,
         rules=rules,
-        voter_ids=voter_ids,
-        kraft_version=kraft_version,
+        quorum=quorum,
         delete_topic_enable=values.flag("delete.topic.enable"),
         default_replication_factor=values.number("default.replication.factor"),
         num_partitions=values.number("num.partitions"),

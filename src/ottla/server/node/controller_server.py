@@ -3,10 +3,12 @@
 from typing import TYPE_CHECKING
 
 import ottla.server.requests.apis
+from ottla.server.core.controller.settings import Quorum
 from ottla.server.core.metadata.delta import between
 from ottla.server.core.metadata.features import SUPPORTED
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.record import MetadataRecord
+from ottla.server.core.raft.upgrade import upgraded_voters
 from ottla.server.node.config_rules import NodeConfigRules
 from ottla.server.node.config_settings import controller_config
 from ottla.server.node.quorum_replica import QuorumReplica
@@ -88,14 +90,17 @@ class ControllerServer:
 def build_controller(node: "Node", services: Services, replica: QuorumReplica) -> ControllerServer:
     """Return the controller that the configuration describes."""
     config, platform = node.config, node.platform
-    voters = replica.driver.core.replica.voters
+    raft = replica.driver.core.replica
+
+    def quorum() -> Quorum:
+        return Quorum(tuple(raft.voter_set.ids), raft.voters.kraft_version, upgraded_voters(raft) is not None)
+
     controller = replica.metadata.controller = ActiveController(
         controller_config(
             config.values,
             cluster_id=services.cluster_id,
             rules=NodeConfigRules(config.values),
-            voter_ids=tuple(voters.last.ids),
-            kraft_version=voters.kraft_version,
+            quorum=quorum,
         ),
         platform.entropy,
         platform.clock,

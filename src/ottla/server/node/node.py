@@ -30,6 +30,7 @@ from ottla.server.requests.throttler import Throttler
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.publishers.node_configs import update_node_configs
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
 _HANDOVER_TIMEOUT_MS = 5_000
@@ -53,7 +54,7 @@ class Node:
     """A running node."""
 
     def __init__(self, config: NodeConfig, platform: Platform) -> None:
-        self.config, self.platform = config, platform
+        self.config, self.platform = config.with_absolute_paths(), platform
         self.configs = BrokerConfigs(config.values.given)
         self.deadlines = Deadlines(platform.clock)
         self.tasks = Tasks(lambda error: platform.halt(f"{type(error).__name__}: {error}"))
@@ -101,6 +102,10 @@ class Node:
         services.configs.follow(self._follow)
         replica = self.replica = build_replica(self, meta)
         replica.metadata.subscribe(self._apply_quotas)
+        if "broker" not in config.roles:  # a broker applies them in order with its partitions
+            replica.metadata.subscribe(
+                lambda _, delta: update_node_configs(config.node_id, self.configs, delta)
+            )
         if config.values.text("ottla.audit.log.file"):
             from ottla.server.node.audit_file import open_audit_log
 

@@ -78,7 +78,6 @@ def format_on_first_use(config: NodeConfig, platform: Platform) -> None:
         cluster_id=uuid_text(platform.entropy.uuid()),
         standalone=not config.voters,
         ignore_formatted=True,
-        features=("share.version=1", "streams.version=1"),
     )
     format_node(
         config, options, platform.disk, platform.entropy, platform.clock.now().wall_ms, lambda line: None

@@ -4,11 +4,12 @@ import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Any, Protocol
 
 from ottla.client.core.admin.topics import create_topic
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC
+from ottla.server.core.replication.config import RACK_AWARE
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.checkers.exactly_once import Ledger
 from ottla.sim.checkers.resources import FETCH_SESSIONS_MAX
@@ -53,6 +54,8 @@ _SETTINGS = {
     "group.consumer.heartbeat.interval.ms": "500",
 }
 _FLUSHED = {"log.flush.interval.messages": "1"}
+_FOLLOWER_READS = {"replica.selector.class": RACK_AWARE}
+"""With odd seeds, consumers without a group read from the replica in their rack (KIP-392)."""
 _COMPACTED = {
     "cleanup.policy": "compact",
     "internal.segment.bytes": "3000",
@@ -101,7 +104,7 @@ class ClusterRun:
         self._world = world = SimWorld(seed)
         drawn = world.random.random() < 0.5
         self._flushes = drawn if options.flushes is None else options.flushes
-        settings = _SETTINGS | (_FLUSHED if self._flushes else {})
+        settings = _SETTINGS | (_FLUSHED if self._flushes else {}) | (_FOLLOWER_READS if seed % 2 else {})
         self._members = self._create_members(settings)
         self.plan = self._draw_plan()
         """Planned faults by number, without those that are left out."""
@@ -256,10 +259,14 @@ class ClusterRun:
         ]
 
     def _reader(self, name: str, partitions: list[TopicPartition], pause_s: float = 0.0) -> PartitionReader:
-        return PartitionReader(name, self._members.settings(name), partitions, self._delivery, pause_s)
+        return PartitionReader(name, self._reader_settings(name), partitions, self._delivery, pause_s)
 
     def _ledger_reader(self, name: str) -> LedgerReader:
-        return LedgerReader(name, self._members.settings(name), self._ledger)
+        return LedgerReader(name, self._reader_settings(name), self._ledger)
+
+    def _reader_settings(self, name: str) -> dict[str, Any]:
+        nearest = self._members.brokers[sum(name.encode()) % len(self._members.brokers)]
+        return self._members.settings(name) | {"client_rack": nearest.config.values.text("broker.rack")}
 
     async def _finish(self, clients: Sequence[Client], work: Awaitable[object], failure: str) -> None:
         """Stop the clients and wait until they have finished. Raises Violation with the text `failure`."""

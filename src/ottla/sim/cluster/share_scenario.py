@@ -10,7 +10,6 @@ from ottla.protocol.topics import SHARE_GROUP_STATE_TOPIC
 from ottla.server.core.shares.dead_letter_queue import ENABLE
 from ottla.sim.cluster.continuous_producer import ContinuousProducer
 from ottla.sim.cluster.dead_letters import DEAD_LETTERS, GROUP_CONFIGS, read_dead_letters
-from ottla.sim.cluster.features import enable_feature
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.cluster.members import Members
 from ottla.sim.cluster.scenario import Client, ClusterRun
@@ -46,7 +45,6 @@ class ShareRun(ClusterRun):
     async def _create(self) -> list[TopicPartition]:
         partitions = await super()._create()
         admin = self._members.connect("admin")
-        await enable_feature(admin, "share.version", level=2)
         group = ConfigResource(ConfigResourceType.GROUP, GROUP)
         await admin.call(alter_configs(group, {"share.auto.offset.reset": "earliest", **GROUP_CONFIGS}, []))
         configs = {"min.insync.replicas": "2", "internal.segment.bytes": "20000", "retention.ms": "-1"}

@@ -11,7 +11,6 @@ from ottla.client.core.admin.topics import create_topic
 from ottla.client.producer import Producer
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.cluster.fault_injector import FaultInjector
-from ottla.sim.cluster.features import enable_feature
 from ottla.sim.cluster.log_start_checker import LogStartChecker
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.cluster.plan import Fault, Kind
@@ -94,7 +93,6 @@ class Deployment:
         self.observer = Observer(members, topology, 2 * self._timeout_s * 1000)
         await self._producer.start()
         await self.observer.start()
-        await enable_feature(self._producer.cluster, "streams.version")
         for subtopology in topology.subtopologies():
             for topic in subtopology.topics:
                 if topic not in topology.repartition_topics:

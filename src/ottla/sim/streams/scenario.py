@@ -10,7 +10,6 @@ from ottla.client.consumer import Consumer
 from ottla.client.core.admin.topics import create_topic
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.continuous_producer import ContinuousProducer
-from ottla.sim.cluster.features import enable_feature
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.cluster.members import Members
 from ottla.sim.cluster.scenario import Client, ClusterRun
@@ -44,7 +43,6 @@ class StreamsRun(ClusterRun):
     async def _create(self) -> list[TopicPartition]:
         partitions = await super()._create()
         admin = self._members.connect("admin")
-        await enable_feature(admin, "streams.version")
         for topic in (_BEATS, _COUNTS):
             await admin.call(create_topic(topic.name, 4, 3))
         await admin.close()

@@ -32,7 +32,7 @@ from ottla.server.core.controller.heartbeats import BrokerHeartbeat
 from ottla.server.core.controller.machine import ControllerMachine
 from ottla.server.core.controller.registration import RegisterBroker
 from ottla.server.core.controller.sessions import Soft
-from ottla.server.core.controller.settings import ControllerConfig, EffectiveConfig
+from ottla.server.core.controller.settings import ControllerConfig, EffectiveConfig, Quorum
 from ottla.server.core.controller.state import ControllerState, apply_all
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.features import SUPPORTED
@@ -88,14 +88,21 @@ class FewConfigs:
         return [EffectiveConfig(name, topic.get(name), 1 if name in topic else 5) for name in self.known]
 
 
+KAFKA_4_0 = metadata_version.level_of("4.0")
+
+
 def a_config(**changes: Any) -> ControllerConfig:
     config = ControllerConfig(
-        node_id=3000, cluster_id=CLUSTER_ID, rules=FewConfigs(), voter_ids=(3000,), num_partitions=1
+        node_id=3000,
+        cluster_id=CLUSTER_ID,
+        rules=FewConfigs(),
+        quorum=lambda: Quorum((3000,)),
+        num_partitions=1,
     )
     return config._replace(**changes)
 
 
-def bootstrap(level: int = metadata_version.BOOTSTRAP, **features: int) -> list[MetadataRecord]:
+def bootstrap(level: int = KAFKA_4_0, **features: int) -> list[MetadataRecord]:
     levels = {metadata_version.FEATURE: level} | {
         name.replace("_", "."): level for name, level in features.items()
     }
@@ -108,9 +115,7 @@ def bootstrap(level: int = metadata_version.BOOTSTRAP, **features: int) -> list[
 class Cluster:
     """One active controller and its log. Time passes only in `pass_ms`."""
 
-    def __init__(
-        self, level: int = metadata_version.BOOTSTRAP, *, elr: bool = False, seed: int = 0, **settings: Any
-    ) -> None:
+    def __init__(self, level: int = KAFKA_4_0, *, elr: bool = False, seed: int = 0, **settings: Any) -> None:
         self.state, self.soft = ControllerState(), Soft()
         self.config, self.entropy = a_config(**settings), SeededEntropy(seed)
         self.mono_ms = 1_000

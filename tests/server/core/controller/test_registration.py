@@ -10,6 +10,7 @@ from ottla.protocol.wire.messages.broker_registration_request import Feature, Li
 from ottla.protocol.wire.messages.register_broker_record import RegisterBrokerRecord
 from ottla.protocol.wire.messages.unregister_broker_response import UnregisterBrokerResponse
 from ottla.server.core.controller.registration import UnregisterBroker
+from ottla.server.core.controller.settings import Quorum
 from tests.server.core.controller.cluster import Cluster, directory, incarnation
 
 FEATURES = [Feature(name="metadata.version", min_supported_version=7, max_supported_version=30)]
@@ -142,7 +143,10 @@ def test_a_broker_must_support_the_finalized_metadata_version(low: int, high: in
 def test_a_broker_supports_level_zero_of_features_without_a_range() -> None:
     assert Cluster().register(1, features=FEATURES).error_code == ErrorCode.NONE
     assert Cluster(elr=True).register(1, features=FEATURES).error_code == ErrorCode.UNSUPPORTED_VERSION
-    assert Cluster(kraft_version=1).register(1, features=FEATURES).error_code == ErrorCode.UNSUPPORTED_VERSION
+    assert (
+        Cluster(quorum=lambda: Quorum((3000,), 1)).register(1, features=FEATURES).error_code
+        == ErrorCode.UNSUPPORTED_VERSION
+    )
 
 
 def unregister(cluster: Cluster, broker_id: int) -> UnregisterBrokerResponse:

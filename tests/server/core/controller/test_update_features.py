@@ -13,6 +13,7 @@ from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
 from ottla.protocol.wire.messages.update_features_response import UpdateFeaturesResponse
 from ottla.server.core.controller.controllers import RegisterController
+from ottla.server.core.controller.settings import Quorum
 from ottla.server.core.controller.update_features import UpdateFeatures
 from ottla.server.core.metadata.features import SUPPORTED
 from tests.server.core.controller.cluster import Cluster, incarnation
@@ -129,7 +130,7 @@ def test_the_update_is_refused_if_a_fenced_broker_does_not_support_the_level() -
 
 
 def test_every_voter_must_have_registered_and_support_the_level() -> None:
-    cluster = Cluster(25, voter_ids=(3000, 3001))
+    cluster = Cluster(25, quorum=lambda: Quorum((3000, 3001)))
     message = "Invalid update version 30 for feature metadata.version. "
     assert refusal(cluster, ("metadata.version", 30)) == (
         f"{message}controller 3001 has not registered, and may not support this feature"
@@ -178,8 +179,8 @@ def test_one_refused_feature_refuses_the_request() -> None:
 
 
 @pytest.mark.parametrize(("present", "level"), [(0, 1), (1, 0)])
-def test_the_kraft_version_of_a_static_quorum_can_t_change(present: int, level: int) -> None:
-    cluster = Cluster(25, kraft_version=present)
+def test_the_kraft_version_neither_decreases_nor_exceeds_that_of_a_voter(present: int, level: int) -> None:
+    cluster = Cluster(25, quorum=lambda: Quorum((3000,), present))
     type_ = UPGRADE if level > present else SAFE
     assert "kraft.version" in refusal(cluster, ("kraft.version", level), type_=type_)
     assert update(cluster, ("kraft.version", present)).error_code == 0

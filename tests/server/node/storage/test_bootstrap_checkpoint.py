@@ -43,7 +43,7 @@ def test_the_file_is_read_if_the_first_snapshot_has_only_voters(tmp_path: Path) 
 
 def test_without_a_file_the_cluster_starts_with_the_default_level(tmp_path: Path) -> None:
     bootstrap = read_bootstrap(local_disk(), str(tmp_path))
-    assert (bootstrap.metadata_version, bootstrap.source) == (25, "the default bootstrap")
+    assert (bootstrap.metadata_version, bootstrap.source) == (33, "the default bootstrap")
 
 
 def test_a_file_without_metadata_version_is_refused(tmp_path: Path) -> None:

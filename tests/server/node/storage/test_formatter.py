@@ -36,11 +36,15 @@ def test_standalone_writes_a_quorum_of_one(tmp_path: Path) -> None:
     assert said == [
         "Bootstrap metadata: "
         "BootstrapMetadata(records=[ApiMessageAndVersion(FeatureLevelRecord(name='metadata.version', "
-        "featureLevel=25) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name='group.version', "
+        "featureLevel=33) at version 0), "
+        "ApiMessageAndVersion(FeatureLevelRecord(name='eligible.leader.replicas.version', "
+        "featureLevel=1) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name='group.version', "
+        "featureLevel=1) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name='share.version', "
+        "featureLevel=2) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name='streams.version', "
         "featureLevel=1) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name='transaction.version', "
-        "featureLevel=2) at version 0)], metadataVersionLevel=25, source=format command)",
-        f"Formatting dynamic metadata voter directory {tmp_path}/a with metadata.version 4.0-IV3.",
-        f"Formatting data directory {tmp_path}/b with metadata.version 4.0-IV3.",
+        "featureLevel=2) at version 0)], metadataVersionLevel=33, source=format command)",
+        f"Formatting dynamic metadata voter directory {tmp_path}/a with metadata.version 4.4-IV2.",
+        f"Formatting data directory {tmp_path}/b with metadata.version 4.4-IV2.",
     ]
     found = load_log_directories(local_disk(), [f"{tmp_path}/a", f"{tmp_path}/b"]).formatted
     history = voters_in(tmp_path / "a")
@@ -50,8 +54,11 @@ def test_standalone_writes_a_quorum_of_one(tmp_path: Path) -> None:
     assert history.last.by_id[1].key == ReplicaKey(1, directory_id)
     assert history.last.by_id[1].endpoints == {"CONTROLLER": Address("localhost", 9093)}
     assert read_bootstrap(local_disk(), f"{tmp_path}/a").records == (
-        FeatureLevelRecord(name="metadata.version", feature_level=25),
+        FeatureLevelRecord(name="metadata.version", feature_level=33),
+        FeatureLevelRecord(name="eligible.leader.replicas.version", feature_level=1),
         FeatureLevelRecord(name="group.version", feature_level=1),
+        FeatureLevelRecord(name="share.version", feature_level=2),
+        FeatureLevelRecord(name="streams.version", feature_level=1),
         FeatureLevelRecord(name="transaction.version", feature_level=2),
     )
     assert not (tmp_path / "b" / "__cluster_metadata-0").exists()
@@ -59,7 +66,7 @@ def test_standalone_writes_a_quorum_of_one(tmp_path: Path) -> None:
 
 def test_a_static_quorum_gets_no_snapshot(tmp_path: Path) -> None:
     said = run_format(a_node(tmp_path, has_static_voters=True))
-    assert said[1] == f"Formatting metadata directory {tmp_path}/a with metadata.version 4.0-IV3."
+    assert said[1] == f"Formatting metadata directory {tmp_path}/a with metadata.version 4.4-IV2."
     assert not (tmp_path / SNAPSHOT).exists()
 
 
@@ -90,7 +97,7 @@ def test_formatted_directories_do_not_change(tmp_path: Path) -> None:
     ):
         run_format(a_node(tmp_path), standalone=True)
     said = run_format(a_node(tmp_path), standalone=True, ignore_formatted=True)
-    assert said[1:] == [f"Formatting data directory {tmp_path}/b with metadata.version 4.0-IV3."]
+    assert said[1:] == [f"Formatting data directory {tmp_path}/b with metadata.version 4.4-IV2."]
     assert (tmp_path / "a/meta.properties").read_bytes() == before
     said = run_format(a_node(tmp_path), standalone=True, ignore_formatted=True)
     assert said == ["All of the log directories are already formatted."]
@@ -105,7 +112,7 @@ def test_directories_of_another_cluster_are_refused(tmp_path: Path) -> None:
 def test_a_credential_is_written_and_not_printed(tmp_path: Path) -> None:
     said = run_format(a_node(tmp_path), standalone=True, add_scram=["SCRAM-SHA-256=[name=alice,password=pw]"])
     assert "UserScramCredentialRecord(name='alice', mechanism=1, [hidden])" in said[0]
-    assert len(read_bootstrap(local_disk(), f"{tmp_path}/a").records) == 4
+    assert len(read_bootstrap(local_disk(), f"{tmp_path}/a").records) == 7
 
 
 @pytest.mark.parametrize(

@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 
 from tests.server.requests.configs.recording import record, recorded, responses_of
-from tests.support.oracle.apache_kafka import OTTLA_FEATURES, apache_kafka
+from tests.support.oracle.apache_kafka import apache_kafka
 
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
 
 
 def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
-    with apache_kafka(tmp_path / "kafka", format_arguments=OTTLA_FEATURES) as node:
+    with apache_kafka(tmp_path / "kafka") as node:
         responses = responses_of(node, 0.4)
     if os.environ.get("OTTLA_RECORD"):
         record(responses)

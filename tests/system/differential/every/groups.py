@@ -47,7 +47,7 @@ def streams_group_describe(resources: Resources) -> Examples:
 
 
 def streams_group_heartbeat(resources: Resources) -> Examples:
-    """Requests in a new cluster, in which `streams.version` is 0. `test_streams_groups.py` covers others."""
+    """Requests in a cluster in which `streams.version` is 0. `test_streams_groups.py` covers others."""
     return Examples(
         *(
             StreamsGroupHeartbeatRequest(group_id="g", member_id="a", member_epoch=epoch)
@@ -57,7 +57,7 @@ def streams_group_heartbeat(resources: Resources) -> Examples:
 
 
 def streams_group_topology_description_update(resources: Resources) -> Examples:
-    """Requests in a new cluster, as for `streams_group_heartbeat`."""
+    """Requests in a cluster without streams groups, as for `streams_group_heartbeat`."""
     return Examples(
         *(
             StreamsGroupTopologyDescriptionUpdateRequest(group_id=group, member_id="a")

@@ -180,9 +180,10 @@ def vote(resources: Resources) -> Examples:
 def _registration(resources: Resources) -> registration.BrokerRegistrationRequest:
     listener = registration.Listener(name="PLAINTEXT", host="127.0.0.1", port=7)
     levels = {
-        "metadata.version": (7, 29),
+        "metadata.version": (7, 33),
         "kraft.version": (0, 1),
         "transaction.version": (0, 2),
+        "eligible.leader.replicas.version": (0, 1),
         "group.version": (0, 1),
     }
     features = [

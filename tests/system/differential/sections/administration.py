@@ -107,15 +107,15 @@ def quorum(recorder: Recorder) -> None:
 
 def features(recorder: Recorder) -> None:
     updates = {
-        "the same": ("metadata.version", 25, 1),
-        "lower": ("metadata.version", 24, 1),
-        "lower and safe": ("metadata.version", 24, 2),
-        "lower and unsafe": ("metadata.version", 24, 3),
+        "the same": ("metadata.version", 33, 1),
+        "lower": ("metadata.version", 32, 1),
+        "lower and safe": ("metadata.version", 32, 2),
+        "lower and unsafe": ("metadata.version", 32, 3),
         "too low": ("metadata.version", 3, 3),
         "too high": ("metadata.version", 999, 1),
         "unknown": ("no.such.feature", 1, 1),
-        "with upgrade type 0": ("metadata.version", 25, 0),
-        "with upgrade type 9": ("metadata.version", 25, 9),
+        "with upgrade type 0": ("metadata.version", 33, 0),
+        "with upgrade type 9": ("metadata.version", 33, 9),
         "removed": ("metadata.version", 0, 2),
         "kraft": ("kraft.version", 1, 1),
         "kraft lower": ("kraft.version", 0, 2),
@@ -126,7 +126,7 @@ def features(recorder: Recorder) -> None:
             update = FeatureUpdateKey(feature=feature, max_version_level=level, upgrade_type=kind)
             request = UpdateFeaturesRequest(timeout_ms=5_000, feature_updates=[update], validate_only=True)
             recorder.record(f"v{version} {name}", "update_features", version, request)
-        twice = [FeatureUpdateKey(feature="metadata.version", max_version_level=25, upgrade_type=1)] * 2
+        twice = [FeatureUpdateKey(feature="metadata.version", max_version_level=33, upgrade_type=1)] * 2
         request = UpdateFeaturesRequest(timeout_ms=5_000, feature_updates=twice, validate_only=True)
         recorder.record(f"v{version} twice", "update_features", version, request)
         nothing = UpdateFeaturesRequest(timeout_ms=5_000, validate_only=True)

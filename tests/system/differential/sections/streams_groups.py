@@ -28,14 +28,12 @@ from ottla.protocol.wire.messages.streams_group_topology_description_update_requ
 )
 from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Recorder
-from tests.system.e2e.features import enable_streams_groups
 
 _COUNTS = TopicInfo(name="counts", topic_configs=[KeyValue(key="cleanup.policy", value="compact")])
 COUNT = Subtopology(subtopology_id="0", source_topics=["lines"], state_changelog_topics=[_COUNTS])
 
 
 def streams_groups(recorder: Recorder) -> None:
-    enable_streams_groups(recorder.port)
     recorder.create("lines", 4)
     recorder.create("counts", 4)
     recorder.create("words", 2)

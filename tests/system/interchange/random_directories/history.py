@@ -29,7 +29,6 @@ _BUSY = {
     "log.flush.start.offset.checkpoint.interval.ms": "200",
 }
 """Retention and compaction run many times within seconds."""
-_FEATURES = ("--feature", "share.version=1", "--feature", "streams.version=1")
 """Both systems serve groups of every kind."""
 _NEVER_MS = "1000000000"
 _AT_REST = {
@@ -56,7 +55,7 @@ def ottla_writes(seed: int, kafka: KafkaNodes, directory: Path) -> list[str]:
     """Let Ottla write the directory. Return the differences between what the two recover."""
     node = _node(seed, directory)
     with redirect_stdout(StringIO()):
-        arguments = ["--standalone", "-t", CLUSTER_ID, "-c", str(node.configure()), *_FEATURES]
+        arguments = ["--standalone", "-t", CLUSTER_ID, "-c", str(node.configure())]
         assert storage.run(["format", *arguments]) == 0
     with _ottla(node) as ours:
         assert ours.process is not None, "it was started"

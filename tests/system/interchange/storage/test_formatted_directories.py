@@ -16,10 +16,6 @@ from tests.support.oracle.apache_kafka import CLUSTER_ID, LATEST, PREVIOUS, Apac
 pytestmark = pytest.mark.needs("kafka")
 NEEDS_PREVIOUS = pytest.mark.needs(f"kafka-{PREVIOUS}")
 NOW_MS = 1_772_668_800_000
-SAME_FEATURES = (
-    "--release-version",
-    "4.0",
-)
 
 
 def local_disk() -> LocalDisk:
@@ -56,7 +52,7 @@ def test_apache_kafka_starts_on_a_directory_formatted_by_ottla(tmp_path: Path, s
     finally:
         node.kill()
     levels = dict(re.findall(r"Feature: (\S+)\s.*FinalizedVersionLevel: (\S+)", done.stdout))
-    assert levels["metadata.version"] == "4.0-IV3", done.stdout
+    assert levels["metadata.version"] == "4.4-IV2", done.stdout
     assert levels["kraft.version"] == ("0" if static_voter else "1")
     assert levels["group.version"] == "1"
 
@@ -83,7 +79,7 @@ def test_both_format_commands_print_the_same_and_detect_formatted_directories(tm
     theirs = ApacheKafka(tmp_path / "theirs", static_voter=True)
     ours_config, theirs_config = ours.configure(), theirs.configure()
     said = format_with_ours(ours)
-    arguments = ("format", "-t", CLUSTER_ID, "-c", str(theirs_config), *SAME_FEATURES)
+    arguments = ("format", "-t", CLUSTER_ID, "-c", str(theirs_config))
     done = run_tool("kafka.tools.StorageTool", *arguments)
     assert [line.replace("theirs", "ours") for line in done.stdout.splitlines()] == said
     info: list[str] = []

@@ -1,29 +1,14 @@
 """Default feature levels of releases, and their dependencies (KIP-1022)."""
 
 from collections.abc import Iterator
-from typing import Final
 
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.features import (
     ELR_VERSION,
-    GROUP_VERSION,
-    KRAFT_VERSION,
-    SHARE_VERSION,
-    STREAMS_VERSION,
     SUPPORTED,
-    TRANSACTION_VERSION,
+    release_levels,
 )
 from ottla.server.node.storage.log_directories import StorageError
-
-_BEGINS: Final = {
-    KRAFT_VERSION: (21,),
-    TRANSACTION_VERSION: (24, 24),
-    GROUP_VERSION: (22,),
-    ELR_VERSION: (26,),
-    SHARE_VERSION: (28, 31),
-    STREAMS_VERSION: (29,),
-}
-"""The metadata.version at which level 1, 2 and so on of each feature becomes the default."""
 
 
 def version_mapping(release: str | None) -> Iterator[str]:
@@ -34,8 +19,8 @@ def version_mapping(release: str | None) -> Iterator[str]:
     except ValueError as error:
         raise StorageError(str(error)) from None
     yield f"{metadata_version.FEATURE}={level} ({name})"
-    for feature, begins in _BEGINS.items():
-        yield f"{feature}={sum(level >= each for each in begins)}"
+    for feature, default in release_levels(level).items():
+        yield f"{feature}={default}"
 
 
 def dependencies(argument: str) -> Iterator[str]:
@@ -46,7 +31,7 @@ def dependencies(argument: str) -> Iterator[str]:
             raise StorageError(f"Unknown metadata.version {level}")
         yield f"{feature}={level} ({metadata_version.NAMES[level]}) has no dependencies."
         return
-    if feature not in _BEGINS:
+    if feature not in SUPPORTED:
         raise StorageError(f"Unknown feature: {feature}")
     if level not in SUPPORTED[feature]:
         raise StorageError(f"Feature level {level} is not supported for feature {feature}")

@@ -23,6 +23,8 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 
 State = TypeVar("State")
 _TIMEOUTS: Final = {"default.api.timeout.ms": "10000", "request.timeout.ms": "5000"}
+_PROBLEMS: Final = 3
+"""The exit code for a state with problems. 1 means that the state is unknown, 2 an invalid command line."""
 _CLEAR: Final = "\x1b[H\x1b[J"
 
 
@@ -38,6 +40,8 @@ class Overview(Generic[State]):
     as_json: Callable[[State], Any]
     named: bool = False
     """Whether the command accepts a name."""
+    has_problems: Callable[[State], bool] = lambda state: False
+    """Returns whether the exit code must report the state."""
 
 
 def show(overview: Overview[State], arguments: list[str]) -> int:
@@ -47,7 +51,7 @@ def show(overview: Overview[State], arguments: list[str]) -> int:
         return 0
     try:
         options = parse(arguments, named=overview.named)
-        asyncio.run(_watch(overview, options))
+        state = asyncio.run(_watch(overview, options))
     except UsageError as error:
         sys.stderr.write(
             f"ottla {overview.command}: {error} See {ottla_command(overview.command, '--help')}\n"
@@ -71,7 +75,7 @@ def show(overview: Overview[State], arguments: list[str]) -> int:
         return 1
     except KeyboardInterrupt:
         return 0 if options.interval_s is not None else 130
-    return 0
+    return _PROBLEMS if overview.has_problems(state) else 0
 
 
 def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
@@ -82,7 +86,7 @@ def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
     return f"{text}{separator}{ottla_command(*command)}" if command else text
 
 
-async def _watch(overview: Overview[State], options: OverviewOptions) -> None:
+async def _watch(overview: Overview[State], options: OverviewOptions) -> State:
     from ottla.cli.shared.client_properties import ClientProperties, read_properties
     from ottla.cli.shared.cluster_connection import addresses_of
 
@@ -97,7 +101,7 @@ async def _watch(overview: Overview[State], options: OverviewOptions) -> None:
             sys.stdout.write(_text(overview, state, options))
             sys.stdout.flush()
             if options.interval_s is None:
-                return
+                return state
             await asyncio.sleep(options.interval_s)
     finally:
         await cluster.close()

@@ -175,7 +175,7 @@ def _check_exists(context: ControllerContext, resource: ConfigResource) -> None:
 def _is_node(context: ControllerContext, node_id: int) -> bool:
     image = context.image
     return (
-        node_id in context.config.voter_ids
+        node_id in context.config.quorum().voter_ids
         or node_id in image.brokers.brokers
         or node_id in image.controllers
     )

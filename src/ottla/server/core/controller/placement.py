@@ -23,11 +23,14 @@ class UsableBroker(NamedTuple):
 
 
 def usable_brokers(brokers: BrokersImage) -> list[UsableBroker]:
-    """Return all brokers except those that shut down or have only cordoned directories."""
+    """Return all brokers except those that are shutting down or have only cordoned directories.
+
+    A broker that has completed its shutdown is fenced, and can get replicas like one that has crashed.
+    """
     return [
         UsableBroker(broker.id, broker.rack, broker.fenced)
         for broker in brokers.sorted()
-        if not broker.in_controlled_shutdown and broker.has_uncordoned_directory
+        if (broker.fenced or not broker.in_controlled_shutdown) and broker.has_uncordoned_directory
     ]
 
 

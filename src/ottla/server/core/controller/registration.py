@@ -152,7 +152,7 @@ def _check_directories(context: ControllerContext, request: BrokerRegistrationRe
 
 def _check_features(context: ControllerContext, request: BrokerRegistrationRequest) -> None:
     """Raise ApiError unless the broker supports all finalized levels. Without a range it supports only 0."""
-    finalized = context.image.features.finalized() | {KRAFT_VERSION: context.config.kraft_version}
+    finalized = context.image.features.finalized() | {KRAFT_VERSION: context.config.quorum().kraft_version}
     for name, supported in _supported_features(request):
         _check_feature(name, finalized.get(name, 0), supported)
     claimed = dict(_supported_features(request))

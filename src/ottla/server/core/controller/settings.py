@@ -1,6 +1,6 @@
 """Settings of the controller, and its view of the definitions of configurations."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -38,16 +38,24 @@ class ConfigRules(Protocol):
         """Return all configurations of a topic by name, from the overrides of topic, node and cluster."""
 
 
+class Quorum(NamedTuple):
+    """What the controller needs to know of the Raft layer."""
+
+    voter_ids: tuple[int, ...]
+    """The voters must all support a feature before it is finalized."""
+    kraft_version: int = 0
+    can_upgrade: bool = False
+    """Whether all voters have told the leader that they support the next kraft.version."""
+
+
 class ControllerConfig(NamedTuple):
     """The static settings of one controller. Times in ms."""
 
     node_id: int
     cluster_id: str
     rules: ConfigRules
-    voter_ids: tuple[int, ...]
-    """Ids of the quorum's voters, which must all support a feature before it is finalized."""
-    kraft_version: int = 0
-    """The level that the Raft layer uses."""
+    quorum: Callable[[], Quorum]
+    """Returns the current state of the quorum."""
     supported_features: Mapping[str, VersionRange] = SUPPORTED
     """Levels that may be finalized. Other features have only level 0."""
     delete_topic_enable: bool = True

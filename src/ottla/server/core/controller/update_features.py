@@ -60,6 +60,12 @@ class UpdateFeatures(NamedTuple):
             context.write(*records)
         return response
 
+    @property
+    def upgrades_quorum(self) -> bool:
+        """Whether the Raft layer must upgrade kraft.version if the command succeeds."""
+        levels = {update.feature: update.max_version_level for update in self.request.feature_updates}
+        return levels.get(KRAFT_VERSION, 0) > 0 and not self.request.validate_only
+
     def refused(self, error: ApiError) -> UpdateFeaturesResponse:
         return UpdateFeaturesResponse(error_code=error.code, error_message=message_of(error))
 
@@ -77,7 +83,7 @@ def _update(
     name, level = update.feature, update.max_version_level
     present = context.image.features.get(name) or 0
     if name == KRAFT_VERSION:
-        present = context.config.kraft_version
+        present = context.config.quorum().kraft_version
     if type_ is UpgradeType.UNKNOWN:
         raise _invalid(name, level, "The controller does not support the given upgrade type.")
     if level < 0:
@@ -96,7 +102,12 @@ def _update(
         raise _invalid(name, level, "Can't downgrade to a newer version.")
     _check_dependencies(name, level, present, type_, proposed)
     if name == KRAFT_VERSION:
-        return []
+        if level > present and not context.config.quorum().can_upgrade:
+            reason = (
+                f"Invalid upgrade of {name} to KRAFT_VERSION_{level} because not all of the voters support it"
+            )
+            raise _invalid(name, level, reason)
+        return []  # the Raft layer writes this level, see `upgrades_quorum`
     before = agree_on_min_insync_replicas(context) if name == ELR_VERSION and level > 0 else []
     return [*before, MetadataRecord(FeatureLevelRecord(name=name, feature_level=level), 0)]
 
@@ -110,8 +121,6 @@ def _check_dependencies(
     elif name == KRAFT_VERSION:
         if level < present:
             raise _invalid(name, level, "Can't downgrade the version of this feature.")
-        if level > present:
-            raise _invalid(name, level, "The quorum of this cluster was formatted as a static one.")
     elif name not in SUPPORTED:
         raise _invalid(name, level, f"Feature {name} not found.")
     else:
@@ -136,7 +145,7 @@ def _not_supported(context: ControllerContext, name: str, level: int) -> str | N
         reason = _reason(level, f"Controller {node_id}", controller.features.get(name, DISABLED))
         if reason is not None and node_id != context.config.node_id:
             return reason
-    for node_id in context.config.voter_ids:
+    for node_id in context.config.quorum().voter_ids:
         if node_id != context.config.node_id and node_id not in context.image.controllers:
             return f"controller {node_id} has not registered, and may not support this feature"
     return None

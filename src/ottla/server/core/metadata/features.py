@@ -1,14 +1,9 @@
-"""Feature levels: tolerated, supported and finalized (KIP-584, KIP-1022).
-
-*Tolerated* levels are those of Apache Kafka 4.4. Nodes advertise them to each other, and can replay a log
-in which any of them is finalized. *Supported* levels are those that Ottla has, and that clients see.
-"""
+"""Feature levels: supported, default and finalized (KIP-584, KIP-1022)."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ottla.protocol.transaction_version import TV_2
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.record import ReplayError
 from ottla.server.core.state_machine.maps import PersistentMap
@@ -51,14 +46,22 @@ SUPPORTED: Final = {
 }
 """Features that are not in this table are supported only at level 0."""
 
-DEFAULTS: Final = {
-    TRANSACTION_VERSION: (TV_2, metadata_version.TRANSACTION_VERSION_2),
-    GROUP_VERSION: (1, metadata_version.GROUP_VERSION_1),
-    STREAMS_VERSION: (1, metadata_version.STREAMS_VERSION_1),
+_DEFAULT_SINCE: Final = {
+    KRAFT_VERSION: (21,),
+    TRANSACTION_VERSION: (24, 24),
+    GROUP_VERSION: (22,),
+    ELR_VERSION: (26,),
+    SHARE_VERSION: (28, 31),
+    STREAMS_VERSION: (29,),
 }
-"""Default level of new clusters, and the lowest metadata.version that allows it."""
+"""The metadata.version at which level 1, 2 and so on of each feature becomes the default."""
 
 _DEPENDENCIES: Final = {(ELR_VERSION, 1): (metadata_version.FEATURE, metadata_version.ELR)}
+
+
+def release_levels(level: int) -> dict[str, int]:
+    """Return the default levels of all other features in the release with this metadata.version."""
+    return {name: sum(level >= each for each in since) for name, since in _DEFAULT_SINCE.items()}
 
 
 def missing_dependency(feature: str, level: int, finalized: dict[str, int]) -> str | None:

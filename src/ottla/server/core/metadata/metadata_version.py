@@ -10,9 +10,7 @@ if TYPE_CHECKING:
 FEATURE: Final = "metadata.version"
 MINIMUM: Final = 7
 LATEST_PRODUCTION: Final = 33
-"""The highest level of Kafka 4.4 for production, and the highest that Ottla can replay."""
-BOOTSTRAP: Final = 25
-"""The level of new clusters that Ottla formats."""
+"""The highest level of Kafka 4.4 for production: that of new clusters, and the highest that Ottla replays."""
 
 NAMES: Final = {
     7: "3.3-IV3",
@@ -52,10 +50,7 @@ TRANSACTIONS: Final = 13
 DELEGATION_TOKENS: Final = 14
 CONTROLLER_REGISTRATION: Final = 15
 DIRECTORY_ASSIGNMENT: Final = 17
-GROUP_VERSION_1: Final = 22
 ELR: Final = 23
-TRANSACTION_VERSION_2: Final = 24
-STREAMS_VERSION_1: Final = 29
 CORDONED_LOG_DIRS: Final = 30
 CIDR_ACLS: Final = 32
 CONTROLLER_UNREGISTRATION: Final = 33

@@ -30,6 +30,7 @@ from ottla.server.core.raft.events import (
     SnapshotCreated,
     Started,
     Ticked,
+    UpgradeRequested,
 )
 from ottla.server.core.raft.leader_log import append_as_leader, commit_as_leader
 from ottla.server.core.raft.log_view import LogView
@@ -47,6 +48,7 @@ from ottla.server.core.raft.rpcs.dispatch import (
     serve_parked_fetches,
 )
 from ottla.server.core.raft.transitions import change_role
+from ottla.server.core.raft.upgrade import upgrade
 from ottla.server.core.raft.voter_history import VoterHistory
 
 _TRANSITIONS_MAX = 10
@@ -154,6 +156,8 @@ class RaftCore:
             case ResignRequested(epoch):
                 if isinstance(replica.state, Leader) and replica.state.epoch == epoch:
                     replica.state.resign_requested = True
+            case UpgradeRequested():
+                upgrade(replica)
             case ShutdownRequested(timeout_ms):
                 replica.shutdown = Shutdown(replica.now.mono_ms + timeout_ms)
             case _:

@@ -94,6 +94,11 @@ class ResignRequested(NamedTuple):
 
 
 @distinct
+class UpgradeRequested(NamedTuple):
+    """The controller has agreed to upgrade kraft.version."""
+
+
+@distinct
 class ShutdownRequested(NamedTuple):
     """The node stops. A leader resigns and waits for another one, for `timeout_ms` at most."""
 
@@ -111,5 +116,6 @@ Event = (
     | SnapshotCreated
     | LogCleaned
     | ResignRequested
+    | UpgradeRequested
     | ShutdownRequested
 )

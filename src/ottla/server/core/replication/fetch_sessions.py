@@ -79,14 +79,18 @@ class FetchResult:
         return bool(self.error) or self.diverging is not None or self.preferred_replica is not None
 
     @property
+    def has_unsent_high_watermark(self) -> bool:
+        """Whether the client of a session knows another high watermark."""
+        return self.requested.sent_high_watermark != self.high_watermark
+
+    @property
     def is_unsent(self) -> bool:
         """Whether the client of a session does not know all of this yet."""
-        requested = self.requested
         return (
             self.size > 0
             or self.is_urgent
-            or requested.sent_high_watermark != self.high_watermark
-            or requested.sent_log_start != self.log_start_offset
+            or self.has_unsent_high_watermark
+            or self.requested.sent_log_start != self.log_start_offset
         )
 
 

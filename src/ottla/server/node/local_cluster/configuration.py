@@ -8,6 +8,7 @@ from ottla.net.system_entropy import SystemEntropy
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.uuid import uuid_text
 from ottla.server.node.config import node_config, with_overrides
+from ottla.server.node.config_files import file_properties
 from ottla.server.node.formatting import format_node
 from ottla.server.node.ports import free_port, is_free
 from ottla.server.node.storage.formatter import FormatOptions
@@ -48,14 +49,17 @@ def local_nodes(directory: Path, count: int, port: int, overrides: Sequence[str]
     """
     if (directory / "meta.properties").exists():
         raise ConfigException(f"{directory} holds the data of a single node. Choose another --dir.")
-    present = len(list(directory.glob("node-*")))
+    earlier = _earlier_controller_ports(directory)
+    present = len(earlier)
     if present not in (0, count):
         raise ConfigException(
             f"{directory} holds a cluster of {present} nodes. Start it with --nodes {present}, or choose "
             "another --dir."
         )
     clients = _client_ports(count, port)
-    controllers = _free_ports(count)
+    # After an upgrade of kraft.version the log contains these ports.
+    can_reuse = earlier and all(is_free(each) and each not in clients for each in earlier)
+    controllers = earlier if can_reuse else _free_ports(count)
     voters = ",".join(f"{node_id}@127.0.0.1:{each}" for node_id, each in enumerate(controllers, 1))
     return [
         LocalNode(
@@ -72,6 +76,7 @@ def local_nodes(directory: Path, count: int, port: int, overrides: Sequence[str]
                     "controller.quorum.voters": voters,
                     "log.dirs": f"{folder}/data",
                     "default.replication.factor": str(min(count, _REPLICAS_MAX)),
+                    "min.insync.replicas": str(2 if count >= _REPLICAS_MAX else 1),
                     "offsets.topic.replication.factor": str(min(count, _REPLICAS_MAX)),
                     "transaction.state.log.replication.factor": str(min(count, _REPLICAS_MAX)),
                     "transaction.state.log.min.isr": str(min(count, _REPLICAS_MAX - 1)),
@@ -102,6 +107,13 @@ def prepare(nodes: Sequence[LocalNode]) -> None:
         node.folder.mkdir(parents=True, exist_ok=True)
         node.properties.write_bytes(properties_text(node.settings, now_ms))
         format_node(node_config(node.settings), options, disk, entropy, now_ms, lambda line: None)
+
+
+def _earlier_controller_ports(directory: Path) -> list[int]:
+    """Return the controller port of each node of the last start. Every remaining node knows them all."""
+    for path in sorted(directory.glob("node-*/server.properties")):
+        return [address.port for address in node_config(file_properties(str(path))).voters.values()]
+    return []
 
 
 def _client_ports(count: int, port: int) -> list[int]:

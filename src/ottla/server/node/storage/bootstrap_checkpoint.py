@@ -5,7 +5,7 @@ writes them to the 0-0 snapshot of the metadata log (KIP-1170), and still reads 
 Ottla writes the old file, so that nodes of every 4.x release start on the directory, and reads both.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ottla.protocol.ports import Disk
@@ -13,6 +13,7 @@ from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.features import KRAFT_VERSION, release_levels
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.raft.batches import InvalidBatch
 from ottla.server.core.raft.positions import BOOTSTRAP_SNAPSHOT
@@ -48,7 +49,7 @@ def bootstrap_content(records: Sequence[MetadataRecord], wall_ms: int) -> bytes:
 def read_bootstrap(disk: Disk, directory: str) -> BootstrapMetadata:
     """Read the records from the metadata log directory `directory`.
 
-    If there are none, return the default: the metadata.version of new clusters. Raises `StorageError`.
+    If there are none, return the default: the features of new clusters. Raises `StorageError`.
     """
     if not disk.is_dir(directory):
         if disk.exists(directory):
@@ -59,12 +60,23 @@ def read_bootstrap(disk: Disk, directory: str) -> BootstrapMetadata:
     if disk.exists(snapshot) and _read_records(snapshot, disk.read_all(snapshot)):
         path = snapshot
     if not disk.exists(path):
-        record = FeatureLevelRecord(name=metadata_version.FEATURE, feature_level=metadata_version.BOOTSTRAP)
-        return BootstrapMetadata((record,), "the default bootstrap")
+        level = metadata_version.LATEST_PRODUCTION
+        return BootstrapMetadata(feature_records(level, release_levels(level)), "the default bootstrap")
     source = f"the binary bootstrap metadata file: {path}"
     bootstrap = BootstrapMetadata(tuple(_read_records(path, disk.read_all(path))), source)
     _metadata_version(bootstrap.records, source)
     return bootstrap
+
+
+def feature_records(level: int, features: Mapping[str, int]) -> tuple[FeatureLevelRecord, ...]:
+    """Return the records that finalize the metadata.version `level`, and then the enabled features.
+
+    kraft.version is left out, because it is a control record.
+    """
+    apart = (metadata_version.FEATURE, KRAFT_VERSION)
+    levels = [(metadata_version.FEATURE, level)]
+    levels += [(name, found) for name, found in sorted(features.items()) if name not in apart and found > 0]
+    return tuple(FeatureLevelRecord(name=name, feature_level=found) for name, found in levels)
 
 
 def _read_records(path: str, content: bytes) -> list[Message]:

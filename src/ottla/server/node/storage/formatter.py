@@ -15,7 +15,7 @@ from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.raft.positions import BOOTSTRAP_SNAPSHOT
 from ottla.server.core.raft.snapshots import snapshot_content, snapshot_name
 from ottla.server.core.raft.voters import VoterSet
-from ottla.server.node.storage.bootstrap_checkpoint import BOOTSTRAP_FILE, bootstrap_content
+from ottla.server.node.storage.bootstrap_checkpoint import BOOTSTRAP_FILE, bootstrap_content, feature_records
 from ottla.server.node.storage.initial_controllers import (
     InitialController,
     InvalidController,
@@ -166,16 +166,8 @@ def _standalone(node: NodeToFormat, entropy: Entropy) -> dict[int, InitialContro
 def _bootstrap_records(
     levels: dict[str, int], level: int, options: FormatOptions, entropy: Entropy
 ) -> tuple[MetadataRecord, ...]:
-    """Return the feature levels, metadata.version first, and credentials.
-
-    kraft.version is a control record.
-    """
-    apart = (metadata_version.FEATURE, KRAFT_VERSION)
-    features = [(metadata_version.FEATURE, level)]
-    features += [(name, found) for name, found in sorted(levels.items()) if name not in apart and found > 0]
-    records = [
-        MetadataRecord(FeatureLevelRecord(name=name, feature_level=found), 0) for name, found in features
-    ]
+    """Return the feature levels, metadata.version first, and credentials."""
+    records = [MetadataRecord(record, 0) for record in feature_records(level, levels)]
     if options.add_scram and level < metadata_version.SCRAM:
         needed = metadata_version.NAMES[metadata_version.SCRAM]
         raise StorageError(f"SCRAM is only supported in {metadata_version.FEATURE} {needed} or later.")

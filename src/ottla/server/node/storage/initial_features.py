@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.features import (
-    DEFAULTS,
     DISABLED,
     KRAFT_VERSION,
     SUPPORTED,
     missing_dependency,
+    release_levels,
 )
 from ottla.server.node.storage.log_directories import StorageError
 
@@ -42,7 +42,7 @@ def initial_metadata_version(release_version: str | None, features: Mapping[str,
             )
         return level
     if release_version is None:
-        return metadata_version.BOOTSTRAP
+        return metadata_version.LATEST_PRODUCTION
     try:
         level = metadata_version.level_of(release_version)
     except ValueError:
@@ -64,8 +64,7 @@ def initial_features(level: int, features: Mapping[str, int], *, has_dynamic_quo
     for name in features:
         if name not in known and name != metadata_version.FEATURE:
             raise StorageError(f"Unsupported feature: {name}. Supported features are: {', '.join(known)}")
-    defaults = {name: default for name, (default, least) in DEFAULTS.items() if level >= least}
-    levels = dict.fromkeys(known, 0) | defaults | dict(features) | {metadata_version.FEATURE: level}
+    levels = release_levels(level) | dict(features) | {metadata_version.FEATURE: level}
     levels[KRAFT_VERSION] = _kraft_version(features.get(KRAFT_VERSION), has_dynamic_quorum)
     for name in known:
         if levels[name] not in SUPPORTED.get(name, DISABLED):

@@ -29,8 +29,10 @@ _UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
 def carry_out(
     partition: Partition, replica: FollowerReplica, effects: Iterable[Effect], now: Now
 ) -> Locate | None:
-    """Apply `effects` up to the first that needs a request to the leader, and return that one."""
-    before = partition.high_watermark
+    """Apply `effects` up to the first that needs a request to the leader, and return that one.
+
+    Readers are woken even without effects, because the follower may have learned a new high watermark.
+    """
     try:
         for effect in effects:
             if isinstance(effect, Locate):
@@ -43,8 +45,7 @@ def carry_out(
         replica.step(AppendFailed(), now)
     except OSError as error:
         partition.disk_failed("appending records to", error)
-    if partition.high_watermark != before:
-        partition.wake()
+    partition.wake()
     return None
 
 
@@ -76,8 +77,10 @@ def append_copied(log: PartitionLog, records: Records, epoch: LeaderEpoch, now: 
     try:
         log.append_as_follower(records, epoch, now)
     except UnexpectedOffset as unexpected:
-        # An empty log may start inside a batch. Then it starts with the whole batch.
+        # An empty log may start inside a batch. It stores the whole batch, and keeps its start.
         if log.log_end_offset != log.log_start_offset or unexpected.last_offset < log.log_end_offset:
             raise
+        start = log.log_start_offset
         log.truncate_fully_and_start_at(Offset(unexpected.first_offset), now)
         log.append_as_follower(records, epoch, now)
+        log.advance_log_start(min(start, log.log_end_offset))

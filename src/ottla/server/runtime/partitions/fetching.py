@@ -58,6 +58,12 @@ class PendingFetch:
         self._may_read = may_read
         self._find = partitions.find_leader if params.rack is None else partitions.find_replica
         """Finds a partition. A consumer that sends its rack may also read from a follower."""
+        self._awaits_commits = (
+            params.follower is not None
+            and session is not None
+            and partitions.config.replica_selector_class is not None
+        )
+        """Whether a follower gets a new high watermark at once, because its own consumers wait for it."""
         self._deferred: Deferred[list[FetchResult]]
         """Set if the request must wait."""
         self._watched: list[Partition] = []
@@ -141,9 +147,9 @@ class PendingFetch:
                 self._partitions.throttles.leader.record(result.size, now.mono_ms)
 
     def _is_enough(self, results: Sequence[FetchResult]) -> bool:
-        size = 0
+        size, awaits_commits = 0, self._awaits_commits
         for result in results:
-            if result.is_urgent:
+            if result.is_urgent or (awaits_commits and result.has_unsent_high_watermark):
                 return True
             size += result.size
         return size >= self._params.min_bytes
@@ -196,14 +202,14 @@ class PendingFetch:
         return result
 
     def _watch_for(self, session: FetchSession, requested: RequestedPartition, partition: Partition) -> None:
-        """Let the partition notify the session. Followers wait for appends, not for commits."""
+        """Let the partition notify the session. Followers wait for appends, and usually not for commits."""
         if requested.watched is not None:
             requested.watched.unwatch(session)
         requested.watched = partition
-        if self._params.follower is None:
-            partition.watch(session, partial(session.notify, requested.key))
-        else:
-            partition.watch(session, partial(session.mark_due, requested.key))
+        is_follower = self._params.follower is not None
+        on_commit = session.mark_due if is_follower and not self._awaits_commits else session.notify
+        partition.watch(session, partial(on_commit, requested.key))
+        if is_follower:
             partition.watch(session, partial(session.notify, requested.key), appends=True)
 
     def _read_records(

@@ -80,6 +80,20 @@ class Partitions:
             return partition, error
         return None, ErrorCode.NOT_LEADER_OR_FOLLOWER
 
+    def find_in_epoch(
+        self, topic: str, index: int, epoch: int, *, may_follow: bool = False
+    ) -> tuple[Partition | None, ErrorCode]:
+        """Find a partition for a request that names a leader epoch, -1 for none (KIP-320).
+
+        The epoch is checked first, so that a follower too tells the client whose metadata is older.
+        """
+        partition, error = self.find_replica(topic, ZERO, index)
+        if partition is not None:
+            error = partition.epoch_error(epoch)
+            if not error and partition.leader is None and not may_follow:
+                error = ErrorCode.NOT_LEADER_OR_FOLLOWER
+        return None if error else partition, error
+
     def find_replica(self, topic: str, topic_id: bytes, index: int) -> tuple[Partition | None, ErrorCode]:
         """Find a partition by topic id, or else by name. Return an error if this broker has no replica."""
         if topic_id != ZERO:

@@ -7,6 +7,7 @@ waits to be unfenced or to shut down, it sends them much more often.
 import asyncio
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from ottla.protocol.errors import ErrorCode
@@ -19,10 +20,11 @@ from ottla.server.runtime.peers.refusals import HEARTBEAT, REGISTRATION, advice
 
 _log = logging.getLogger("kafka.server.BrokerLifecycleManager")
 _WAITING_INTERVAL_S = 0.01
-_SHUTDOWN_TIMEOUT_MS = 5_000
-"""How long a broker waits for the controller to confirm its shutdown."""
-_RESPONSE_TIMEOUT_MS = 2_000
-"""How long it waits without a response to a heartbeat. An election takes less time."""
+_SHUTDOWN_TIMEOUT_MS = 300_000
+"""How long a broker waits for an active controller to confirm its shutdown, as in Kafka."""
+_ABSENT_MAX_S = 2.0
+"""How long it waits while no controller is active. An election takes less time."""
+_LEAVING_CHECK_S = 0.1
 
 
 class RegistrationFailed(Exception):
@@ -52,8 +54,8 @@ class BrokerLifecycle:
     caught_up: asyncio.Event = field(default_factory=asyncio.Event)
     unfenced: asyncio.Event = field(default_factory=asyncio.Event)
     may_stop: asyncio.Event = field(default_factory=asyncio.Event)
-    _last_response_ms: int = 0
-    """Monotonic time of the last response to a heartbeat, or of the start of the shutdown."""
+    _is_refused: bool = False
+    """Whether the controller has refused the last heartbeat, which a retry does not change."""
     _wake: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def register(self) -> None:
@@ -84,8 +86,8 @@ class BrokerLifecycle:
         """Send heartbeats until the controller allows the broker to stop."""
         while not self.may_stop.is_set():
             self._wake.clear()
-            is_accepted = await self._send_heartbeat()
-            waiting = is_accepted and (not self.unfenced.is_set() or self.leaving)
+            self._is_refused = not await self._send_heartbeat()
+            waiting = not self._is_refused and (not self.unfenced.is_set() or self.leaving)
             pause_s = _WAITING_INTERVAL_S if waiting else self.heartbeat_interval_ms / 1000
             try:
                 async with asyncio.timeout(pause_s):
@@ -100,18 +102,16 @@ class BrokerLifecycle:
     async def leave(self) -> bool:
         """Ask the controller for a controlled shutdown. Return whether it let the broker stop."""
         _log.info("Beginning controlled shutdown.")
-        self.leaving, self._last_response_ms = True, self.clock.mono_ms()
+        self.leaving = True
         self._wake.set()
-        deadline_ms = self._last_response_ms + _SHUTDOWN_TIMEOUT_MS
-        while (
-            left_ms := min(deadline_ms, self._last_response_ms + _RESPONSE_TIMEOUT_MS) - self.clock.mono_ms()
-        ) > 0:
-            try:
-                async with asyncio.timeout(left_ms / 1000):
+        deadline_ms = self.clock.mono_ms() + _SHUTDOWN_TIMEOUT_MS
+        while self.clock.mono_ms() < deadline_ms:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_LEAVING_CHECK_S):
                     await self.may_stop.wait()
                     return True
-            except TimeoutError:
-                continue  # the controller may have responded to a heartbeat meanwhile
+            if self._is_refused or self.channel.absent_s >= _ABSENT_MAX_S:
+                break
         _log.warning("No active controller confirms the shutdown: the broker stops without handing over.")
         return False
 
@@ -136,7 +136,6 @@ class BrokerLifecycle:
             _log.warning("Unable to send broker heartbeat for %d. Retrying.", self.broker_id)
             self._wake.set()
             return True
-        self._last_response_ms = self.clock.mono_ms()
         error = ErrorCode(response.error_code)
         if error is not ErrorCode.NONE:
             _log.warning(

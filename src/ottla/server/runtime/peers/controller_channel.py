@@ -53,6 +53,8 @@ class ControllerChannel:
         self._opening = asyncio.Lock()
         self._last_failure = ""
         """Why the last attempt to reach the controller failed."""
+        self.absent_s = 0.0
+        """Time of back-off since the last response. It grows without a controller, not with a slow one."""
 
     async def request(self, request: Message, timeout_s: float, *, is_from_client: bool = False) -> Any:
         """Return the response of the active controller. Raises ControllerUnreachable, UnsupportedVersion."""
@@ -62,9 +64,12 @@ class ControllerChannel:
                 while True:
                     response = await self._try(request, is_from_client=is_from_client)
                     if response is not None:
+                        self.absent_s = 0.0
                         return response
                     failures += 1
-                    await asyncio.sleep(_BACKOFF.delay_s(failures, self._entropy))
+                    delay_s = _BACKOFF.delay_s(failures, self._entropy)
+                    await asyncio.sleep(delay_s)
+                    self.absent_s += delay_s
         except TimeoutError as error:
             self.close()  # the connection may have broken without a notice
             reason = self._last_failure or f"no active controller within {timeout_s:g} s"

@@ -1,29 +1,25 @@
 """Applies changed configurations of topics and of this broker (`DynamicConfigPublisher`)."""
 
-import logging
 from collections.abc import Mapping
 
-from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.config_resource import ConfigResourceType
 from ottla.protocol.ids import BrokerId
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.config.definitions import BROKER, TOPIC, Definitions
+from ottla.server.config.definitions import TOPIC
 from ottla.server.config.topic_defaults import topic_defaults
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.metadata.configs import ALL_BROKERS
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.runtime.partitions.partitions import Partitions
-
-_log = logging.getLogger("kafka.server.metadata.DynamicConfigPublisher")
+from ottla.server.runtime.publishers.node_configs import log_altered, update_node_configs
 
 
 class ConfigsPublisher:
     """Called with each new image, before `PartitionsPublisher`."""
 
     def __init__(self, broker: BrokerId, configs: BrokerConfigs, partitions: Partitions) -> None:
-        self._own = ConfigResource(ConfigResourceType.BROKER, str(broker))
-        self._configs, self._partitions = configs, partitions
+        self._broker, self._configs, self._partitions = broker, configs, partitions
         self._defaults: Mapping[str, str] = {}
         self._default_log_config = LogConfig()
         """The configuration of topics without overrides."""
@@ -40,19 +36,12 @@ class ConfigsPublisher:
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
         self._image = image
+        update_node_configs(self._broker, self._configs, delta)
         topics = set()
         for resource, _, overrides in delta.configs():
-            altered = {} if overrides is None else dict(overrides.sorted_items())
-            if resource == ALL_BROKERS:
-                _log_altered("cluster", BROKER, altered)
-                _warn(self._configs.update_default(altered))
-            elif resource == self._own:
-                _log_altered(f"node {resource.name}", BROKER, altered)
-                _warn(self._configs.update_broker(altered))
-            elif (
-                resource.type is ConfigResourceType.TOPIC and image.topics.by_name(resource.name) is not None
-            ):
-                _log_altered(f"topic {resource.name}", TOPIC, altered)
+            if resource.type is ConfigResourceType.TOPIC and image.topics.by_name(resource.name) is not None:
+                altered = {} if overrides is None else dict(overrides.sorted_items())
+                log_altered(f"topic {resource.name}", TOPIC, altered)
                 topics.add(resource.name)
         self._update_logs(topics)
 
@@ -68,22 +57,3 @@ class ConfigsPublisher:
         for partition in self._partitions:
             if partition.topic_partition.topic in topics:
                 partition.update_config(self.log_config(partition.topic_partition.topic))
-
-
-def _log_altered(target: str, definitions: Definitions, altered: Mapping[str, str]) -> None:
-    """Log altered configurations. Values that are or may be secret are hidden."""
-    shown = [
-        f"{name} -> {value if _is_public(name, definitions) else '[hidden]'}"
-        for name, value in altered.items()
-    ]
-    _log.info("Updating %s with new configuration : %s", target, ",".join(shown))
-
-
-def _is_public(name: str, definitions: Definitions) -> bool:
-    key = definitions.get(name)
-    return key is not None and not key.is_sensitive
-
-
-def _warn(ignored: list[str]) -> None:
-    for reason in ignored:
-        _log.error("%s", reason)

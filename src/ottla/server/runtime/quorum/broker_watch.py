@@ -8,7 +8,7 @@ import asyncio
 import logging
 
 from ottla.net.backoff import Backoff
-from ottla.net.channel import Disconnected
+from ottla.net.channel import Disconnected, Unreachable
 from ottla.net.dialer import Dialer
 from ottla.protocol.ports import Entropy
 from ottla.protocol.security_protocol import SecurityProtocol
@@ -99,8 +99,11 @@ class BrokerWatch:
             channel = await self._dialer.connect_without_credentials(
                 endpoint.host, endpoint.port, self._client_id, timeout_s=_CONNECT_S, on_close=closed.set
             )
-        except Disconnected:
+        except Unreachable:
             return False
+        except Disconnected:
+            await asyncio.sleep(_RETRY_S)
+            return True  # a process that is busy, frozen or has too many connections is still alive
         try:
             # A node that closes each connection immediately must not keep this one busy.
             await asyncio.sleep(_RETRY_S)

@@ -1,6 +1,6 @@
 """DescribeConfigs (key 32): return the configuration of topics, brokers, loggers, groups and client metrics.
 
-Versions: 1 to 4; 3 adds types and documentation, which is always null here; 4 is flexible.
+Versions: 1 to 4; 3 adds types and documentation, which only supported keys have; 4 is flexible.
 Errors, per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, INVALID_REQUEST.
 Permission: DESCRIBE_CONFIGS on the topic or group; for other resources, on the cluster.
 """
@@ -35,6 +35,12 @@ from ottla.server.requests.configs.node_id import check_node_id
 from ottla.server.requests.context import RequestContext
 
 _TYPES = ("UNKNOWN", "BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST", "CLASS", "PASSWORD")
+_SECTIONS = {
+    ConfigResourceType.TOPIC: ("topic",),
+    ConfigResourceType.BROKER: ("broker", "dynamic", "authorizer", "own"),
+    ConfigResourceType.GROUP: ("group",),
+}
+"""The sections of meanings.toml that describe the keys of a resource."""
 
 
 def describe_configs(request: DescribeConfigsRequest, context: RequestContext) -> DescribeConfigsResponse:
@@ -42,7 +48,18 @@ def describe_configs(request: DescribeConfigsRequest, context: RequestContext) -
         refusal = ApiError(ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST.text)
         return DescribeConfigsResponse(results=[_error_result(each, refusal) for each in request.resources])
     results = [_describe(each, context, request.include_synonyms) for each in request.resources]
+    if request.include_documentation:
+        for result in results:
+            _document(result)
     return DescribeConfigsResponse(results=results)
+
+
+def _document(result: DescribeConfigsResult) -> None:
+    from ottla.server.config.meanings import meanings
+
+    sections = [meanings()[name] for name in _SECTIONS.get(ConfigResourceType(result.resource_type), ())]
+    for config in result.configs:
+        config.documentation = next((each[config.name] for each in sections if config.name in each), None)
 
 
 def _is_known(resource_type: int) -> bool:

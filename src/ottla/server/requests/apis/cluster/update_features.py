@@ -9,6 +9,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.wire.messages.update_features_request import UpdateFeaturesRequest
 from ottla.protocol.wire.messages.update_features_response import UpdateFeaturesResponse
 from ottla.server.core.controller.update_features import UpdateFeatures
+from ottla.server.core.raft.events import UpgradeRequested
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit
@@ -19,4 +20,11 @@ FORWARDED_BY = "pipeline"
 def update_features(
     request: UpdateFeaturesRequest, context: RequestContext
 ) -> Deferred[UpdateFeaturesResponse]:
-    return submit(UpdateFeatures(request, context.version), Operation.ALTER, context)
+    command = UpdateFeatures(request, context.version)
+
+    def upgrade_quorum(response: UpdateFeaturesResponse) -> UpdateFeaturesResponse:
+        if command.upgrades_quorum and not response.error_code:
+            context.controller.driver.step(UpgradeRequested())
+        return response
+
+    return submit(command, Operation.ALTER, context).then(upgrade_quorum)

@@ -16,7 +16,6 @@ from collections import Counter
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
-from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsPartition,
     ListOffsetsRequest,
@@ -78,13 +77,13 @@ def _find_offset(
         requested.timestamp, 0
     ):
         return _error_result(requested, ErrorCode.UNSUPPORTED_VERSION)
-    partitions = context.broker.partitions
-    find = partitions.find_replica if request.replica_id == _DEBUGGING_CONSUMER else partitions.find_leader
-    partition, error = find(topic, ZERO, requested.partition_index)
+    partition, error = context.broker.partitions.find_in_epoch(
+        topic,
+        requested.partition_index,
+        requested.current_leader_epoch,
+        may_follow=request.replica_id == _DEBUGGING_CONSUMER,
+    )
     if partition is None:
-        return _error_result(requested, error)
-    error = partition.epoch_error(requested.current_leader_epoch)
-    if error is not ErrorCode.NONE:
         return _error_result(requested, error)
     try:
         found = _look_up(partition, requested.timestamp, _last_fetchable(partition, request))

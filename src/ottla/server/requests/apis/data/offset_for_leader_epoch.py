@@ -8,7 +8,6 @@ Permission: CLUSTER_ACTION on the cluster, or DESCRIBE on the topic.
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch
-from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
     OffsetForLeaderEpochRequest,
     OffsetForLeaderPartition,
@@ -39,10 +38,10 @@ def _end(topic: str, requested: OffsetForLeaderPartition, context: RequestContex
     is_broker = context.authorize(Operation.CLUSTER_ACTION, CLUSTER, if_denied=TRACE)
     if not is_broker and not context.authorize_topic(Operation.DESCRIBE, topic):
         return EpochEndOffset(partition=requested.partition, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    partition, error = context.broker.partitions.find_leader(topic, ZERO, requested.partition)
-    if partition is not None:
-        error = partition.epoch_error(requested.current_leader_epoch)
-    if partition is None or error is not ErrorCode.NONE:
+    partition, error = context.broker.partitions.find_in_epoch(
+        topic, requested.partition, requested.current_leader_epoch
+    )
+    if partition is None:
         return EpochEndOffset(partition=requested.partition, error_code=error)
     epoch, end = partition.log.end_offset_for_epoch(LeaderEpoch(requested.leader_epoch))
     return EpochEndOffset(partition=requested.partition, leader_epoch=epoch, end_offset=end)

@@ -1,0 +1,34 @@
+"""Turns a static quorum into a dynamic one: the upgrade of kraft.version from 0 to 1 (KIP-853).
+
+The leader writes the voters into the log, with the directories and endpoints that they have sent with
+UpdateRaftVoter. From then on the log names the voters, not `controller.quorum.voters`.
+"""
+
+from ottla.server.core.raft.control_records import (
+    control_records_batch,
+    kraft_version_record,
+    voter_set_record,
+)
+from ottla.server.core.raft.leader_log import append_as_leader
+from ottla.server.core.raft.replica import Replica
+from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.core.raft.voters import VoterSet
+
+_DYNAMIC = 1
+
+
+def upgraded_voters(replica: Replica) -> VoterSet | None:
+    """Return the voters after an upgrade. None unless this replica leads, and all voters support it."""
+    leader = replica.state
+    if not isinstance(leader, Leader) or replica.voters.kraft_version >= _DYNAMIC:
+        return None
+    voters = leader.volatile_voters
+    return voters if voters is not None and voters.support(_DYNAMIC) else None
+
+
+def upgrade(replica: Replica) -> None:
+    """Append the new level and the voters, if the upgrade is possible. Both apply immediately."""
+    leader, voters = replica.state, upgraded_voters(replica)
+    if isinstance(leader, Leader) and voters is not None:
+        records = [kraft_version_record(_DYNAMIC), voter_set_record(voters)]
+        append_as_leader(replica, leader, control_records_batch(records, replica.now.wall_ms))
