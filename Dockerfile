@@ -1,6 +1,6 @@
 # A replacement for the image apache/kafka, with the same paths, variables, log lines and exit codes.
 ARG BASE=python:3.13-slim
-FROM ${BASE}
+FROM ${BASE} AS base
 
 # For networks whose proxy replaces TLS certificates: see docker/certificates/README.md.
 COPY docker/certificates /usr/local/share/ca-certificates/
@@ -8,6 +8,17 @@ COPY requirements/run.lock /opt/kafka/requirements/
 RUN update-ca-certificates \
  && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/run.lock
 
+# The compiler stays in this stage. The image gets only the compiled module.
+FROM base AS compiler
+COPY requirements/compile.lock /opt/kafka/requirements/
+RUN { command -v gcc || { apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev; }; } \
+ && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/compile.lock
+COPY src /opt/kafka/src
+COPY tools/compile.py /opt/kafka/tools/
+RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile build/compiled
+
+FROM base
+COPY --from=compiler /opt/kafka/build/compiled /opt/kafka/build/compiled
 COPY LICENSE NOTICE /opt/kafka/
 COPY bin /opt/kafka/bin
 COPY src /opt/kafka/src

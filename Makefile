@@ -9,6 +9,7 @@ KAFKA_OLDEST := build/kafka/4.0.2
 NODE_MODULES := tests/system/clients/node/node_modules
 GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks
+COMPILED := build/compiled/complete
 PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
@@ -17,19 +18,19 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: start test integration coverage check lint types wheel messages docs site bench budgets simulate chaos fuzz
 .PHONY: proof oracle peers lock clean
 
-start: $(VENV)/run
+start: $(VENV)/run $(COMPILED)
 	@$(RUN) -m ottla start $(ARGS)
 
-test: $(VENV)/test
+test: $(VENV)/test $(COMPILED)
 	$(RUN) $(PYTEST) -n 3 $(ARGS)
 
 # Tests that compare with Apache Kafka, use clients in other languages or kill nodes of clusters. They often wait
 # for other processes, so more of them run at once.
-integration: $(VENV)/test $(VENV)/kerberos peers
+integration: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(ARGS)
 
 # Branch coverage of the quick tests by folder. After `make integration`, ARGS=--integration measures those tests.
-coverage: $(VENV)/test
+coverage: $(VENV)/test $(COMPILED)
 	rm -rf build/coverage
 	$(RUN) -m coverage run $(PYTEST) -n 3 --timeout-factor 5 $(ARGS)
 	@$(RUN) -m tools.coverage_by_folder
@@ -62,26 +63,26 @@ simulate: $(VENV)/test
 	$(RUN) -m ottla.sim $(if $(SECONDS),--last $(SECONDS)) $(ARGS)
 
 # Kill, pause and disconnect nodes and let their disks fail, while clients write and read.
-chaos: $(VENV)/test $(KAFKA)/complete
+chaos: $(VENV)/test $(COMPILED) $(KAFKA)/complete
 	$(RUN) -m tests.system.chaos $(ARGS)
 
 # Send valid and damaged requests of every API and version. `make fuzz SECONDS=3600` runs for an hour.
-fuzz: $(VENV)/test
+fuzz: $(VENV)/test $(COMPILED)
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-bench: $(VENV)/test $(KAFKA)/complete $(FRAMEWORKS)/frameworks
+bench: $(VENV)/test $(COMPILED) $(KAFKA)/complete $(FRAMEWORKS)/frameworks
 	@$(RUN) -m bench $(ARGS)
 
 # Check the performance budgets (bench/budgets.toml), in two minutes.
-budgets: $(VENV)/test
+budgets: $(VENV)/test $(COMPILED)
 	@$(RUN) -m bench.budgets $(ARGS)
 
-proof: $(VENV)/test $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks
+proof: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks
 	$(RUN) $(PYTEST) -n 3 --proof $(ARGS)
 
 # Update the lock files to the latest versions of all packages, with hashes.
 lock: $(VENV)/test
-	cd requirements && for set in run test kerberos frameworks; do \
+	cd requirements && for set in run compile test kerberos frameworks; do \
 	  ../$(VENV)/bin/pip-compile -q --upgrade --generate-hashes --no-emit-index-url --no-emit-find-links --strip-extras --allow-unsafe $$set.in -o $$set.lock; done
 
 clean:
@@ -91,6 +92,14 @@ $(VENV)/run: requirements/run.lock
 	@$(call install,run)
 $(VENV)/test: requirements/test.lock
 	@$(call install,test)
+
+# The module that checks every produced record. If it can't be compiled, it runs interpreted.
+$(COMPILED): src/ottla/protocol/records/record_scan.py requirements/compile.lock
+	@if command -v $(CC) >/dev/null 2>&1; then \
+	  { [ -x $(VENV)/bin/mypyc ] || { $(call install,compile); }; } && echo "Compiling the check of records …" \
+	    && $(RUN) -m tools.compile $(@D) || echo "Records are checked more slowly. To try again, remove $@"; \
+	  mkdir -p $(@D) && touch $@; \
+	else echo "A C compiler is missing: records are checked more slowly"; fi
 
 # This package is compiled during its installation. Without the files of the system's library, tests are skipped.
 $(VENV)/kerberos: requirements/kerberos.lock | $(VENV)/test

@@ -1,4 +1,4 @@
-# A tag such as v0.1.0 publishes the wheel as a release of the repository, and the image in IMAGE_REGISTRY.
+# A tag such as v0.1.0 publishes the wheels as a release of the repository, and the image in IMAGE_REGISTRY.
 name: Release
 
 on:
@@ -12,25 +12,43 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yaml
 
-  wheel:
+  wheels:
     needs: ci
+    strategy:
+      matrix:
+        runner: [ubuntu-latest, ubuntu-24.04-arm]
+        python: ["3.11", "3.12", "3.13", "3.14"]
+    runs-on: ${{ matrix.runner }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+      - run: pip install build && python -m build --outdir dist
+      - name: Check that the tag names the version of the code, and that the wheel is compiled
+        run: ls dist/ottla-"${GITHUB_REF_NAME#v}"-cp3*.whl
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.runner }}-${{ matrix.python }}
+          path: dist
+
+  release:
+    needs: wheels
     runs-on: ubuntu-latest
     permissions:
       contents: write
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - uses: actions/download-artifact@v4
         with:
-          python-version: "3.11"
-      - run: make wheel
-      - name: Check that the tag names the version of the code
-        run: test -f "dist/ottla-${GITHUB_REF_NAME#v}-py3-none-any.whl"
+          path: dist
+          merge-multiple: true
       - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --generate-notes
         env:
           GH_TOKEN: ${{ github.token }}
 
   image:
-    needs: wheel
+    needs: release
     runs-on: ubuntu-latest
     permissions:
       contents: read

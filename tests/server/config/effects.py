@@ -5,6 +5,10 @@ from typing import Final
 
 Effects = Mapping[str, tuple[str, ...]]
 
+_DECOMPRESSED_LIMIT = (
+    "server/requests/test_checked_records.py::test_the_size_of_a_decompressed_record_is_limited"
+)
+
 BROKER_EFFECTS: Final[Effects] = {
     "server/node/test_certificate_changes.py::test_a_new_certificate_must_be_for_the_same_node": (
         "ssl.allow.dn.changes",
@@ -152,6 +156,7 @@ BROKER_EFFECTS: Final[Effects] = {
     "system/e2e/test_start_configs.py::test_message_max_bytes_limits_the_size_of_a_batch": (
         "message.max.bytes",
     ),
+    _DECOMPRESSED_LIMIT: ("max.decompressed.message.bytes",),
     "system/e2e/test_start_configs.py::test_fetch_max_bytes_limits_the_size_of_a_response": (
         "fetch.max.bytes",
     ),
@@ -570,6 +575,7 @@ TOPIC_EFFECTS: Final[Effects] = {
     "system/e2e/test_start_configs.py::test_altered_topic_configurations_apply_immediately": (
         "max.message.bytes",
     ),
+    _DECOMPRESSED_LIMIT: ("max.decompressed.message.bytes",),
     "server/core/log/test_append.py::test_the_compression_type_of_the_topic_replaces_that_of_the_producer": (
         "compression.type",
     ),

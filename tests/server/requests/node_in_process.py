@@ -12,13 +12,18 @@ from typing import Any
 
 import ottla
 from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.records import compiled
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.catalogue import response_class
 from ottla.protocol.wire.headers import put_request_header, read_response_header, response_header_version
 from ottla.protocol.wire.index import REQUESTS
 from ottla.protocol.wire.message import Message
-from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
+from ottla.protocol.wire.messages.create_topics_request import (
+    CreatableTopic,
+    CreatableTopicConfig,
+    CreateTopicsRequest,
+)
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.protocol.wire.messages.produce_request import (
     PartitionProduceData,
@@ -61,9 +66,10 @@ class RunningNode:
             writer.close()
             await writer.wait_closed()
 
-    async def create_topic(self, name: str, partitions: int = 1) -> bytes:
+    async def create_topic(self, name: str, partitions: int = 1, configs: Mapping[str, str] = {}) -> bytes:
         """Create a topic and return its id when its partitions are led."""
         topic = CreatableTopic(name=name, num_partitions=partitions, replication_factor=1)
+        topic.configs = [CreatableTopicConfig(name=key, value=value) for key, value in configs.items()]
         request = CreateTopicsRequest(topics=[topic], timeout_ms=10_000)
         async with self.connection() as client:
             response = await client.ask("create_topics", 7, request)
@@ -183,5 +189,6 @@ def called_files() -> Iterator[set[str]]:
         yield files
     finally:
         sys.setprofile(None)
+        names.discard(compiled.SOURCE)
         ours = (Path(name) for name in names if name.startswith(str(_SOURCE)))
         files.update(str(path.relative_to(_SOURCE)) for path in ours if _GENERATED not in path.parents)

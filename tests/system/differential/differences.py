@@ -21,10 +21,9 @@ DIFFERENCES = [
     ),
     Difference(
         "wrong_batches",
-        r"v\d+ of codec 5",
+        r"v\d+ of (codec 5|invalid gzip)",
         "Kafka fails with UNKNOWN_SERVER_ERROR; Ottla returns the actual error",
     ),
-    Difference("wrong_batches", r"v\d+ of invalid gzip", "records of plain topics are not decompressed"),
     Difference("topic_partitions", "the empty name", "Kafka fails with UNKNOWN_SERVER_ERROR on all topics"),
     Difference("fetch_limits", r"70 bytes (in all|of one)", "only whole batches are sent"),
     Difference(

@@ -22,7 +22,7 @@ from ottla.protocol.records.batch import (
     seal,
 )
 from ottla.protocol.records.compression import Codec, compress
-from ottla.protocol.records.records import Header, Record
+from ottla.protocol.records.records import Header, Record, RecordSpan, read_varlong
 from ottla.protocol.wire.primitives import put_unsigned_varint
 
 _NO_CHECKSUM = 0
@@ -144,6 +144,12 @@ def put_record(
         )
         out += _encoded_varint(len(body))
     out += body
+
+
+def with_timestamp_delta(data: bytes, span: RecordSpan, timestamp_delta: int) -> bytes:
+    """Return the record at `span` with another timestamp delta. The other fields are copied undecoded."""
+    _, rest = read_varlong(data, span.body + 1)
+    return _sized(b"\0" + _encoded_varint(timestamp_delta) + data[rest : span.end])
 
 
 def _encoded_headers(headers: Sequence[Header]) -> bytes:

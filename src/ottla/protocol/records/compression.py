@@ -5,20 +5,28 @@ gzip and zstd have their standard formats. snappy has the format of the xerial l
 a frame of independent blocks of 64 KiB without checksums. `cramjam` is imported on first use.
 """
 
+from collections.abc import Iterator
 from enum import IntEnum
 from struct import Struct
 from typing import Any
 
 from ottla.protocol.records.invalid_record import InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.work import BYTES_PER_STEP, Allowance, TooMuchWork
 
 DECOMPRESSED_MIN_CAP = 64 * 1024 * 1024
 DECOMPRESSED_RATIO_CAP = 200
 """Limit for decompressed data: 64 MiB or 200 times the compressed size, whichever is larger."""
 
+_COMPRESSED_BYTES_PER_STEP = 16
+"""Compressed data can consist of tiny blocks, each of which costs as much as a record."""
 _XERIAL_MAGIC = b"\x82SNAPPY\x00"
 _XERIAL_HEADER = _XERIAL_MAGIC + b"\x00\x00\x00\x01\x00\x00\x00\x01"
 _XERIAL_BLOCK = 32 * 1024
 _SIZE = Struct(">i")
+_BUFFER_BYTES_MIN = 20 * 1024
+_SPARE_BYTES_MAX = 8 * 1024 * 1024
+_spare_buffers: list[bytearray] = []
+"""The last buffer, because new memory costs more than the decompression. A thread takes it out to use it."""
 _GZIP_DEFAULT, _LZ4_HIGH_MIN, _LZ4_HIGH_MAX = 6, 3, 12
 
 
@@ -69,13 +77,31 @@ def compress(codec: Codec, data: Any, level: int | None = None) -> Any:
             return frame.finish()
 
 
-def decompress(codec: Codec, data: bytes | memoryview) -> bytes | bytearray | memoryview:
-    """Decompress `data`. Raises InvalidRecord if it is damaged or becomes too large."""
+def decompress(
+    codec: Codec, data: bytes | memoryview, allowance: Allowance | None = None
+) -> bytes | bytearray | memoryview:
+    """Decompress `data`. Raises InvalidRecord if it is damaged or becomes too large, and TooMuchWork."""
     if codec is Codec.NONE:
         return data
+    cap = max(DECOMPRESSED_MIN_CAP, DECOMPRESSED_RATIO_CAP * len(data))
+    allowed = cap
+    if allowance is not None:
+        allowance.spend(len(data) // _COMPRESSED_BYTES_PER_STEP)
+        allowed = min(cap, allowance.steps * BYTES_PER_STEP)
+    content = _decompress_up_to(codec, data, allowed)
+    if content is None and allowed == cap:
+        raise InvalidRecord(f"Records of {len(data)} bytes decompress to more than {cap} bytes")
+    if content is None:
+        raise TooMuchWork
+    if allowance is not None:
+        allowance.spend(len(content) // BYTES_PER_STEP)
+    return content
+
+
+def _decompress_up_to(codec: Codec, data: bytes | memoryview, cap: int) -> bytes | bytearray | None:
+    """Return the decompressed data, or None if it has more than `cap` bytes."""
     import cramjam
 
-    cap = max(DECOMPRESSED_MIN_CAP, DECOMPRESSED_RATIO_CAP * len(data))
     try:
         match codec:
             case Codec.GZIP:
@@ -84,26 +110,33 @@ def decompress(codec: Codec, data: bytes | memoryview) -> bytes | bytearray | me
                 return _decompress(cramjam.zstd, data, cap)
             case Codec.LZ4:
                 return _decompress(cramjam.lz4, data, cap)
-            case Codec.SNAPPY:
+            case _:
                 return _decompress_snappy(cramjam, memoryview(data), cap)
     except cramjam.DecompressionError as damage:
         raise InvalidRecord(f"Failed to decompress record stream: {damage}") from None
 
 
-def _decompress(codec: Any, data: Any, cap: int) -> memoryview:
+def _decompress(codec: Any, data: Any, cap: int) -> bytes | None:
     """Decompress into a buffer that grows as needed. The size in the frame header cannot be trusted."""
-    room = min(cap, max(4096, 4 * len(data)))
-    while True:
-        content = bytearray(room)
-        try:
-            return memoryview(content)[: codec.decompress_into(data, content)]
-        except Exception as error:
-            # The library has only one exception type. This text means that the buffer was too small.
-            if "write whole buffer" not in str(error):
-                raise
-        if room == cap:
-            raise InvalidRecord(f"Records of {len(data)} bytes decompress to more than {cap} bytes")
-        room = min(cap, 4 * room)
+    try:
+        buffer = _spare_buffers.pop()
+    except IndexError:
+        buffer = bytearray(_BUFFER_BYTES_MIN)
+    try:
+        while True:
+            room = memoryview(buffer)[:cap]
+            try:
+                return bytes(room[: codec.decompress_into(data, room)])
+            except Exception as error:
+                # The library has only one exception type. This text means that the buffer was too small.
+                if "write whole buffer" not in str(error):
+                    raise
+            if len(room) == cap:
+                return None
+            buffer = bytearray(min(cap, 4 * max(len(room), len(data))))
+    finally:
+        if len(buffer) <= _SPARE_BYTES_MAX and not _spare_buffers:
+            _spare_buffers.append(buffer)
 
 
 def _compress_xerial(cramjam: Any, data: Any) -> bytearray:
@@ -115,25 +148,24 @@ def _compress_xerial(cramjam: Any, data: Any) -> bytearray:
     return out
 
 
-def _decompress_snappy(cramjam: Any, data: memoryview, cap: int) -> bytes | bytearray:
-    if data[: len(_XERIAL_MAGIC)] != _XERIAL_MAGIC:
-        return _snappy_block(cramjam, data, cap)
-    out, at = bytearray(), len(_XERIAL_HEADER)
-    while at < len(data):
-        if at + _SIZE.size > len(data):
-            raise InvalidRecord("Failed to decompress record stream: a snappy block is truncated")
-        (size,) = _SIZE.unpack_from(data, at)
-        at += _SIZE.size
-        if size < 0 or at + size > len(data):
-            raise InvalidRecord("Failed to decompress record stream: a snappy block is truncated")
-        out += _snappy_block(cramjam, data[at : at + size], cap - len(out))
-        at += size
+def _decompress_snappy(cramjam: Any, data: memoryview, cap: int) -> bytearray | None:
+    out = bytearray()
+    for block in _snappy_blocks(data):
+        # The block contains its decompressed size: check it before allocating memory.
+        if len(out) + cramjam.snappy.decompress_raw_len(block) > cap:
+            return None
+        out += memoryview(cramjam.snappy.decompress_raw(block))
     return out
 
 
-def _snappy_block(cramjam: Any, block: memoryview, cap: int) -> bytes:
-    # The block contains its decompressed size: check it before allocating memory.
-    size = cramjam.snappy.decompress_raw_len(block)
-    if size > cap:
-        raise InvalidRecord(f"A snappy block decompresses to {size} bytes, more than the {cap} allowed")
-    return bytes(cramjam.snappy.decompress_raw(block))
+def _snappy_blocks(data: memoryview) -> Iterator[memoryview]:
+    if data[: len(_XERIAL_MAGIC)] != _XERIAL_MAGIC:
+        yield data
+        return
+    at = len(_XERIAL_HEADER)
+    while at < len(data):
+        start = at + _SIZE.size
+        at = start + int.from_bytes(data[at:start], "big")
+        if at > len(data):
+            raise InvalidRecord("Failed to decompress record stream: a snappy block is truncated")
+        yield data[start:at]

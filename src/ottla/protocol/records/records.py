@@ -17,6 +17,7 @@ from ottla.protocol.records.batch import (
 )
 from ottla.protocol.records.compression import codec_of, decompress
 from ottla.protocol.records.invalid_record import InvalidRecord
+from ottla.protocol.records.work import Allowance
 
 Header = tuple[str, bytes | None]
 _new = tuple.__new__  # takes half the time of `RecordSpan(…)`
@@ -50,28 +51,35 @@ class RecordSpan(NamedTuple):
     value_size: int
 
 
-def record_bytes(buffer: Buffer, position: int, header: BatchHeader) -> bytes:
-    """Return the uncompressed records of the batch at `position`.
+def record_bytes(
+    buffer: Buffer, position: int, header: BatchHeader, allowance: Allowance | None = None
+) -> bytes:
+    """Return the uncompressed records of the batch at `position`. `allowance` also pays for their `spans`.
 
-    Raises InvalidRecord, UnsupportedCompression.
+    Raises InvalidRecord, UnsupportedCompression and TooMuchWork.
     """
+    if allowance is not None:
+        allowance.spend(max(header.record_count, 0))
     section = memoryview(buffer)[position + HEADER_SIZE : position + header.size]
-    return bytes(decompress(codec_of(header.attributes), section))
+    return bytes(decompress(codec_of(header.attributes), section, allowance))
 
 
-def spans(data: bytes, count: int) -> Iterator[RecordSpan]:
-    """Find `count` records without copying keys and values. Raises InvalidRecord unless they fill `data`."""
+def spans(data: bytes, count: int, *, checks_headers: bool = True) -> Iterator[RecordSpan]:
+    """Find `count` records without copying keys and values. Raises InvalidRecord unless they fill `data`.
+
+    Without `checks_headers` the cost depends only on `count`.
+    """
     if count < 0:
         raise InvalidRecord(f"Found invalid record count {count} in magic v{MAGIC} batch")
     try:
-        end = yield from _spans(data, count)
+        end = yield from _spans(data, count, checks_headers)
     except IndexError:
         raise InvalidRecord("Incorrect declared batch size, premature EOF reached") from None
     if count and end != len(data):
         raise InvalidRecord("Incorrect declared batch size, records still remaining in file")
 
 
-def _spans(data: bytes, count: int) -> Generator[RecordSpan, None, int]:
+def _spans(data: bytes, count: int, checks_headers: bool) -> Generator[RecordSpan, None, int]:
     # Compaction calls this for every record, so varints of one byte (and sizes of two) are decoded inline.
     at = 0
     for _ in range(count):
@@ -105,7 +113,7 @@ def _spans(data: bytes, count: int) -> Generator[RecordSpan, None, int]:
         at = value + value_size if value_size > 0 else value
         if at >= end:
             raise InvalidRecord("Found invalid record structure")
-        if data[at] or at + 1 != end:
+        if checks_headers and (data[at] or at + 1 != end):
             _check_headers(data, at, body, end)
         at = end
         yield _new(

@@ -158,6 +158,7 @@ BROKER_SUPPORTED: Final = (
     "max.connections",
     "max.connections.per.ip",
     "max.connections.per.ip.overrides",
+    "max.decompressed.message.bytes",
     "max.incremental.fetch.session.cache.slots",
     "max.request.partition.size.limit",
     "message.max.bytes",
@@ -296,7 +297,6 @@ BROKER_UNSUPPORTED: Final[Reasons] = {
     "tiered storage is not supported": ("remote.log.storage.system.enable",),
     "log directories can't be cordoned yet": ("cordoned.log.dirs",),
     "controllers can't join a quorum automatically yet": ("controller.quorum.auto.join.enable",),
-    "the limit for decompressed records is fixed": ("max.decompressed.message.bytes",),
     "two-phase commit is not supported yet": ("transaction.two.phase.commit.enable",),
     "unstable versions are not supported": (
         "unstable.api.versions.enable",
@@ -458,6 +458,7 @@ TOPIC_SUPPORTED: Final = (
     "internal.segment.bytes",
     "leader.replication.throttled.replicas",
     "max.compaction.lag.ms",
+    "max.decompressed.message.bytes",
     "max.message.bytes",
     "message.timestamp.after.max.ms",
     "message.timestamp.before.max.ms",
@@ -477,7 +478,6 @@ TOPIC_SUPPORTED: Final = (
 
 TOPIC_UNSUPPORTED: Final[Reasons] = {
     "tiered storage is not supported": ("remote.storage.enable",),
-    "the limit for decompressed records is fixed": ("max.decompressed.message.bytes",),
 }
 TOPIC_IGNORED: Final[Reasons] = {
     "tiered storage is not supported": (

@@ -43,6 +43,7 @@ from ottla.server.runtime.coordinators.groups import group_coordinator
 from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
 from ottla.server.runtime.coordinators.shares import share_coordinator
 from ottla.server.runtime.coordinators.transactions import transaction_coordinator
+from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.cleaning import Cleaner
 from ottla.server.runtime.partitions.directory_moves import DirectoryMoves
 from ottla.server.runtime.partitions.log_directories import LogDirectories
@@ -334,6 +335,7 @@ class _Assembly:
             directories=self._logs,
             lost_leaders=lambda: self._fetchers.lost_leaders() if notices_death else frozenset(),
             moves=self._moves,
+            workers=Workers(self._tasks),
         )
 
     def _directory_failed(self, directory: LogDirectory, what: str, error: OSError) -> None:

@@ -74,6 +74,7 @@ class BrokerServer:
         broker = self._services.broker
         assert broker is not None, "built before it is stopped"
         await self._node.acceptor.close_clients()
+        await broker.workers.stop()
         await self._publisher.stop()
         await self._upkeep.stop()
         broker.groups.close()

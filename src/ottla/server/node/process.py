@@ -32,6 +32,8 @@ _log = logging.getLogger("kafka.server.KafkaServer")
 _FOREVER_MS: Final = 2**62
 _SILENCE_S: Final = 1.0
 """Time after which the node logs why it is still stopping, and accepts a second signal."""
+_GIL_WAIT_S: Final = 0.0002
+"""While a worker thread computes, the event loop waits this long after each system call."""
 
 
 class CannotStart(Exception):
@@ -70,6 +72,7 @@ def run_node(
 
 
 def _run(node: Node, on_started: Callable[[Node], None] | None) -> None:
+    sys.setswitchinterval(_GIL_WAIT_S)
     loop = _new_loop()
     try:
         loop.run_until_complete(_serve(node, on_started))

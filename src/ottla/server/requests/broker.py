@@ -16,6 +16,7 @@ from ottla.server.requests.auto_creation import AutoCreation
 from ottla.server.requests.settings import BrokerSettings
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
+from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.directory_moves import DirectoryMoves
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.partitions import Partitions
@@ -53,6 +54,7 @@ class Broker:
     lost_leaders: Callable[[], frozenset[int]]
     """Returns brokers that have probably failed, although they are not fenced in the metadata yet."""
     moves: DirectoryMoves
+    workers: Workers
 
     @property
     def image(self) -> MetadataImage:

@@ -44,6 +44,7 @@ class PauseReason(Enum):
     CONNECTION_RATE = "clients open too many connections per second (KIP-612)"
     SLOW_READER = "the peer does not read its responses"
     QUOTA = "the client has used up its quota (KIP-219)"
+    WORKER = "a worker thread reads the records of the current request"
     ENDING = "the connection closes after its last response"
 
 

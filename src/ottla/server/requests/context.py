@@ -153,6 +153,7 @@ class RequestContext:
         topic_id: bytes = ZERO,
         *,
         if_denied: int = logging.INFO,
+        if_allowed: int = logging.DEBUG,
         references: int = 1,
     ) -> bool:
         """Return whether the client may perform `operation` on a topic, given by name or by id.
@@ -165,7 +166,9 @@ class RequestContext:
         if found is None:
             return True
         topic = _new(Resource, (_TOPIC, found))
-        return self.authorize(operation, topic, if_denied=if_denied, references=references)
+        return self.authorize(
+            operation, topic, if_denied=if_denied, if_allowed=if_allowed, references=references
+        )
 
     def authorize_group(self, operation: Operation, group_id: str, *, if_denied: int = logging.INFO) -> bool:
         """Return whether the client may perform `operation` on a group."""

@@ -11,9 +11,11 @@ from ottla.protocol.records.batch import BatchHeader, batches, validate
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record, records
+from ottla.protocol.records.work import Allowance, run_inline
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.loading import LoadingStep, open_log
+from ottla.server.core.log.offset_lookup import FoundOffset
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.partition_log import Appended, PartitionLog
 from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk
@@ -153,6 +155,14 @@ def read_all(log: PartitionLog, start: int | None = None, max_bytes: int = 1 << 
         assert piece.next_offset > offset
         offset = piece.next_offset
     return bytes(found)
+
+
+def first_since(log: PartitionLog, timestamp: int) -> FoundOffset | None:
+    return run_inline(log.offset_for_timestamp(timestamp, Allowance()))
+
+
+def newest_record(log: PartitionLog) -> FoundOffset | None:
+    return run_inline(log.offset_of_max_timestamp(Allowance()))
 
 
 def headers(log: PartitionLog, start: int | None = None) -> list[BatchHeader]:

@@ -271,3 +271,32 @@ def test_every_rewritten_batch_is_valid() -> None:
     validate(data, 0, header)
     assert [record.value for record in records(data, 0, header)] == [b"a", b"b"]
     assert header.max_timestamp == START_MS + 9
+
+
+def without_largest_timestamp(batch: bytearray) -> bytearray:
+    """Return the batch as Sarama up to 1.45.0 sends it."""
+    set_max_timestamp(batch, CREATE_TIME, -1)
+    return batch
+
+
+def test_retention_keeps_new_records_whose_header_had_no_largest_timestamp() -> None:
+    log = a_log(retention_ms=HOUR_MS)
+    later = at(2 * HOUR_MS)
+    put(log, without_largest_timestamp(a_batch(b"new", ms=2 * HOUR_MS)), later)
+    assert not log.delete_expired(later, log.log_end_offset)
+
+
+def test_the_retry_of_a_batch_without_a_largest_timestamp_is_stored_once() -> None:
+    log = a_log()
+    for _ in range(2):
+        put(log, without_largest_timestamp(an_idempotent_batch(b"a", sequence=0)))
+        log.remove_expired_producers(at())
+    assert values(log) == [b"a"]
+
+
+def test_a_timestamp_beyond_64_bits_is_refused_without_any_limit() -> None:
+    log = a_log(message_timestamp_after_max_ms=2**63 - 1)
+    batch = build_batch([Record(0, 0, None, b"a"), Record(1, 1, None, b"b")])
+    batch[:61] = pack_header(read_header(batch)._replace(base_timestamp=2**63 - 1))
+    seal(batch, 0, len(batch))
+    assert code(log, batch) is ErrorCode.INVALID_TIMESTAMP

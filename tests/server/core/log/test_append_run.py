@@ -8,7 +8,6 @@ from hypothesis import strategies as st
 
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.ports import Buffer
-from ottla.protocol.records.batch import set_max_timestamp
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
     a_batch,
@@ -31,13 +30,6 @@ def put_run(log: PartitionLog, *batches: bytearray, ms: int = 0) -> list[int]:
 def a_damaged_batch() -> bytearray:
     batch = a_batch(b"damaged")
     batch[-1] ^= 1
-    return batch
-
-
-def a_stamped_batch() -> bytearray:
-    """Clients must not set log append time."""
-    batch = a_batch(b"stamped")
-    set_max_timestamp(batch, 1, 5)
     return batch
 
 
@@ -71,7 +63,7 @@ def test_a_run_appends_the_same_bytes_as_single_appends(
     "unusual",
     [
         pytest.param(a_damaged_batch(), id="damaged"),
-        pytest.param(a_stamped_batch(), id="with the time of append"),
+        pytest.param(a_batch(b"future", ms=10**9), id="with an invalid record"),
         pytest.param(an_idempotent_batch(b"gap", sequence=5), id="out of sequence"),
         pytest.param(an_idempotent_batch(b"first", sequence=0), id="a repeat of one in the run"),
         pytest.param(a_batch(bytes(2_000)), id="too large"),

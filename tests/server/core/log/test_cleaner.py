@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from ottla.protocol.ids import Offset
+from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
@@ -346,12 +346,10 @@ def test_a_round_does_not_change_a_new_log_with_the_name_of_its_deleted_one(step
 
 
 @pytest.mark.parametrize("offsets", [(0, 0), (1, 0), (-1, 1), (0, 2)])
-def test_a_round_refuses_wrong_offsets_from_the_time_before_the_topic_was_compacted(
-    offsets: tuple[int, int],
-) -> None:
-    log = a_log()
-    put(log, build_batch([Record(offset, START_MS, b"a", b"1") for offset in offsets], last_offset=1))
-    log.update_config(a_log(**COMPACT).config)
+def test_a_round_refuses_wrong_offsets_that_apache_kafka_has_stored(offsets: tuple[int, int]) -> None:
+    log = a_log(**COMPACT)
+    batch = build_batch([Record(offset, START_MS, b"a", b"1") for offset in offsets], last_offset=1)
+    log.append_as_follower(batch, LeaderEpoch(0), at())
     with pytest.raises(InvalidRecord, match="offset"):
         compact(rolled(log))
 

@@ -57,6 +57,7 @@ def test_every_field_has_a_topic_configuration_of_its_name() -> None:
         "compression.type",
         "compression.gzip.level", "compression.lz4.level", "compression.zstd.level", "message.timestamp.type",
         "message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "cleanup.policy",
+        "max.decompressed.message.bytes",
         "min.cleanable.dirty.ratio", "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms",
         "file.delete.delay.ms", "preallocate", "min.insync.replicas",
         "leader.replication.throttled.replicas", "follower.replication.throttled.replicas",

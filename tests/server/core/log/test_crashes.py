@@ -105,8 +105,8 @@ def compacting(disk: CrashingDisk, ledger: Ledger) -> None:
         if number % 5 == 4:
             sync(disk, log, ledger)
             steps = clean(cleanable(log, cleaned, log.log_end_offset, at()), OffsetMap(), at())
-            for files in steps:
-                for file in files or ():
+            for pause in steps:
+                for file in pause if isinstance(pause, list) else ():
                     file.sync()
             log.delete_expired(at(1), log.log_end_offset)
             disk.run_later()

@@ -14,7 +14,7 @@ from ottla.server.core.log.cleanable import cleanable
 from ottla.server.core.log.cleaner import clean
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import OffsetOutOfRange
-from tests.server.core.log.a_log import START_MS, a_log, at, contents, headers, opened, put, run
+from tests.server.core.log.a_log import START_MS, a_log, at, contents, first_since, headers, opened, put, run
 from tests.server.core.log.memory_disk import MemoryDisk
 
 PRODUCER = 7
@@ -154,7 +154,7 @@ class LogBesideAList(RuleBasedStateMachine):
     def times_lead_to_their_records(self) -> None:
         if hasattr(self, "log") and self.records:
             wanted = self.records[len(self.records) // 2]
-            found = self.log.offset_for_timestamp(wanted.timestamp)
+            found = first_since(self.log, wanted.timestamp)
             assert found is not None
             assert found.offset == next(r.offset for r in self.records if r.timestamp >= wanted.timestamp)
 

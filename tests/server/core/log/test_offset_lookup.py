@@ -9,7 +9,7 @@ from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.records import Record
 from ottla.server.core.log.offset_lookup import FoundOffset
-from tests.server.core.log.a_log import START_MS, a_batch, a_log, at, put
+from tests.server.core.log.a_log import START_MS, a_batch, a_log, at, first_since, newest_record, put
 
 
 def test_the_first_and_last_offsets_have_their_leader_epochs() -> None:
@@ -28,25 +28,25 @@ def test_the_first_record_with_a_timestamp_is_found_inside_its_batch() -> None:
     log = a_log()
     content = [Record(i, START_MS + 10 * i, None, b"x") for i in range(5)]
     put(log, build_batch(content, compression=Codec.LZ4), epoch=3)
-    assert log.offset_for_timestamp(START_MS + 15) == FoundOffset(START_MS + 20, 2, 3)
-    assert log.offset_for_timestamp(0) == FoundOffset(START_MS, 0, 3)
-    assert log.offset_for_timestamp(START_MS + 41) is None
+    assert first_since(log, START_MS + 15) == FoundOffset(START_MS + 20, 2, 3)
+    assert first_since(log, 0) == FoundOffset(START_MS, 0, 3)
+    assert first_since(log, START_MS + 41) is None
 
 
 def test_the_largest_timestamp_belongs_to_the_first_record_that_has_it() -> None:
     log = a_log()
-    assert log.offset_of_max_timestamp() is None
+    assert newest_record(log) is None
     for ms in (5, 9, 9, 1):
         put(log, a_batch(b"x", ms=ms))
-    assert log.offset_of_max_timestamp() == FoundOffset(START_MS + 9, 1, 0)
+    assert newest_record(log) == FoundOffset(START_MS + 9, 1, 0)
 
 
 def test_with_log_append_time_the_timestamp_of_the_batch_counts() -> None:
     log = a_log(message_timestamp_type=LOG_APPEND_TIME)
     put(log, a_batch(b"a", b"b"), at(100))
     put(log, a_batch(b"c"), at(200))
-    assert log.offset_for_timestamp(START_MS + 101) == FoundOffset(START_MS + 200, 2, 0)
-    assert log.offset_of_max_timestamp() == FoundOffset(START_MS + 200, 2, 0)
+    assert first_since(log, START_MS + 101) == FoundOffset(START_MS + 200, 2, 0)
+    assert newest_record(log) == FoundOffset(START_MS + 200, 2, 0)
 
 
 @settings(max_examples=60, deadline=None)
@@ -65,9 +65,9 @@ def test_the_index_finds_the_same_record_as_a_full_search_if_timestamps_ascend(
         put(log, a_batch(b"x", ms=ms))
     start = min(start, len(times))
     log.advance_log_start(Offset(start))
-    found = log.offset_for_timestamp(START_MS + wanted)
+    found = first_since(log, START_MS + wanted)
     expected = [o for o, ms in enumerate(times) if ms >= wanted and o >= start]
     assert (found.offset if found else None) == (expected[0] if expected else None)
-    largest = log.offset_of_max_timestamp()
+    largest = newest_record(log)
     assert largest is not None
     assert largest.offset == times.index(max(times))

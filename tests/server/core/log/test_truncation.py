@@ -17,6 +17,7 @@ from tests.server.core.log.a_log import (
     at,
     contents,
     headers,
+    newest_record,
     opened,
     put,
     put_each,
@@ -130,7 +131,7 @@ def test_the_largest_timestamp_is_correct_after_truncation() -> None:
     for ms in (50, 10, 20, 99):
         put(log, a_batch(b"x" * 60, ms=ms))
     log.truncate_to(Offset(3), at())
-    largest = log.offset_of_max_timestamp()
+    largest = newest_record(log)
     assert largest is not None
     assert largest.offset == 0
 

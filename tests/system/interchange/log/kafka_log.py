@@ -13,7 +13,7 @@ from ottla.protocol.records.records import records
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
-from tests.server.core.log.a_log import START_MS, read_all, run
+from tests.server.core.log.a_log import START_MS, first_since, newest_record, read_all, run
 from tests.server.core.log.memory_disk import CountingEntropy
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 from tests.support.paths import ROOT
@@ -114,7 +114,7 @@ def read(log: PartitionLog) -> list[str]:
 
 def time(log: PartitionLog, timestamp: int) -> list[str]:
     """Look up an offset by timestamp, in the format of KafkaLog's `time`. -3 means the largest timestamp."""
-    found = log.offset_of_max_timestamp() if timestamp == -3 else log.offset_for_timestamp(timestamp)
+    found = newest_record(log) if timestamp == -3 else first_since(log, timestamp)
     return ["none" if found is None else f"{found.timestamp} {found.offset} {found.leader_epoch}"]
 
 

@@ -2,17 +2,21 @@
 
 from collections.abc import Mapping
 from enum import Enum, auto
+from functools import partial
 from typing import NamedTuple
 
 from ottla.protocol.ports import Buffer
-from ottla.protocol.records.batch import LOG_APPEND_TIME, BatchHeader
-from ottla.protocol.records.batch_builder import assemble, build_batch, empty_batch
+from ottla.protocol.records.batch import DELETE_HORIZON_FLAG, LOG_APPEND_TIME, BatchHeader
+from ottla.protocol.records.batch_builder import assemble, empty_batch, with_timestamp_delta
 from ottla.protocol.records.compression import codec_of, compress
 from ottla.protocol.records.control import end_transaction
-from ottla.protocol.records.records import RecordSpan, record_bytes, records, spans
+from ottla.protocol.records.records import RecordSpan, record_bytes, spans
+from ottla.protocol.records.work import Allowance, Steps, within
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
+
+_COMPRESSED_BYTES_PER_STEP = 32
 
 
 class FilteredBatch(NamedTuple):
@@ -54,10 +58,12 @@ class BatchFilter:
         self.invalid_records = 0
         """Number of records without a key. Compaction removes them."""
 
-    def apply(self, buffer: Buffer, position: int, header: BatchHeader) -> FilteredBatch | None:
-        """Return what replaces the batch at `position`, or None to remove it."""
+    def apply(
+        self, batch: memoryview, header: BatchHeader, allowance: Allowance
+    ) -> Steps[FilteredBatch | None]:
+        """Return what replaces the batch, or None to remove it."""
         if header.is_control:
-            decided = self._transactions.can_discard_marker(header, end_transaction(buffer, position, header))
+            decided = self._transactions.can_discard_marker(header, end_transaction(batch, 0, header))
             horizon = header.delete_horizon
             discard = decided and horizon is not None and horizon <= self._now_ms
         else:
@@ -65,16 +71,25 @@ class BatchFilter:
         if discard:
             return self._without_records(header)
         if header.is_control or header.record_count == 0:
-            return self._marker(buffer, position, header, starts_horizon=decided)
-        data = record_bytes(buffer, position, header)
+            return self._marker(batch, header, starts_horizon=decided)
+        return (yield from within(allowance, partial(self._filter_records, batch, header)))
+
+    def _filter_records(
+        self, batch: memoryview, header: BatchHeader, allowance: Allowance
+    ) -> FilteredBatch | None:
+        data = record_bytes(batch, 0, header, allowance)
+        if header.compression:
+            allowance.spend(len(data) // _COMPRESSED_BYTES_PER_STEP)
         kept = self._retained_records(data, header)
         if not kept:
             return self._without_records(header)
         if header.delete_horizon is None and any(span.value_size < 0 for span in kept):
-            return self._with_horizon(buffer, position, header, kept)
+            return self._with_horizon(data, header, kept)
         if len(kept) == header.record_count:
-            return FilteredBatch(memoryview(buffer)[position : position + header.size], len(kept))
-        return self._with_records(data, header, kept)
+            return FilteredBatch(batch, len(kept))
+        # The bytes of the records stay, because offsets and times are relative.
+        newest = max(span.timestamp_delta for span in kept)
+        return _with_records(header, newest, [data[span.start : span.end] for span in kept])
 
     def _without_records(self, header: BatchHeader) -> FilteredBatch | None:
         return (
@@ -84,14 +99,15 @@ class BatchFilter:
         )
 
     def _marker(
-        self, buffer: Buffer, position: int, header: BatchHeader, *, starts_horizon: bool
+        self, batch: memoryview, header: BatchHeader, *, starts_horizon: bool
     ) -> FilteredBatch | None:
         """Keep a marker, and set the time after which it can be removed."""
         if header.record_count == 0:
             return self._without_records(header)
         if starts_horizon and header.delete_horizon is None:
-            return self._with_horizon(buffer, position, header, None)
-        return FilteredBatch(memoryview(buffer)[position : position + header.size], header.record_count)
+            data = record_bytes(batch, 0, header)
+            return self._with_horizon(data, header, list(spans(data, header.record_count)))
+        return FilteredBatch(batch, header.record_count)
 
     def _batch_retention(self, header: BatchHeader) -> _BatchRetention:
         if header.last_offset + 1 == self._end_offset:
@@ -111,7 +127,7 @@ class BatchFilter:
         keeps_tombstones = horizon is None or self._now_ms < horizon
         return [
             span
-            for span in spans(data, header.record_count)
+            for span in spans(data, header.record_count, checks_headers=False)
             if self._is_retained(data, span, base + span.offset_delta, keeps_tombstones)
         ]
 
@@ -125,42 +141,26 @@ class BatchFilter:
         key = data[span.key : span.key + span.key_size]
         return offset >= self._offsets.get(key) and (span.value_size >= 0 or keeps_tombstones)
 
-    def _with_records(self, data: bytes, header: BatchHeader, kept: list[RecordSpan]) -> FilteredBatch:
-        """Return the batch with some of its records.
-
-        Their bytes stay, because offsets and times are relative.
-        """
-        newest = header.base_timestamp + max(span.timestamp_delta for span in kept)
-        appended_by_log = header.timestamp_type == LOG_APPEND_TIME
-        rewritten = header._replace(
-            max_timestamp=header.max_timestamp if appended_by_log else newest, record_count=len(kept)
-        )
-        section = b"".join([data[span.start : span.end] for span in kept])
-        return FilteredBatch(assemble(rewritten, compress(codec_of(header.attributes), section)), len(kept))
-
-    def _with_horizon(
-        self, buffer: Buffer, position: int, header: BatchHeader, kept: list[RecordSpan] | None
-    ) -> FilteredBatch:
+    def _with_horizon(self, data: bytes, header: BatchHeader, kept: list[RecordSpan]) -> FilteredBatch:
         """Return the batch with a delete horizon.
 
-        It replaces the base timestamp, so all records are rewritten.
+        It replaces the base timestamp, so all records get another timestamp delta.
         """
-        offsets = None if kept is None else {header.base_offset + span.offset_delta for span in kept}
-        every = records(buffer, position, header)
-        content = [record for record in every if offsets is None or record.offset in offsets]
-        batch = build_batch(
-            content,
-            base_offset=header.base_offset,
-            leader_epoch=header.leader_epoch,
-            compression=codec_of(header.attributes),
-            timestamp_type=header.timestamp_type,
-            log_append_time=header.max_timestamp,
-            producer_id=header.producer_id,
-            producer_epoch=header.producer_epoch,
-            base_sequence=header.base_sequence,
-            transactional=header.is_transactional,
-            control=header.is_control,
-            delete_horizon=self._now_ms + self._delete_retention_ms,
-            last_offset=header.last_offset,
+        horizon = self._now_ms + self._delete_retention_ms
+        if header.timestamp_type == LOG_APPEND_TIME:
+            deltas = [header.max_timestamp - horizon] * len(kept)
+        else:
+            deltas = [header.base_timestamp + span.timestamp_delta - horizon for span in kept]
+        return _with_records(
+            header._replace(attributes=header.attributes | DELETE_HORIZON_FLAG, base_timestamp=horizon),
+            max(deltas),
+            [with_timestamp_delta(data, span, delta) for span, delta in zip(kept, deltas, strict=True)],
         )
-        return FilteredBatch(batch, len(content))
+
+
+def _with_records(header: BatchHeader, timestamp_delta_max: int, encoded: list[bytes]) -> FilteredBatch:
+    """Return the batch with other records."""
+    if header.timestamp_type != LOG_APPEND_TIME:
+        header = header._replace(max_timestamp=header.base_timestamp + timestamp_delta_max)
+    section = compress(codec_of(header.attributes), b"".join(encoded))
+    return FilteredBatch(assemble(header._replace(record_count=len(encoded)), section), len(encoded))

@@ -8,7 +8,8 @@ ones. After a crash at any point the log therefore has either the old segments o
 """
 
 from collections.abc import Generator, Iterator, Sequence
-from typing import NamedTuple
+from functools import partial
+from typing import Any, NamedTuple
 
 from ottla.protocol.now import Now
 from ottla.protocol.ports import File
@@ -16,6 +17,7 @@ from ottla.protocol.records.batch import HEADER_SIZE, BatchHeader, batch_size, b
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.records.records import record_bytes, spans
+from ottla.protocol.records.work import INLINE_STEPS, Allowance, Job, within
 from ottla.server.core.log.batch_filter import BatchFilter
 from ottla.server.core.log.cleanable import Cleanable
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
@@ -43,14 +45,15 @@ class CleaningAborted(Exception):
     """The log was truncated or deleted during a round. The round has changed nothing."""
 
 
-Cleaning = Generator[Sequence[File] | None, None, Cleaned]
+Pause = Sequence[File] | Job[Any] | None
+Cleaning = Generator[Pause, None, Cleaned]
 
 
 def clean(cleanable: Cleanable, offsets: OffsetMap, now: Now) -> Cleaning:
     """Clean a log in short steps.
 
-    A step yields None, or files that must be synced before the next step. Raises CleaningAborted,
-    CorruptBatch, InvalidRecord and OSError. Then the log has not changed.
+    A step yields None, a job for a worker thread, or files that must be synced before the next step. Raises
+    CleaningAborted, CorruptBatch, InvalidRecord and OSError. Then the log has not changed.
     """
     return (yield from _Round(cleanable, offsets, now).run())
 
@@ -62,6 +65,7 @@ class _Round:
         self._cleanable, self._log, self._offsets, self._now = cleanable, cleanable.log, offsets, now
         self._truncations = self._log.truncations
         self._transactions = CleanedTransactions()
+        self._allowance = Allowance()
         self._bytes_read = self._bytes_written = self._records_read = self._records_written = 0
         self._filter = BatchFilter(
             offsets,
@@ -89,7 +93,7 @@ class _Round:
 
     # The keys
 
-    def _map_keys(self) -> Iterator[None]:
+    def _map_keys(self) -> Iterator[Pause]:
         start, end = self._cleanable.first_dirty_offset, self._cleanable.first_uncleanable_offset
         self._offsets.advance_to(start - 1)
         transactions = CleanedTransactions()
@@ -99,42 +103,41 @@ class _Round:
             bound = end if following is None else min(end, following.base_offset)
             yield from self._map_segment(segment, start, transactions)
             assert self._offsets.latest_offset < bound, "the keys of later segments are not mapped yet"
+            self._check_unchanged([segment])
             if self._offsets.is_full:
                 return
             # Offsets may be missing at the end of the segment. They count as read.
             self._offsets.advance_to(bound - 1)
 
-    def _map_segment(self, segment: Segment, start: int, transactions: CleanedTransactions) -> Iterator[None]:
-        mapped = 0
+    def _map_segment(
+        self, segment: Segment, start: int, transactions: CleanedTransactions
+    ) -> Iterator[Pause]:
         for data, header in self._batches(segment, segment.index.lookup(start)):
-            mapped += header.record_count
             if header.is_control:
                 transactions.can_discard_marker(header, end_transaction(data, 0, header))
             elif not transactions.can_discard_data(header):
-                self._map_batch(data, header, start)
+                yield from within(self._allowance, partial(self._map_batch, data, header, start))
             if header.last_offset >= start:
                 self._offsets.advance_to(header.last_offset)
             if self._offsets.is_full:
                 return
-            if mapped >= _STEP_RECORDS:
-                mapped = 0
-                yield
-                self._check_unchanged([segment])
+            if self._is_step_over:
+                yield from self._pause(segment)
 
-    def _map_batch(self, data: memoryview, header: BatchHeader, start: int) -> None:
-        content = record_bytes(data, 0, header)
+    def _map_batch(self, data: memoryview, header: BatchHeader, start: int, allowance: Allowance) -> None:
+        content = record_bytes(data, 0, header, allowance)
         offset, last_offset = header.base_offset - 1, header.last_offset
-        for span in spans(content, header.record_count):
+        for span in spans(content, header.record_count, checks_headers=False):
             before, offset = offset, header.base_offset + span.offset_delta
             if not before < offset <= last_offset:
-                # The batch may be from before the topic was compacted, when appends did not read its records.
+                # Apache Kafka stores such batches.
                 raise InvalidRecord(f"The batch at {header.base_offset} has a record with offset {offset}")
             if span.key_size >= 0 and offset >= start:
                 self._offsets.put(content[span.key : span.key + span.key_size], offset)
 
     # The copies
 
-    def _clean_group(self, group: Sequence[Segment]) -> Generator[Sequence[File] | None, None, None]:
+    def _clean_group(self, group: Sequence[Segment]) -> Iterator[Pause]:
         log = self._log
         assert log.truncations == self._truncations, "a round ends when its log is truncated"
         cleaned = log.new_cleaned_segment(group[0].base_offset, self._now)
@@ -154,28 +157,25 @@ class _Round:
             raise
         log.replace_segments(group, cleaned, self._now)
 
-    def _copy_segment(self, segment: Segment, cleaned: Segment) -> Iterator[None]:
+    def _copy_segment(self, segment: Segment, cleaned: Segment) -> Iterator[Pause]:
         end = self._end_of(segment)
         self._transactions.add_aborted(self._log.segments.aborted_transactions(segment.base_offset, end))
-        chunk, summaries, looked_at = bytearray(), list[BatchSummary](), 0
+        chunk, summaries = bytearray(), list[BatchSummary]()
         for data, header in self._batches(segment, 0):
             self._bytes_read += header.size
             self._records_read += header.record_count
-            looked_at += header.record_count
-            kept = self._filter.apply(data, 0, header)
+            kept = yield from self._filter.apply(data, header, self._allowance)
             if kept is not None:
                 summaries.append(summary_of(read_header(kept.data)))
                 assert summaries[-1][1] == header.last_offset, "compaction retains offsets"
                 chunk += memoryview(kept.data)
                 self._records_written += kept.records
-            if len(chunk) >= _CHUNK_BYTES or looked_at >= _STEP_RECORDS:
+            if len(chunk) >= _CHUNK_BYTES or self._is_step_over:
+                yield from self._pause(segment)
                 self._write(cleaned, chunk, summaries)
-                chunk, summaries, looked_at = bytearray(), [], 0
-                yield
-                self._check_unchanged([segment])
+                chunk, summaries = bytearray(), []
+        yield from self._pause(segment)
         self._write(cleaned, chunk, summaries)
-        yield
-        self._check_unchanged([segment])
 
     def _write(self, cleaned: Segment, chunk: bytearray, summaries: list[BatchSummary]) -> None:
         assert bool(chunk) == bool(summaries), "each batch that is kept has a summary"
@@ -188,6 +188,17 @@ class _Round:
         following = self._log.segments.higher(segment.base_offset)
         return segment.next_offset() if following is None else following.base_offset
 
+    # The steps
+
+    @property
+    def _is_step_over(self) -> bool:
+        return INLINE_STEPS - self._allowance.steps >= _STEP_RECORDS
+
+    def _pause(self, segment: Segment) -> Iterator[None]:
+        yield
+        self._allowance.renew()
+        self._check_unchanged([segment])
+
     def _check_unchanged(self, group: Sequence[Segment]) -> None:
         """Raise CleaningAborted if the segments were truncated or deleted."""
         log = self._log
@@ -199,6 +210,7 @@ class _Round:
         """Yield each batch after checking it, because a damaged batch must not get a new checksum."""
         read_size, next_offset, end = _CHUNK_BYTES, segment.base_offset, self._end_of(segment)
         while position < segment.size:
+            self._check_unchanged([segment])  # a job may have run
             block = memoryview(segment.file.read(position, min(read_size, segment.size - position)))
             read, read_size = 0, _CHUNK_BYTES
             for at, header in batches(block):
@@ -209,6 +221,7 @@ class _Round:
                         f"The batch at position {position + at} of {segment.file.path} has the wrong "
                         f"offset {header.base_offset}"
                     )
+                self._allowance.steps -= 1  # also if its records are not read
                 yield data, header
                 read, next_offset = at + header.size, header.last_offset + 1
             if read == 0:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from ottla.protocol.records.batch import CREATE_TIME, LOG_APPEND_TIME
+from ottla.protocol.records.compression import Codec
 
 FOREVER = 0x7FFFFFFFFFFFFFFF
 """Kafka's `Long.MAX_VALUE`, which means no limit."""
@@ -15,6 +16,8 @@ _MINUTE = 60 * 1000
 _DAY = 24 * 60 * _MINUTE
 _MEBIBYTE = 1024 * 1024
 TIMESTAMP_TYPES = {"CreateTime": CREATE_TIME, "LogAppendTime": LOG_APPEND_TIME}
+RECORD_BYTES_MAX = 2**31 - 9
+_CODECS = {"producer": None, "uncompressed": Codec.NONE} | {codec.name.lower(): codec for codec in Codec}
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +37,7 @@ class LogConfig:
     retention_bytes: int = -1
     retention_ms: int = 7 * _DAY
     max_message_bytes: int = _MEBIBYTE + 12
+    max_decompressed_message_bytes: int = RECORD_BYTES_MAX
     compression_type: str = "producer"
     compression_gzip_level: int = -1
     compression_lz4_level: int = 9
@@ -58,8 +62,8 @@ class LogConfig:
     deletes: bool = field(init=False, repr=False)
     roll_after_ms: int = field(init=False, repr=False)
     """Age at which the active segment is rolled: `segment.ms`, or `max.compaction.lag.ms` if that is less."""
-    allows_pass_through: bool = field(init=False, repr=False)
-    """Whether batches can be appended without reading or changing their records."""
+    codec: Codec | None = field(init=False, repr=False)
+    """The codec of `compression.type`, or None if batches keep that of their producer."""
 
     def __post_init__(self) -> None:
         compacts = "compact" in self.cleanup_policy
@@ -68,13 +72,20 @@ class LogConfig:
             "compacts": compacts,
             "deletes": "delete" in self.cleanup_policy,
             "roll_after_ms": min(lag, self.segment_ms),
-            "allows_pass_through": self.compression_type == "producer"
-            and self.message_timestamp_type == CREATE_TIME
-            and self.message_timestamp_before_max_ms == FOREVER
-            and not compacts,
+            "codec": _CODECS[self.compression_type],
         }
         for name, value in derived.items():
             object.__setattr__(self, name, value)
+
+    @property
+    def compression_level(self) -> int | None:
+        """The level for `codec`, or None if that has no levels."""
+        levels: dict[Codec | None, int] = {
+            Codec.GZIP: self.compression_gzip_level,
+            Codec.LZ4: self.compression_lz4_level,
+            Codec.ZSTD: self.compression_zstd_level,
+        }
+        return levels.get(self.codec)
 
     @classmethod
     def of(cls, configs: Mapping[str, str]) -> "LogConfig":

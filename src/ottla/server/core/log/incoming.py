@@ -1,39 +1,153 @@
-"""Validates the batch of an append (`LogValidator`).
+"""Validates the batch of an append, and every record of a client's batch (`LogValidator`).
 
-Usually the header and the checksum are enough, and the batch is written as it is, with its offset and epoch.
-`rewriting` handles the other cases.
+Usually the batch is then written as it is. It changes if its header has the wrong largest timestamp, or if
+`compression.type` requires another codec.
 """
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.ports import Buffer
 from ottla.protocol.records.batch import (
     ATTRIBUTES_AT,
-    COMPRESSION_MASK,
     CONTROL_FLAG,
+    CREATE_TIME,
     HEADER_SIZE,
     LOG_APPEND_TIME_FLAG,
     LOG_OVERHEAD,
     MAGIC,
+    NO_TIMESTAMP,
+    TRANSACTIONAL_FLAG,
     BatchHeader,
     read_header,
+    set_max_timestamp,
 )
-from ottla.protocol.records.compression import Codec
+from ottla.protocol.records.batch_builder import assemble
+from ottla.protocol.records.compiled import RecordScan, scan_plain_batch
+from ottla.protocol.records.compression import codec_of, compress, decompress
 from ottla.protocol.records.crc32c import crc32c
+from ottla.protocol.records.invalid_record import InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.work import Allowance, TooMuchWork
 from ottla.server.core.log.append_refused import AppendRefused
-from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.config import FOREVER, RECORD_BYTES_MAX, LogConfig
 from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.record_errors import check_each_record
 
-CODEC_MAX = int(max(Codec))
+Batch = memoryview | bytearray
+CheckedBatch = tuple[Batch, BatchHeader]
+
 _CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
+_COMPRESSED_BYTES_PER_STEP = 8
+"""Compression at a high level is much slower than decompression."""
 
 
 def check_batch(
-    data: memoryview | bytearray, origin: Origin, max_bytes: int, partition: TopicPartition
-) -> BatchHeader:
-    """Return the header of `data`, which must be exactly one valid batch of format 2.
+    data: Batch,
+    origin: Origin,
+    config: LogConfig,
+    now_ms: int,
+    partition: TopicPartition,
+    allowance: Allowance,
+) -> CheckedBatch:
+    """Return the batch to append for `data`, and its header. `data` is changed in place if possible.
 
-    Raises AppendRefused.
+    Raises AppendRefused and TooMuchWork.
     """
+    header = _check_header(data, origin, config.max_message_bytes, partition)
+    try:
+        if origin is _CLIENT and config.codec is None and allowance.steps > 0:
+            # The hot path of small requests.
+            earliest_ms = now_ms - config.message_timestamp_before_max_ms
+            latest_ms = now_ms + config.message_timestamp_after_max_ms
+            if steps := scan_plain_batch(data, header, earliest_ms, latest_ms, config.compacts):
+                allowance.steps -= steps
+                return data, header
+        return _check_content(data, header, origin, config, now_ms, partition, allowance)
+    except (InvalidRecord, UnsupportedCompression) as invalid:
+        allowance.steps = 0  # it is unknown how much was read before the damage
+        raise AppendRefused(ErrorCode.INVALID_RECORD, str(invalid)) from invalid
+
+
+def _check_content(
+    data: Batch,
+    header: BatchHeader,
+    origin: Origin,
+    config: LogConfig,
+    now_ms: int,
+    partition: TopicPartition,
+    allowance: Allowance,
+) -> CheckedBatch:
+    content: Buffer = data
+    start, codec = HEADER_SIZE, header.compression
+    if codec:
+        allowance.require(header.record_count)
+        content, start = decompress(codec_of(codec), memoryview(data)[start:], allowance), 0
+    if origin is _CLIENT:
+        largest = _check_records(content, start, header, config, now_ms, partition, allowance)
+        if largest != header.max_timestamp or header.attributes & LOG_APPEND_TIME_FLAG:
+            set_max_timestamp(data, CREATE_TIME, largest)
+            header = read_header(data)
+    if config.codec is None or config.codec == codec or header.is_control:
+        return data, header
+    return _recompress(memoryview(content)[start:], header, config, partition, allowance)
+
+
+def _check_records(
+    content: Buffer,
+    start: int,
+    header: BatchHeader,
+    config: LogConfig,
+    now_ms: int,
+    partition: TopicPartition,
+    allowance: Allowance,
+) -> int:
+    """Check the uncompressed records in `content` from `start` on. Return the timestamp for the header."""
+    size_max = RECORD_BYTES_MAX if start else config.max_decompressed_message_bytes
+    scan = RecordScan(content, start, header.record_count, size_max)
+    while not scan.is_complete:
+        if allowance.steps <= 0:
+            raise TooMuchWork
+        allowance.steps -= scan.advance()
+    smallest = header.base_timestamp + scan.timestamp_delta_min
+    largest = header.base_timestamp + scan.timestamp_delta_max
+    is_stamped = header.attributes & LOG_APPEND_TIME_FLAG
+    if (
+        is_stamped
+        or (config.compacts and scan.has_null_key)
+        or now_ms - smallest > config.message_timestamp_before_max_ms
+        or largest - now_ms > config.message_timestamp_after_max_ms
+        or largest > FOREVER
+    ):
+        allowance.spend(header.record_count)
+        check_each_record(bytes(content[start:]), header, config, now_ms, partition)
+    if is_stamped or config.message_timestamp_type != CREATE_TIME:
+        return header.max_timestamp
+    return max(NO_TIMESTAMP, largest)
+
+
+def _recompress(
+    content: memoryview,
+    header: BatchHeader,
+    config: LogConfig,
+    partition: TopicPartition,
+    allowance: Allowance,
+) -> CheckedBatch:
+    assert config.codec is not None, "the topic has a codec of its own"
+    allowance.spend(len(content) // _COMPRESSED_BYTES_PER_STEP)
+    attributes = header.attributes & TRANSACTIONAL_FLAG | config.codec
+    built = assemble(
+        header._replace(attributes=attributes), compress(config.codec, content, config.compression_level)
+    )
+    if len(built) > config.max_message_bytes:
+        raise AppendRefused(
+            ErrorCode.MESSAGE_TOO_LARGE,
+            f"Message batch size is {len(built)} bytes in append topartition {partition} which exceeds the "
+            f"maximum configured size of {config.max_message_bytes}.",
+        )
+    return built, read_header(built)
+
+
+def _check_header(data: Batch, origin: Origin, max_bytes: int, partition: TopicPartition) -> BatchHeader:
+    """Return the header of `data`, which must be exactly one batch of format 2 with the right checksum."""
     if len(data) < HEADER_SIZE:
         raise AppendRefused(ErrorCode.INVALID_RECORD, "There is no record batch")
     header = read_header(data)
@@ -62,17 +176,6 @@ def check_batch(
     if origin is _CLIENT:
         _check_client(header, partition)
     return header
-
-
-def passes_through(header: BatchHeader, config: LogConfig, now_ms: int) -> bool:
-    """Return whether the batch can be appended after setting only its offset and epoch. Usually it can."""
-    attributes = header.attributes
-    return (
-        config.allows_pass_through
-        and not attributes & LOG_APPEND_TIME_FLAG
-        and attributes & COMPRESSION_MASK <= CODEC_MAX
-        and header.max_timestamp - now_ms <= config.message_timestamp_after_max_ms
-    )
 
 
 def _check_client(header: BatchHeader, partition: TopicPartition) -> None:

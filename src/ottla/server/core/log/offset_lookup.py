@@ -1,10 +1,12 @@
 """Finds offsets by timestamp for ListOffsets (`UnifiedLog.fetchOffsetByTimestamp`)."""
 
-from collections.abc import Iterator
+from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
-from ottla.protocol.records.batch import NO_TIMESTAMP
-from ottla.protocol.records.records import Record, records
+from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_TIMESTAMP, BatchHeader
+from ottla.protocol.records.records import record_bytes, spans
+from ottla.protocol.records.work import Allowance, Steps, within
 from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.segment import BatchAt, Segment
 from ottla.server.core.log.segments import Segments
@@ -16,6 +18,10 @@ class FoundOffset(NamedTuple):
     timestamp: int
     offset: int
     leader_epoch: int
+
+
+class LogGone(Exception):
+    """The log was deleted during a lookup."""
 
 
 def earliest(log_start: int, epochs: LeaderEpochs) -> FoundOffset:
@@ -30,39 +36,56 @@ def latest(log_end: int, epochs: LeaderEpochs) -> FoundOffset:
     return FoundOffset(NO_TIMESTAMP, log_end, epochs.latest)
 
 
-def of_max_timestamp(segments: Segments) -> FoundOffset | None:
+def of_max_timestamp(segments: Segments, allowance: Allowance) -> Steps[FoundOffset | None]:
     """Return the first record with the largest timestamp."""
     segment = max(segments, key=lambda segment: segment.largest.timestamp)
-    largest = segment.largest
-    for batch in segment.batches_from(segment.index.lookup(largest.offset)):
-        if batch.header.max_timestamp == largest.timestamp:
-            for record in _records(segment, batch):
-                if record.timestamp == largest.timestamp:
-                    return FoundOffset(record.timestamp, record.offset, batch.header.leader_epoch)
-            return None
+    timestamp, offset = segment.largest
+    for position, header in segment.batches_from(segment.index.lookup(offset)):
+        if header.max_timestamp == timestamp:
+            data = segment.file.read(position, header.size)
+            return (yield from within(allowance, partial(_in_batch, data, header, timestamp, 0)))
     return None
 
 
-def of_timestamp(segments: Segments, timestamp: int, log_start: int) -> FoundOffset | None:
-    """Return the first record after `log_start` with this timestamp or a later one."""
+def of_timestamp(
+    segments: Segments, timestamp: int, start: int, allowance: Allowance, is_deleted: Callable[[], bool]
+) -> Steps[FoundOffset | None]:
+    """Return the first record from the offset `start` on with this timestamp or a later one.
+
+    Raises LogGone.
+    """
+    # The segments can change while a job runs, so each batch is searched anew.
+    while candidate := _first_batch(segments, timestamp, start):
+        segment, (position, header) = candidate
+        data = segment.file.read(position, header.size)
+        found = yield from within(allowance, partial(_in_batch, data, header, timestamp, start))
+        if is_deleted():
+            raise LogGone
+        if found is not None:
+            return found
+        start = header.last_offset + 1
+    return None
+
+
+def _first_batch(segments: Segments, timestamp: int, start: int) -> tuple[Segment, BatchAt] | None:
     for segment in segments:
         if segment.largest_timestamp >= timestamp:
-            found = _in_segment(segment, timestamp, log_start)
-            if found is not None:
-                return found
+            begin = max(segment.time_index.lookup(timestamp).offset, start)
+            for batch in segment.batches_from(segment.index.lookup(begin)):
+                if batch.header.max_timestamp >= timestamp and batch.header.last_offset >= start:
+                    return segment, batch
     return None
 
 
-def _in_segment(segment: Segment, timestamp: int, log_start: int) -> FoundOffset | None:
-    begin = max(segment.time_index.lookup(timestamp).offset, log_start)
-    for batch in segment.batches_from(segment.index.lookup(begin)):
-        if batch.header.max_timestamp >= timestamp:
-            for record in _records(segment, batch):
-                if record.timestamp >= timestamp and record.offset >= log_start:
-                    return FoundOffset(record.timestamp, record.offset, batch.header.leader_epoch)
+def _in_batch(
+    data: bytes, header: BatchHeader, timestamp: int, start: int, allowance: Allowance
+) -> FoundOffset | None:
+    if header.record_count == 0:
+        return None
+    is_stamped = header.timestamp_type == LOG_APPEND_TIME
+    for span in spans(record_bytes(data, 0, header, allowance), header.record_count, checks_headers=False):
+        offset = header.base_offset + span.offset_delta
+        found = header.max_timestamp if is_stamped else header.base_timestamp + span.timestamp_delta
+        if found >= timestamp and offset >= start:
+            return FoundOffset(found, offset, header.leader_epoch)
     return None
-
-
-def _records(segment: Segment, batch: BatchAt) -> Iterator[Record]:
-    data = segment.file.read(batch.position, batch.header.size)
-    return records(data, 0, batch.header)

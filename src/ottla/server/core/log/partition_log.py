@@ -11,13 +11,21 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
 from ottla.protocol.now import Now
 from ottla.protocol.ports import Disk, Entropy
-from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_TIMESTAMP, set_offset_and_epoch
+from ottla.protocol.records.batch import (
+    LOG_APPEND_TIME,
+    NO_TIMESTAMP,
+    BatchHeader,
+    read_header,
+    set_max_timestamp,
+    set_offset_and_epoch,
+)
+from ottla.protocol.records.work import Allowance, TooMuchWork, unlimited
 from ottla.protocol.transaction_version import TV_0
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.assigned_offsets import check_assigned
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.flusher import Flusher
-from ottla.server.core.log.incoming import check_batch, passes_through
+from ottla.server.core.log.incoming import check_batch
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.log_folder import LogFolder
@@ -29,7 +37,6 @@ from ottla.server.core.log.producer_state import ProducerState, Staged
 from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice
 from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.log.retention import Deletion, Reason, before_start, oldest_while, rules
-from ottla.server.core.log.rewriting import rewrite
 from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchAt, BatchSummary, Segment, summary_of
 from ottla.server.core.log.segment_files import CLEANED, SWAP
 from ottla.server.core.log.segments import Segments
@@ -126,7 +133,6 @@ class PartitionLog(ReadableLog):
 
     @property
     def is_deleted(self) -> bool:
-        """Whether the log is deleted. The paths of its segments may then belong to a new log."""
         return self._folder.is_deleted
 
     # Appending
@@ -139,20 +145,23 @@ class PartitionLog(ReadableLog):
         now: Now,
         origin: Origin = Origin.CLIENT,
         transaction_version: int = TV_0,
+        header: BatchHeader | None = None,
     ) -> Appended:
         """Append one batch as leader and write it to its file. Sets the offset and leader epoch in `data`.
 
-        Raises AppendRefused, and OSError if the disk fails. Then nothing is appended.
+        With `header`, both are the result of `check_batch`. Raises AppendRefused, TooMuchWork if a client's
+        batch needs a long check, and OSError if the disk fails. Then nothing is appended.
         """
-        # The hot path: one header, one checksum, two changed fields, one write.
+        # The hot path: one header, one checksum, one scan, two changed fields, one write.
         config, first = self.config, self.log_end_offset
-        header = check_batch(data, origin, config.max_message_bytes, self.partition)
-        if passes_through(header, config, now.wall_ms):
-            set_offset_and_epoch(data, header, first, leader_epoch)
-        else:
-            data, header = rewrite(
-                data, header, config, first, leader_epoch, now.wall_ms, origin, self.partition
-            )
+        if header is None:
+            allowance = Allowance() if origin is _CLIENT else unlimited()
+            data, header = check_batch(data, origin, config, now.wall_ms, self.partition, allowance)
+        if config.message_timestamp_type == LOG_APPEND_TIME:
+            data = bytearray(data)  # a batch that is refused below may be checked again
+            set_max_timestamp(data, LOG_APPEND_TIME, now.wall_ms)
+            header = read_header(data)
+        set_offset_and_epoch(data, header, first, leader_epoch)
         if leader_epoch != self.epochs.latest:
             self.epochs.assign(leader_epoch, first)
         last = first + header.last_offset_delta
@@ -173,33 +182,35 @@ class PartitionLog(ReadableLog):
     def append_run(self, batches: Sequence[memoryview], *, leader_epoch: LeaderEpoch, now: Now) -> list[int]:
         """Append batches of clients with one write. Return the first offset of each appended batch.
 
-        Stops before the first batch that `append` would refuse, rewrite or recognise as a duplicate, and
-        before one that needs a new segment. Raises OSError if the disk fails. Then nothing is appended.
+        Stops before the first batch that `append` would refuse, rewrite or recognise as a duplicate, before
+        one that needs a new segment, and when the checks take too long. Raises OSError if the disk fails.
+        Then nothing is appended.
         """
         # The hot path of small requests. With many requests in flight it halves their cost.
         config, segment, staged = self.config, self.segments.active, None
+        if config.message_timestamp_type == LOG_APPEND_TIME:
+            return []
         end: int = self.log_end_offset
         size = 0
+        allowance = Allowance()
         offsets: list[int] = []
         summaries: list[BatchSummary] = []
         # The first batch of a segment sets its age, so it is appended separately. Each may need an index
         # entry.
         for data in batches[: segment.index_room if segment.size else 1]:
             try:
-                header = check_batch(data, _CLIENT, config.max_message_bytes, self.partition)
+                checked, header = check_batch(data, _CLIENT, config, now.wall_ms, self.partition, allowance)
                 last, newest = end + header.last_offset_delta, header.max_timestamp
                 length = len(data)
                 size += length
-                if not passes_through(header, config, now.wall_ms) or not self._has_room(
-                    segment, size, last, newest, now
-                ):
+                if checked is not data or not self._has_room(segment, size, last, newest, now):
                     break
                 if header.producer_id >= 0:
                     staged = staged or Staged()
                     if header.producer_id not in staged.entries and self._state.find_duplicate(header):
                         break
                     self._state.stage(staged, data, 0, header, end, _CLIENT)
-            except AppendRefused:
+            except (AppendRefused, TooMuchWork):
                 break
             set_offset_and_epoch(data, header, end, leader_epoch)
             offsets.append(end)

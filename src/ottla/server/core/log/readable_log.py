@@ -1,5 +1,7 @@
 """Reads of a log: records, offsets by timestamp, transactions and producers."""
 
+from abc import ABC, abstractmethod
+
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
 from ottla.protocol.records.invalid_record import (
     CorruptBatch,
@@ -7,6 +9,7 @@ from ottla.protocol.records.invalid_record import (
     UnsupportedBatchFormat,
     UnsupportedCompression,
 )
+from ottla.protocol.records.work import Allowance, Steps
 from ottla.server.core.log import offset_lookup
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.offset_lookup import FoundOffset
@@ -20,7 +23,7 @@ UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedBatchFormat,
 """Errors that reading a log raises if its files are damaged. Other logs are not affected."""
 
 
-class ReadableLog:
+class ReadableLog(ABC):
     """The methods of `PartitionLog` that do not write."""
 
     def __init__(
@@ -36,6 +39,11 @@ class ReadableLog:
         self.log_start_offset = Offset(log_start_offset)
         self.log_end_offset = Offset(log_end_offset)
         self._producers, self._state = producers, producers.state
+
+    @property
+    @abstractmethod
+    def is_deleted(self) -> bool:
+        """Whether the log is deleted. The paths of its segments may then belong to a new log."""
 
     @property
     def size(self) -> int:
@@ -94,13 +102,15 @@ class ReadableLog:
     def latest_offset(self) -> FoundOffset:
         return offset_lookup.latest(self.log_end_offset, self.epochs)
 
-    def offset_of_max_timestamp(self) -> FoundOffset | None:
+    def offset_of_max_timestamp(self, allowance: Allowance) -> Steps[FoundOffset | None]:
         """Return the first record with the largest timestamp, or None if the log is empty."""
-        return offset_lookup.of_max_timestamp(self.segments)
+        return offset_lookup.of_max_timestamp(self.segments, allowance)
 
-    def offset_for_timestamp(self, timestamp: int) -> FoundOffset | None:
+    def offset_for_timestamp(self, timestamp: int, allowance: Allowance) -> Steps[FoundOffset | None]:
         """Return the first record with this timestamp or a later one, or None."""
-        return offset_lookup.of_timestamp(self.segments, timestamp, self.log_start_offset)
+        return offset_lookup.of_timestamp(
+            self.segments, timestamp, self.log_start_offset, allowance, lambda: self.is_deleted
+        )
 
     def producer(self, producer_id: int) -> ProducerEntry | None:
         """Return what the log knows of a producer."""

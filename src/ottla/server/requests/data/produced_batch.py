@@ -6,12 +6,14 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import MAGIC, MAGIC_AT, TRANSACTIONAL_FLAG, batch_size, check_magic
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.wire.messages.produce_request import ProduceRequest
 
 Records = bytes | bytearray | memoryview
 _ATTRIBUTES_LOW_BYTE = 22
 _CODEC = 0x07
 _ZSTD_FROM = 7
 _SIZED = 12
+_CHEAP_BYTES_MAX = 32 * 1024
 
 
 class BatchRefused(Exception):
@@ -34,6 +36,19 @@ def one_batch(records: Records | None, version: int) -> memoryview | bytearray:
     if _size_unless_corrupt(memoryview(records)[size:]) is not None:
         raise BatchRefused(ErrorCode.INVALID_RECORD)
     return memoryview(records)[:size]
+
+
+def is_cheap(request: ProduceRequest) -> bool:
+    """Return whether the records are so few that checking them can't take long."""
+    size = 0
+    for topic in request.topic_data:
+        for data in topic.partition_data:
+            records = data.records
+            if records is not None and len(records) > _ATTRIBUTES_LOW_BYTE:
+                size += len(records)
+                if records[_ATTRIBUTES_LOW_BYTE] & _CODEC:
+                    return False
+    return size <= _CHEAP_BYTES_MAX
 
 
 def _size_unless_corrupt(records: Records) -> int | None:

@@ -5,7 +5,8 @@ partition. The connection keeps these bytes with the partition and a template of
 costs one comparison, without decoding and encoding. Repeats that arrive together are appended with one write.
 
 All other requests take the general path in `apis/data/produce.py`: those before version 7 (without zstd),
-with several partitions or acks=0, the first of a transaction, and those that the partition refuses.
+with several partitions or acks=0, the first of a transaction, those that the partition refuses, and those
+whose records take long to check.
 """
 
 from collections.abc import Sequence
@@ -22,6 +23,7 @@ from ottla.protocol.records.batch import (
     read_header,
     set_base_offset,
 )
+from ottla.protocol.records.work import TooMuchWork
 from ottla.protocol.topics import is_internal
 from ottla.protocol.wire.messages.produce_request import ProduceRequest
 from ottla.protocol.wire.messages.produce_response import (
@@ -34,7 +36,7 @@ from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.state_machine.deferred import Deferred
-from ottla.server.requests.connection import ResponseFrame
+from ottla.server.requests.connection import PauseReason, ResponseFrame
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.current_leader import add_leaders
 from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_AT, MARKED, ResponseTemplate
@@ -151,7 +153,7 @@ class RepeatedProduce:
         correlation, batch, end = repeat
         try:
             first, _, _, append_time, _, _ = self.partition.append(batch, now, _CLIENT, self.acks)
-        except (AppendRefused, OSError):
+        except (AppendRefused, TooMuchWork, OSError):
             set_base_offset(batch, 0)  # the log may have set the offset before it refused the batch
             return start, None
         return end, self.response(correlation, first, append_time, now, end - start - SIZE_BYTES, started_s)
@@ -271,7 +273,7 @@ def append_run(partition: Partition, repeats: Sequence[Repeat], now: Now, requir
 
 def remember(frame: memoryview, request: ProduceRequest, context: RequestContext) -> RepeatedProduce | None:
     """Return the handled request if its repeats can take the fast path, else None."""
-    if context.version < _ZSTD_FROM:
+    if context.version < _ZSTD_FROM or PauseReason.WORKER in context.connection.pause_reasons:
         return None
     if request.acks == 0 or len(request.topic_data) != 1 or len(request.topic_data[0].partition_data) != 1:
         return None

@@ -5,6 +5,7 @@ import logging
 from collections.abc import Iterator, Sequence
 
 from ottla.protocol.ports import Disk, File
+from ottla.protocol.records.work import Job
 from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest
 from ottla.server.core.log.cleaner import Cleaned, CleaningAborted, clean
 from ottla.server.core.log.offset_map import OffsetMap
@@ -92,12 +93,14 @@ class Cleaner:
         began_ms = self._clock.mono_ms()
         while True:
             try:
-                files = next(steps)
+                pause = next(steps)
             except StopIteration as done:
                 result: Cleaned = done.value
                 return result
-            if files is not None:
-                await self._synced(files)
+            if isinstance(pause, Job):
+                await asyncio.to_thread(pause.run)
+            elif pause is not None:
+                await self._synced(pause)
             elif self._clock.mono_ms() - began_ms >= _SLICE_MS:
                 await asyncio.sleep(0)
                 began_ms = self._clock.mono_ms()

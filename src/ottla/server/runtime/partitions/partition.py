@@ -7,6 +7,7 @@ from typing import Protocol
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset, Ticket, TopicPartition
 from ottla.protocol.now import Now
+from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.transaction_version import TV_0
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
@@ -130,8 +131,9 @@ class Partition:
         required_acks: int,
         *,
         transaction_version: int = TV_0,
+        header: BatchHeader | None = None,
     ) -> Appended:
-        """Append a batch as leader. Raises AppendRefused, and OSError if the disk fails.
+        """Append a batch as leader. `PartitionLog.append` explains `header` and the errors.
 
         `required_acks` is -1 if all in-sync replicas must acknowledge the records.
         """
@@ -143,6 +145,7 @@ class Partition:
                 now=now,
                 origin=origin,
                 transaction_version=transaction_version,
+                header=header,
             )
         except OSError as error:
             self.disk_failed("appending records to", error)

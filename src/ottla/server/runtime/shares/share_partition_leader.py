@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from ottla.protocol.durations import duration_ms
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Offset
+from ottla.protocol.records.work import Allowance, run_inline
 from ottla.protocol.wire.messages import (
     read_share_group_state_request,
     read_share_group_state_response,
@@ -202,7 +203,7 @@ class SharePartitionLeader:
             return log.log_start_offset
         if policy != "latest":
             timestamp = self._clock.now().wall_ms - duration_ms(policy.removeprefix("by_duration:"))
-            found = log.offset_for_timestamp(timestamp)
+            found = run_inline(log.offset_for_timestamp(timestamp, Allowance()))
             if found is not None:
                 return found.offset
         return self.partition.high_watermark

@@ -16,6 +16,7 @@ from collections import Counter
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
+from ottla.protocol.records.work import Allowance, Steps
 from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsPartition,
     ListOffsetsRequest,
@@ -26,9 +27,11 @@ from ottla.protocol.wire.messages.list_offsets_response import (
     ListOffsetsResponse,
     ListOffsetsTopicResponse,
 )
-from ottla.server.core.log.offset_lookup import FoundOffset
+from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.long_work import run_steps
 from ottla.server.runtime.partitions.partition import Partition
 
 _log = logging.getLogger("kafka.server.ReplicaManager")
@@ -41,16 +44,21 @@ _CONSUMER, _DEBUGGING_CONSUMER = -1, -2
 _NOT_FOUND = FoundOffset(-1, -1, -1)
 
 
-def list_offsets(request: ListOffsetsRequest, context: RequestContext) -> ListOffsetsResponse:
+def list_offsets(
+    request: ListOffsetsRequest, context: RequestContext
+) -> ListOffsetsResponse | Deferred[ListOffsetsResponse]:
+    return run_steps(_topics(request, context), context)
+
+
+def _topics(request: ListOffsetsRequest, context: RequestContext) -> Steps[ListOffsetsResponse]:
     named = Counter(
         (topic.name, partition.partition_index) for topic in request.topics for partition in topic.partitions
     )
-    return ListOffsetsResponse(
-        topics=[
-            ListOffsetsTopicResponse(name=topic.name, partitions=_partitions(topic, named, context, request))
-            for topic in request.topics
-        ]
-    )
+    response, allowance = ListOffsetsResponse(topics=[]), Allowance()
+    for topic in request.topics:
+        results = yield from _partitions(topic, named, context, request, allowance)
+        response.topics.append(ListOffsetsTopicResponse(name=topic.name, partitions=results))
+    return response
 
 
 def _partitions(
@@ -58,21 +66,27 @@ def _partitions(
     named: Counter[tuple[str, int]],
     context: RequestContext,
     request: ListOffsetsRequest,
-) -> list[ListOffsetsPartitionResponse]:
+    allowance: Allowance,
+) -> Steps[list[ListOffsetsPartitionResponse]]:
     """Return the results of one topic. `named` counts how often the request names each partition."""
     if not context.authorize_topic(Operation.DESCRIBE, topic.name):
         return [_error_result(each, ErrorCode.TOPIC_AUTHORIZATION_FAILED) for each in topic.partitions]
-    return [
-        _error_result(each, ErrorCode.INVALID_REQUEST)
-        if named[topic.name, each.partition_index] > 1
-        else _find_offset(topic.name, each, context, request)
-        for each in {each.partition_index: each for each in topic.partitions}.values()
-    ]
+    results = []
+    for each in {each.partition_index: each for each in topic.partitions}.values():
+        if named[topic.name, each.partition_index] > 1:
+            results.append(_error_result(each, ErrorCode.INVALID_REQUEST))
+        else:
+            results.append((yield from _find_offset(topic.name, each, context, request, allowance)))
+    return results
 
 
 def _find_offset(
-    topic: str, requested: ListOffsetsPartition, context: RequestContext, request: ListOffsetsRequest
-) -> ListOffsetsPartitionResponse:
+    topic: str,
+    requested: ListOffsetsPartition,
+    context: RequestContext,
+    request: ListOffsetsRequest,
+    allowance: Allowance,
+) -> Steps[ListOffsetsPartitionResponse]:
     if requested.timestamp < EARLIEST_PENDING_UPLOAD or context.version < _SINCE_VERSION.get(
         requested.timestamp, 0
     ):
@@ -86,7 +100,11 @@ def _find_offset(
     if partition is None:
         return _error_result(requested, error)
     try:
-        found = _look_up(partition, requested.timestamp, _last_fetchable(partition, request))
+        found = yield from _look_up(
+            partition, requested.timestamp, _last_fetchable(partition, request), allowance
+        )
+    except LogGone:
+        return _error_result(requested, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     except OSError as failure:
         partition.disk_failed("fetching offset by timestamp for", failure)
         return _error_result(requested, ErrorCode.KAFKA_STORAGE_ERROR)
@@ -120,7 +138,7 @@ def _last_fetchable(partition: Partition, request: ListOffsetsRequest) -> Offset
     return partition.last_stable_offset if read_committed else partition.high_watermark
 
 
-def _look_up(partition: Partition, timestamp: int, end: Offset) -> FoundOffset:
+def _look_up(partition: Partition, timestamp: int, end: Offset, allowance: Allowance) -> Steps[FoundOffset]:
     log = partition.log
     match timestamp:
         case -1:
@@ -128,11 +146,11 @@ def _look_up(partition: Partition, timestamp: int, end: Offset) -> FoundOffset:
         case -2 | -4:
             return log.earliest_offset()
         case -3:
-            found = log.offset_of_max_timestamp()
+            found = yield from log.offset_of_max_timestamp(allowance)
         case -5 | -6:
             return _NOT_FOUND  # there is no tiered storage
         case _:
-            found = log.offset_for_timestamp(timestamp)
+            found = yield from log.offset_for_timestamp(timestamp, allowance)
     return found if found is not None and found.offset < end else _NOT_FOUND
 
 

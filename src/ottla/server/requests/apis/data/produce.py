@@ -20,6 +20,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset, ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.records.batch import read_header
 from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.records.work import Steps
 from ottla.protocol.topics import is_internal
 from ottla.protocol.wire.messages.produce_request import (
     PartitionProduceData,
@@ -37,8 +38,10 @@ from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended, Origin
 from ottla.server.core.state_machine.deferred import Deferred, all_of
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.checked_ahead import CheckedAhead, check_ahead
 from ottla.server.requests.data.current_leader import add_leaders
-from ottla.server.requests.data.produced_batch import BatchRefused, is_transactional, one_batch
+from ottla.server.requests.data.long_work import run_steps
+from ottla.server.requests.data.produced_batch import BatchRefused, is_cheap, is_transactional, one_batch
 from ottla.server.requests.fast.repeated_produce import remember
 from ottla.server.requests.transactional_writes import when_verified
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition, wait_until_committed
@@ -62,31 +65,42 @@ _VERIFICATION_RETRIABLE = frozenset(
 _NEW_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
 _ABORTABLE_FROM = 11
 _ADDED_BY_BROKER_FROM = 12
+_Result = ProduceResponse | Deferred[ProduceResponse | None] | None
 _Waiting = tuple[PartitionProduceResponse, Deferred[ErrorCode]]
 
 
-def produce(
-    request: ProduceRequest, context: RequestContext
-) -> ProduceResponse | Deferred[ProduceResponse | None] | None:
+def produce(request: ProduceRequest, context: RequestContext) -> _Result:
     refusal = _validate(request, context)
     if refusal is not None:
         return _error_response(request, context, *refusal)
+    if is_cheap(request):
+        return _verify_and_append(request, context, None)
+    return run_steps(_check_and_append(request, context), context, lambda: _keep_records(request))
+
+
+def _check_and_append(request: ProduceRequest, context: RequestContext) -> Steps[_Result]:
+    """Check the records first, because a transaction could end during a long check after its verification."""
+    checked = yield from check_ahead(request, context)
+    return _verify_and_append(request, context, checked)
+
+
+def _verify_and_append(
+    request: ProduceRequest, context: RequestContext, checked: CheckedAhead | None
+) -> _Result:
     producer = _transactional_producer(request)
     if producer is None:
-        return _append_all(request, context, {})
+        return _append_all(request, context, {}, checked)
     assert request.transactional_id is not None, "transactional batches without an id were refused"
     partitions = _transactional_partitions(request, context)
 
-    def append(
-        refused: Mapping[TopicPartition, ErrorCode],
-    ) -> ProduceResponse | Deferred[ProduceResponse | None] | None:
+    def append(refused: Mapping[TopicPartition, ErrorCode]) -> _Result:
         # If this broker has become the leader of further partitions meanwhile, they were not verified.
         new = {
             each.topic_partition
             for each in _transactional_partitions(request, context)
             if each not in partitions
         }
-        return _append_all(request, context, {**refused, **dict.fromkeys(new, _NEW_LEADER)})
+        return _append_all(request, context, {**refused, **dict.fromkeys(new, _NEW_LEADER)}, checked)
 
     return when_verified(
         request.transactional_id,
@@ -100,13 +114,17 @@ def produce(
 
 
 def _append_all(
-    request: ProduceRequest, context: RequestContext, unverified: Mapping[TopicPartition, ErrorCode]
-) -> ProduceResponse | Deferred[ProduceResponse | None] | None:
+    request: ProduceRequest,
+    context: RequestContext,
+    unverified: Mapping[TopicPartition, ErrorCode],
+    checked: CheckedAhead | None,
+) -> _Result:
     """Append all batches, except to `unverified` partitions, which are not part of the transaction."""
     waiting: list[_Waiting] = []
     response = ProduceResponse(
         responses=[
-            _append_topic(request, topic, context, unverified, waiting) for topic in request.topic_data
+            _append_topic(request, topic, context, unverified, checked, waiting)
+            for topic in request.topic_data
         ]
     )
     if request.acks == 0:
@@ -124,12 +142,14 @@ def _append_topic(
     topic: TopicProduceData,
     context: RequestContext,
     unverified: Mapping[TopicPartition, ErrorCode],
+    checked: CheckedAhead | None,
     waiting: list[_Waiting],
 ) -> TopicProduceResponse:
     references = len(topic.partition_data)
     if context.authorize_topic(Operation.WRITE, topic.name, topic.topic_id, references=references):
         responses = [
-            _append(request, topic, data, context, unverified, waiting) for data in topic.partition_data
+            _append(request, topic, data, context, unverified, checked, waiting)
+            for data in topic.partition_data
         ]
     else:
         error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -143,6 +163,7 @@ def _append(
     data: PartitionProduceData,
     context: RequestContext,
     unverified: Mapping[TopicPartition, ErrorCode],
+    checked: CheckedAhead | None,
     waiting: list[_Waiting],
 ) -> PartitionProduceResponse:
     partition, error = context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)
@@ -165,8 +186,10 @@ def _append(
         )
     if is_internal(partition.topic_partition.topic) and context.client_id != _ADMIN_CLIENT:
         return _error_result(data.index, ErrorCode.INVALID_TOPIC_EXCEPTION, None)
+    now = context.now if checked is None else context.clock.now()
     try:
-        appended = partition.append(records, context.now, Origin.CLIENT, request.acks)
+        header = None if checked is None else checked.header_of(data)
+        appended = partition.append(records, now, Origin.CLIENT, request.acks, header=header)
     except AppendRefused as refused:
         return _refused_by_log(data.index, partition, refused)
     except OSError:
@@ -174,7 +197,7 @@ def _append(
     response = _success_result(data.index, appended)
     if request.acks == ALL_IN_SYNC or (request.acks == 1 and partition.log.must_flush):
         deadline_ms = context.now.mono_ms + request.timeout_ms
-        deferred = wait_until_committed(partition, Offset(appended.last_offset + 1), deadline_ms, context.now)
+        deferred = wait_until_committed(partition, Offset(appended.last_offset + 1), deadline_ms, now)
         if deferred is not None:
             waiting.append((response, deferred))
     return response

@@ -1,0 +1,70 @@
+"""Checks the batches of a produce request before any is appended, if that may take long."""
+
+from functools import partial
+
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.work import Allowance, Steps, within
+from ottla.protocol.wire.messages.produce_request import PartitionProduceData, ProduceRequest
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.incoming import check_batch
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.record_errors import RECORD_ERRORS_MAX
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.data.produced_batch import BatchRefused, one_batch
+from ottla.server.requests.permission_log import TRACE
+
+
+class CheckedAhead:
+    """The results of the checks of one request."""
+
+    def __init__(self, version: int, now_ms: int) -> None:
+        self._version, self._now_ms = version, now_ms
+        self._results: dict[int, BatchHeader | AppendRefused] = {}
+        """By the identity of the request's element, because a request can name a partition twice."""
+        self._record_errors_left = RECORD_ERRORS_MAX
+
+    def check(
+        self, data: PartitionProduceData, config: LogConfig, partition: TopicPartition, allowance: Allowance
+    ) -> None:
+        """Check the records of `data`, and replace them by the batch to append."""
+        try:
+            batch = one_batch(data.records, self._version)
+            data.records, self._results[id(data)] = check_batch(
+                batch, Origin.CLIENT, config, self._now_ms, partition, allowance
+            )
+        except BatchRefused as refused:
+            self._results[id(data)] = AppendRefused(refused.error, str(refused))
+        except AppendRefused as refused:
+            # A new error, because the traceback of this one keeps the decompressed records in memory.
+            named = refused.record_errors[: max(self._record_errors_left, 1)]
+            self._results[id(data)] = AppendRefused(refused.error, refused.message, named)
+            self._record_errors_left -= len(named)
+
+    def header_of(self, data: PartitionProduceData) -> BatchHeader:
+        """Return the header of the checked batch in `data`. Raises AppendRefused."""
+        result = self._results.get(id(data))
+        if result is None:
+            raise AppendRefused(ErrorCode.NOT_LEADER_OR_FOLLOWER, "The leader changed during the check")
+        if isinstance(result, AppendRefused):
+            raise AppendRefused(result.error, result.message, result.record_errors)
+        return result
+
+
+def check_ahead(request: ProduceRequest, context: RequestContext) -> Steps[CheckedAhead]:
+    """Check the batches of the partitions that this broker leads and the client may write to."""
+    checked, allowance = CheckedAhead(context.version, context.now.wall_ms), Allowance()
+    for topic in request.topic_data:
+        # The append logs the decision.
+        if context.authorize_topic(
+            Operation.WRITE, topic.name, topic.topic_id, if_denied=TRACE, if_allowed=TRACE
+        ):
+            for data in topic.partition_data:
+                partition, _ = context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)
+                if partition is not None:
+                    work = partial(checked.check, data, partition.log.config, partition.topic_partition)
+                    yield from within(allowance, work)
+    return checked

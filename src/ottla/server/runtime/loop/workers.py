@@ -1,0 +1,41 @@
+"""Worker threads for requests that need long computations. The simulator runs these inline."""
+
+import asyncio
+from collections.abc import Callable
+
+from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.runtime.loop.tasks import Tasks
+
+_THREADS_MAX = 3
+"""Limits the memory of decompressed records. More threads would not be faster, as they share the GIL."""
+
+
+class Workers:
+    """Runs functions in a few threads, in FIFO order."""
+
+    def __init__(self, tasks: Tasks) -> None:
+        self._tasks = tasks
+        self._threads = asyncio.Semaphore(_THREADS_MAX)
+        self._running: dict[asyncio.Task[None], None] = {}
+
+    def run(self, work: Callable[[], None], is_abandoned: Callable[[], bool]) -> Deferred[None]:
+        """Run `work`, and then settle the result. Drop work that was abandoned while it had to wait."""
+        done: Deferred[None] = Deferred()
+        task = self._tasks.start_for_client(self._run(work, is_abandoned, done), done.fail)
+        self._running[task] = None
+        task.add_done_callback(self._running.pop)
+        return done
+
+    async def stop(self) -> None:
+        """Settle no more results. Called before the logs are closed."""
+        await self._tasks.end(self._running)
+
+    async def _run(
+        self, work: Callable[[], None], is_abandoned: Callable[[], bool], done: Deferred[None]
+    ) -> None:
+        must_wait = self._threads.locked()
+        async with self._threads:
+            if must_wait and is_abandoned():
+                return
+            await asyncio.to_thread(work)
+        done.settle(None)

@@ -1,0 +1,114 @@
+"""A batch that takes long to read does not hold the event loop."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from itertools import pairwise
+
+import pytest
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records import record_scan
+from ottla.protocol.records.compression import Codec
+from ottla.protocol.wire.primitives import put_unsigned_varint
+from ottla.server.core.log import incoming
+from ottla.server.runtime.loop.clock import Clock
+from ottla.sim.checkers.whole_node import partitions_of
+from tests.server.requests.node_in_process import a_node
+from tests.server.requests.test_checked_records import (
+    NOW_MS,
+    a_batch,
+    a_record,
+    looked_up,
+    produce_frame,
+    produced,
+)
+from tests.support.waiting import wait_until_async
+
+WAIT_MAX_S = 0.5
+SIZES = pytest.mark.parametrize("headers", [1_500_000, pytest.param(5_000_000, marks=pytest.mark.proof)])
+
+
+def with_headers(count: int) -> bytes:
+    """Return a small batch whose only record is a tombstone with `count` empty headers."""
+    body, record = bytearray(b"\0\0\0\x02k\x01"), bytearray()
+    put_unsigned_varint(body, 2 * count)
+    body += bytes(2 * count)
+    put_unsigned_varint(record, 2 * len(body))
+    return a_batch(bytes(record + body), 1, Codec.ZSTD)
+
+
+@asynccontextmanager
+async def a_free_event_loop() -> AsyncIterator[None]:
+    """Check that no iteration of the event loop takes more than `WAIT_MAX_S` of its thread's CPU time."""
+    times_s = [time.thread_time()]
+
+    async def watch() -> None:
+        while True:
+            await asyncio.sleep(0.01)
+            times_s.append(time.thread_time())
+
+    watching = asyncio.create_task(watch())
+    try:
+        yield
+    finally:
+        watching.cancel()
+    times_s.append(time.thread_time())
+    assert max(later - earlier for earlier, later in pairwise(times_s)) < WAIT_MAX_S
+
+
+@SIZES
+def test_millions_of_headers_are_checked_found_and_compacted_without_holding_the_event_loop(
+    headers: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(incoming, "RecordScan", record_scan.RecordScan)  # as without a compiler
+    batch = with_headers(headers)
+
+    async def live() -> None:
+        async with a_node(log_cleaner_backoff_ms="10") as node, node.connection() as client:
+            await node.create_topic("t", configs={"cleanup.policy": "compact"})
+            (partition,) = partitions_of(node.node)
+            async with a_free_event_loop():
+                await produced(client, a_batch(a_record(0, ms=-1), 1))
+                assert [result.base_offset for result in await produced(client, batch)] == [1]
+                assert (await looked_up(client, NOW_MS)).offset == 1
+                assert (await looked_up(client, -3)).offset == 1
+                original = partition.log.segments.active
+                partition.log.roll(Clock().now())
+                await wait_until_async(lambda: original not in partition.log.segments, interval_s=0.01)
+
+    asyncio.run(live())
+
+
+def test_no_batch_overtakes_one_that_a_worker_checks() -> None:
+    async def live() -> None:
+        async with a_node() as node, node.connection() as client:
+            await node.create_topic("t")
+            small, long = a_batch(a_record(0), 1), with_headers(50_000)
+            results = await produced(client, small, long, small, long, long, small)
+            assert [result.base_offset for result in results] == list(range(6))
+
+    asyncio.run(live())
+
+
+def test_a_worker_refuses_invalid_records_too() -> None:
+    async def live() -> None:
+        async with a_node() as node, node.connection() as client:
+            await node.create_topic("t")
+            (result,) = await produced(client, a_batch(a_record(0), 100_000, Codec.ZSTD))
+            assert result.error_code == ErrorCode.INVALID_RECORD
+
+    asyncio.run(live())
+
+
+def test_a_long_batch_is_stored_although_its_producer_disconnects_without_a_response() -> None:
+    async def live() -> None:
+        async with a_node() as node:
+            await node.create_topic("t")
+            (partition,) = partitions_of(node.node)
+            async with node.connection() as client:
+                client.send(produce_frame(with_headers(50_000), acks=0))
+            await wait_until_async(lambda: partition.log.log_end_offset == 1, interval_s=0.01)
+
+    asyncio.run(live())

@@ -1,0 +1,31 @@
+"""Adds the compiled module to a wheel. Without a compiler, the wheel is pure Python."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+
+
+class CompileHook(BuildHookInterface):
+    """Runs `tools/compile.py` before hatchling collects the files."""
+
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        self._scratch = TemporaryDirectory()
+        # An editable installation runs the files of the checkout, and so looks where these do.
+        folder = Path(self.root, "build/compiled") if version == "editable" else Path(self._scratch.name)
+        paths = [str(Path(self.root, "src")), *os.environ.get("PYTHONPATH", "").split(os.pathsep)]
+        environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
+        command = [sys.executable, "-m", "tools.compile", str(folder)]
+        if subprocess.run(command, cwd=self.root, env=environment, check=False).returncode:
+            self.app.display_warning("Nothing was compiled: records are checked more slowly")
+        elif version != "editable":
+            build_data["force_include"][str(folder)] = "ottla/_compiled"
+            build_data["pure_python"] = False
+            build_data["infer_tag"] = True
+
+    def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
+        self._scratch.cleanup()
