@@ -34,6 +34,7 @@ def test_records_that_were_polled_but_not_read_are_not_committed(bootstrap: str,
     for expected in (b"0", b"1", b"2"):
         with a_member(bootstrap, topic) as consumer:
             assert next(consumer).value == expected
+            consumer.commit()
 
 
 def test_a_consumer_can_read_from_the_beginning_again(ottla_servers: str, topic: str) -> None:
@@ -125,7 +126,7 @@ def test_a_signal_ends_the_processing_after_the_current_records(ottla_servers: s
     with Producer(bootstrap_servers=ottla_servers) as producer:
         for number in range(1_000):
             producer.enqueue(topic, b"%d" % number)
-    with a_member(ottla_servers, topic) as consumer:
+    with a_member(ottla_servers, topic) as consumer, consumer.stop_on_signals():
         consumer.process(handle)
     with a_member(ottla_servers, topic) as consumer:
         assert next(consumer).value == b"%d" % len(done)

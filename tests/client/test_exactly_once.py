@@ -1,8 +1,6 @@
 """A service that reads, transforms and writes processes each record exactly once."""
 
 import asyncio
-import os
-import signal
 
 import pytest
 
@@ -35,7 +33,7 @@ def test_each_record_is_processed_exactly_once_despite_failures(groups: GroupBro
                     fails_at.remove(record.value)
                     raise ConnectionError
                 if record.value == count - 1:
-                    os.kill(os.getpid(), signal.SIGTERM)
+                    consumer.stop()
 
             await consumer.process_in_transactions(handle, producer, max_records=7, retry_delays_ms=(1,))
 
@@ -79,7 +77,7 @@ def test_transactions_of_a_slow_service_do_not_time_out(topic: str) -> None:
                 await producer.enqueue(f"{topic}.results", b"result")
                 processed += 1
                 if record.offset == 39:
-                    os.kill(os.getpid(), signal.SIGTERM)
+                    consumer.stop()
 
             await consumer.process_in_transactions(handle, producer)
             assert processed == 40

@@ -41,6 +41,7 @@ def test_the_next_consumer_of_a_group_continues_after_the_last_processed_record(
             await fail_at(b"2")
         async with group_member(groups, topic) as consumer:
             assert (await anext(aiter(consumer))).value == b"2"
+            await consumer.commit()
         async with group_member(groups, topic) as consumer:
             assert (await anext(aiter(consumer))).value == b"3"
 

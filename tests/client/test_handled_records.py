@@ -261,11 +261,13 @@ def test_assigned_partitions_start_at_the_offsets_of_the_group(groups: GroupBrok
         partition = TopicPartition(topic, 0)
         async with Consumer(topic, **settings) as consumer:
             await consumer.poll(4)
+            await consumer.commit()
         async with Consumer((), **settings) as consumer:
             consumer.assign([partition])
             assert (await consumer.poll(1))[0].offset == 4
             await consumer.commit()
             assert await committed(groups.bootstrap, topic) == 5
+            await consumer.poll(1)
             await consumer.poll(1)
         assert await committed(groups.bootstrap, topic) == 6
         async with Consumer((), **settings) as consumer:

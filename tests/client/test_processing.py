@@ -26,23 +26,20 @@ def a_consumer(bootstrap: str, topic: Any) -> Consumer[Any, Any]:
     return Consumer(topic, bootstrap_servers=bootstrap, group_id=name, auto_offset_reset="earliest")
 
 
-def stop() -> None:
-    os.kill(os.getpid(), signal.SIGTERM)
-
-
 def test_a_signal_ends_the_processing_after_the_current_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         done = []
 
         async def handle(record: Record) -> None:
             if record.value == b"1":
-                stop()
+                os.kill(os.getpid(), signal.SIGTERM)
             await asyncio.sleep(0.05)
             done.append(record.value)
 
         await write(ottla_servers, topic, b"0", b"1", b"2")
         async with a_consumer(ottla_servers, topic) as consumer:
-            await consumer.process(handle)
+            with consumer.stop_on_signals():
+                await consumer.process(handle)
         assert done == [b"0", b"1"]
         async with a_consumer(ottla_servers, topic) as consumer:
             assert (await consumer.poll())[0].value == b"2"
@@ -63,7 +60,7 @@ def test_records_with_different_keys_are_processed_at_the_same_time(ottla_server
             order[record.key].append(record.value)
             running -= 1
             if sum(map(len, order.values())) == 30:
-                stop()
+                consumer.stop()
 
         for key in (b"a", b"b", b"c"):
             await write(ottla_servers, topic, *[b"%d" % number for number in range(10)], key=key)
@@ -98,7 +95,7 @@ def test_a_failed_record_is_tried_again(ottla_servers: str, topic: str) -> None:
             attempts.append(record.value)
             if len(attempts) < 3:
                 raise ConnectionError
-            stop()
+            consumer.stop()
 
         await write(ottla_servers, topic, b"x")
         async with a_consumer(ottla_servers, topic) as consumer:
@@ -116,7 +113,7 @@ def test_a_record_that_always_fails_goes_to_the_dead_letter_topic_unchanged(
 
         async def handle(record: ConsumerRecord[bytes | None, int]) -> None:
             if record.value == 2:
-                stop()
+                consumer.stop()
 
         await write(ottla_servers, topic, b"not a number", (2).to_bytes(8, "big"))
         async with a_consumer(ottla_servers, numbers) as consumer:

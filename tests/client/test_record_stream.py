@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from ottla.client.consuming.record_reader import RecordReader
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.settings import ConsumerSettings
@@ -30,7 +31,7 @@ def test_a_corrupt_batch_is_fetched_again() -> None:
         stream.add(fetcher.handle_response(fetch, FetchResponse(responses=[topic]), 0))
 
     async def poll() -> list[bytes | None]:
-        return [record.value for record in await stream.poll(1, timeout_s=0.01)]
+        return [record.value for record in await reader.poll(1, timeout_s=0.01)]
 
     async def read() -> None:
         respond(first + second[:-1] + b"?")
@@ -41,8 +42,9 @@ def test_a_corrupt_batch_is_fetched_again() -> None:
         respond(second)
         assert await poll() == [b"second"]
 
-    stream = RecordStream[bytes, bytes](fetcher, None, lambda: None, ClientMetrics())
-    stream.failure = None  # the consumer is started
+    stream = RecordStream(fetcher, lambda: None, ClientMetrics())
+    reader = RecordReader[bytes, bytes](stream, {})
+    stream.start()
     first, second = (
         bytes(build_batch([Record(at, 0, None, value, ())], base_offset=at))
         for at, value in enumerate((b"first", b"second"))

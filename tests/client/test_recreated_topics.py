@@ -1,9 +1,14 @@
 """Offsets of a deleted topic mean nothing in a new topic with the same name."""
 
+from contextlib import suppress
+
 import pytest
 
-from ottla.client import Admin, Consumer, Producer
+from ottla.client import Admin, ApiError, Consumer, Producer, TopicPartition
+from ottla.client.core.call import ANYONE
+from ottla.protocol.wire.messages.offset_commit_request import OffsetCommitRequest
 from tests.client.running import run
+from tests.client.test_handled_records import committed, member_settings, write
 from tests.support.waiting import wait_until_async
 
 
@@ -43,5 +48,29 @@ def test_a_recreated_topic_is_read_from_where_auto_offset_reset_says(
                 await admin.delete_topics([topic])
                 await create(admin, new)
                 await read(consumer, new)
+
+    run(work)
+
+
+def test_an_offset_of_a_deleted_topic_does_not_reach_its_successor(bootstrap: str, topic: str) -> None:
+    async def work() -> None:
+        await write(bootstrap, topic, 9)
+        partition = TopicPartition(topic, 0)
+        async with (
+            Admin(bootstrap_servers=bootstrap) as admin,
+            Consumer((), enable_auto_commit=False, **member_settings(bootstrap, topic)) as consumer,
+        ):
+            channel = await consumer.cluster.channel(ANYONE)
+            if channel.connection.version_of(OffsetCommitRequest) < 10:
+                pytest.skip("This broker commits only by topic name.")
+            consumer.assign([partition])
+            await consumer.poll()
+            consumer.pause([partition])  # so that no fetch notices the new topic
+            await admin.delete_topics([topic])
+            await admin.create_topic(topic)
+            await write(bootstrap, topic, 1)
+            with suppress(ApiError):
+                await consumer.commit()
+            assert await committed(bootstrap, topic) == 0
 
     run(work)

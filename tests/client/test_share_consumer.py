@@ -5,13 +5,24 @@ from typing import Any
 
 import pytest
 
-from ottla.client import Acknowledgement, Admin, Producer, ShareConsumer, Topic, UndecodableRecord, blocking
+from ottla.client import (
+    Acknowledgement,
+    Admin,
+    Consumer,
+    ConsumerRecord,
+    Producer,
+    ShareConsumer,
+    Topic,
+    UndecodableRecord,
+    blocking,
+)
 from ottla.client.share_consumer import AcknowledgedOffsets
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.testing import broker
 from tests.client.running import run
+from tests.support.waiting import wait_until_async
 from tests.system.e2e.features import disable_new_groups
 
 
@@ -46,6 +57,7 @@ def test_two_consumers_share_the_records_of_one_partition(share_servers: str, to
                 while len(seen) < 20:
                     seen.extend(record.value for record in await consumer.poll(timeout_ms=100))
                     await asyncio.sleep(0)
+                await consumer.commit()
 
         await asyncio.gather(read(), read())
         assert sorted(seen) == [*range(20)]
@@ -171,3 +183,72 @@ def test_a_cluster_without_share_groups_is_told_how_to_enable_them() -> None:
     with broker() as node:
         disable_new_groups(int(node.bootstrap.rpartition(":")[2]))
         run(lambda: work(node.bootstrap))
+
+
+def test_the_end_of_a_block_does_not_accept_the_last_record(ottla_servers: str, topic: str) -> None:
+    numbers = asyncio.run(prepare(ottla_servers, topic, 1))
+    for delivery_count in (1, 2):
+        with blocking.ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
+            assert [record.delivery_count for record in consumer.poll(timeout_ms=10_000)] == [delivery_count]
+
+
+def test_process_accepts_handled_records_and_rejects_dead_letters(share_servers: str, topic: str) -> None:
+    async def work() -> None:
+        numbers = await prepare(share_servers, topic, 1, 0, 2)
+        seen: list[int] = []
+
+        async def handle(record: ConsumerRecord[Any, int]) -> None:
+            seen.append(record.value)
+            if record.value == 1 and record.delivery_count == 1:
+                consumer.acknowledge(record, Acknowledgement.RELEASE)
+            if len(seen) == 5:
+                consumer.stop()
+            if not record.value:
+                raise ZeroDivisionError
+
+        settings: dict[str, Any] = {"group_id": topic, "bootstrap_servers": share_servers}
+        async with ShareConsumer(numbers, **settings) as consumer:
+            await consumer.process(
+                handle, concurrency=3, retry_delays_ms=(1,), dead_letter_topic=f"{topic}.dead"
+            )
+        assert sorted(seen) == [0, 0, 1, 1, 2]
+        await prepare(share_servers, topic, 3)
+        async with ShareConsumer(numbers, **settings) as consumer:
+            assert [record.value for record in await consumer.poll()] == [3]
+        dead = Topic(f"{topic}.dead", value=int)
+        async with Consumer(dead, bootstrap_servers=share_servers, auto_offset_reset="earliest") as letters:
+            assert [record.value for record in await letters.poll()] == [0]
+
+    run(work)
+
+
+def test_a_blocking_process_releases_the_record_whose_error_it_raises(ottla_servers: str, topic: str) -> None:
+    def handle(record: ConsumerRecord[Any, int]) -> None:
+        if not record.value:
+            raise ZeroDivisionError
+
+    numbers = asyncio.run(prepare(ottla_servers, topic, 1, 0))
+    with blocking.ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
+        with pytest.raises(ZeroDivisionError):
+            consumer.process(handle, retry_delays_ms=())
+        assert [(record.value, record.delivery_count) for record in consumer.poll()] == [(0, 2)]
+
+
+def test_process_sends_acknowledgements_while_a_later_record_takes_long(
+    ottla_servers: str, topic: str
+) -> None:
+    async def work() -> None:
+        numbers = await prepare(ottla_servers, topic, 1, 2)
+        outcomes: list[AcknowledgedOffsets] = []
+
+        async def handle(record: ConsumerRecord[Any, int]) -> None:
+            if record.value == 2:
+                await wait_until_async(lambda: outcomes)
+                consumer.stop()
+
+        async with ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
+            consumer.on_acknowledged = outcomes.extend
+            await consumer.process(handle, retry_delays_ms=())
+            assert outcomes[0] == (TopicPartition(topic, 0), [0], None)
+
+    run(work)

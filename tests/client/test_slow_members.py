@@ -36,6 +36,7 @@ async def be_replaced(slow: Consumer, groups: GroupBroker, topic: str) -> None:
     await asyncio.to_thread(wait_until, lambda: slow.group_metadata.generation <= 0, "the member to leave")
     async with a_member(groups, topic) as other:
         await other.poll()
+        await other.commit()
 
 
 def test_the_offsets_of_a_member_that_has_left_are_refused(groups: GroupBroker, topic: str) -> None:

@@ -496,6 +496,7 @@ def test_an_error_is_logged_when_it_ends_an_application_beside_other_code(
             await words.send("no number")
             await wait_until_async(lambda: "processes no more records" in caplog.text)
 
-    with pytest.raises(ValueError, match="no number") as raised:
+    with pytest.raises(ValueError, match="no number"):
         run(work)
-    assert [each.exc_info[1] for each in caplog.records if each.exc_info] == [raised.value]
+    assert "processes no more records: ValueError" in caplog.text
+    assert "no number" not in caplog.text

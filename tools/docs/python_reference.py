@@ -13,6 +13,7 @@ from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin,
 
 import ottla.client
 from ottla.client import admin, blocking, schemas
+from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.core.call import Call
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
@@ -217,7 +218,9 @@ def _members(class_: type) -> dict[str, Any]:
     """Return the public methods and properties that a class defines."""
     return {
         name: member
-        for name, member in vars(class_).items()
+        for owner in class_.__mro__
+        if owner is class_ or owner is AssignedPartitions
+        for name, member in vars(owner).items()
         if not name.startswith("_") and (inspect.isfunction(member) or isinstance(member, property))
     }
 

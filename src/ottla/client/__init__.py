@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from ottla.client.admin import Admin as Admin
     from ottla.client.attempt import CallTimedOut as CallTimedOut
     from ottla.client.consumer import Consumer as Consumer
-    from ottla.client.consuming.membership import RebalanceListener as RebalanceListener
+    from ottla.client.consuming.rebalance_listener import RebalanceListener as RebalanceListener
     from ottla.client.core.consumer.fetcher import NoOffsetForPartition as NoOffsetForPartition
     from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
     from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
@@ -44,7 +44,7 @@ _MODULES = {
     "NoOffsetForPartition": "ottla.client.core.consumer.fetcher",
     "OffsetOutOfRange": "ottla.client.core.consumer.fetcher",
     "Producer": "ottla.client.producer",
-    "RebalanceListener": "ottla.client.consuming.membership",
+    "RebalanceListener": "ottla.client.consuming.rebalance_listener",
     "RecordMetadata": "ottla.client.producing.deliveries",
     "Serde": "ottla.client.serde",
     "ShareConsumer": "ottla.client.share_consumer",

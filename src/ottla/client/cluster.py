@@ -1,6 +1,7 @@
 """A client's connections to one cluster, and calls with retries."""
 
 import asyncio
+import logging
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -35,6 +36,7 @@ from ottla.protocol.wire.messages.metadata_response import MetadataResponse
 Result = TypeVar("Result")
 Address = tuple[str, int]
 _CLOSING_S = 5
+_log = logging.getLogger("ottla.client")
 
 
 class Cluster:
@@ -44,16 +46,21 @@ class Cluster:
         self,
         bootstrap: Sequence[Address],
         settings: ClientSettings,
-        notify: Callable[[Notice], None] = lambda notice: None,
+        notify: Callable[[Notice], None] | None = None,
         *,
         uses_controllers: bool = False,
     ) -> None:
-        """`uses_controllers`: the bootstrap list contains controllers. The active one answers all calls."""
+        """`uses_controllers`: the bootstrap list contains controllers. The active one answers all calls.
+
+        `notify` replaces the log lines about lost connections.
+        """
         self.settings = settings
         self.view = ClusterView()
         self.metrics = ClientMetrics()
         self.bootstrap = [NodeAddress(-1 - at, host, port) for at, (host, port) in enumerate(bootstrap)]
-        self.notify = notify
+        self.notify = notify or self._log_notice
+        self._is_cut_off = False
+        """Whether the log says that no node can be reached."""
         self.uses_controllers = uses_controllers
         self._security = security_of(settings, current_ports().entropy)
         self._channels: dict[tuple[str, int], Channel] = {}
@@ -269,7 +276,23 @@ class Cluster:
             self._failures[node.id] = failures + 1
             self.notify(Unreachable(node))
             raise
-        self._failures.pop(node.id, None)
+        if self._failures.pop(node.id, None):
+            _log.info("Connected to node %d at %s:%d.", node.id, node.host, node.port)
+        if self._is_cut_off:
+            self._is_cut_off = False
+            _log.warning("The connection to the brokers at %s is restored.", self.address)
+
+    def _log_notice(self, notice: Notice) -> None:
+        """Log the first failure of a node, and the loss of the last connection."""
+        if not isinstance(notice, Unreachable):
+            return
+        node = notice.node
+        if self._failures[node.id] == 1:
+            _log.info("Node %d at %s:%d can't be reached.", node.id, node.host, node.port)
+        has_tried_all = self._failures.keys() >= self.view.nodes.keys()
+        if self._channels and has_tried_all and not self.is_connected and not self._is_cut_off:
+            self._is_cut_off = True
+            _log.warning("The connection to all brokers at %s is lost. Trying again.", self.address)
 
 
 def _read(call: Call[Result], response: Any) -> Result:

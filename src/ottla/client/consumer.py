@@ -2,43 +2,54 @@
 
 import asyncio
 import re
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AsyncExitStack, contextmanager
-from dataclasses import fields
-from typing import Any, Generic, Self, cast
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from typing import Generic, Self
 
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.connecting import connect
-from ottla.client.consuming.dead_letters import PRODUCER_SETTINGS, DeadLetters
+from ottla.client.consuming.assigned_partitions import AssignedPartitions
+from ottla.client.consuming.dead_letters import DeadLetters, dead_letters_to
 from ottla.client.consuming.fetch_sender import FetchSender
-from ottla.client.consuming.membership import Membership, RebalanceListener
+from ottla.client.consuming.membership import Membership
+from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_processor import Handler, RecordProcessor
-from ottla.client.consuming.record_stream import Positions, RawStream, RecordStream
+from ottla.client.consuming.record_reader import RecordReader, by_name
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.consuming.subscription import Subscription
 from ottla.client.consuming.transactional_processor import TransactionalProcessor
+from ottla.client.consuming.user_code import raising_exits
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.consumer.fetcher import Fetcher
-from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.consumer.settings import EARLIEST, LATEST, ConsumerSettings
+from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
-from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
-from ottla.client.topic import Key, RecordDeserializer, Topic, Value
-from ottla.net.client_settings import ClientSettings
+from ottla.client.topic import Key, Topic, Value
 from ottla.protocol.ids import TopicPartition
 
 Topics = str | Topic[Key, Value] | Sequence[str | Topic[Key, Value]] | re.Pattern[str]
 
 
-class Consumer(Generic[Key, Value]):
+class Consumer(AssignedPartitions, Generic[Key, Value]):
     """Reads records from topics. Use it with `async with` and `async for`.
 
-    `topics` is a topic, several topics, or a pattern of names. With a `group_id`, the consumers of the group
-    share the partitions. Without one, this consumer reads all of them.
+    With a `group_id`, the consumers of the group share the partitions. Without one, this consumer reads all
+    of them. A record counts as handled when you ask for the next one, or call `commit`. Only handled records
+    are committed.
+
+    Args:
+        topics: A topic, several topics, or a pattern of names.
+
+    Example:
+        ```python
+        async with Consumer("pulse", bootstrap_servers="localhost:9092", group_id="ward") as consumer:
+            async for record in consumer:
+                print(record.key, record.value)
+        ```
     """
 
     @reading_configured_by(ConsumerSettings)
@@ -47,29 +58,27 @@ class Consumer(Generic[Key, Value]):
         self.cluster = Cluster(settings.addresses, settings)
         self.rebalance_listener = RebalanceListener()
         """Its methods are called when the group assigns partitions. Replace it before `start`."""
-        typed = _by_name(topics)
+        self._topics = {} if isinstance(topics, re.Pattern) else by_name(topics)
         self._fetcher = Fetcher(settings, self.cluster.view)
         self._background = Background(self._on_error)
         self._fetch_sender = FetchSender(self.cluster, settings, self._fetcher, self._background)
-        deserialize = _deserializer(typed) if any(typed.values()) else None
-        self._stream = RecordStream[Key, Value](
-            self._fetcher, deserialize, self._fetch_sender.wake, self.cluster.metrics
-        )
-        self._fetch_sender.stream = self._stream
-        names = topics if isinstance(topics, re.Pattern) else typed
+        self._stream = self._fetch_sender.stream
+        self._reader = RecordReader[Key, Value](self._stream, self._topics)
+        names = topics if isinstance(topics, re.Pattern) else self._topics
         self._subscription = Subscription(names, self.cluster, settings, self._fetcher, self._fetch_sender)
         self._membership: Membership | None = None
         self._telemetry = Telemetry(self.cluster, "consumer", self._member_id)
         self._starting, self._is_started = asyncio.Lock(), False
         self._stopped = asyncio.Event()
-        self._reader: asyncio.Task[Any] | None = None
-        """The task that has last asked for records."""
 
     async def start(self, *, wait: bool = True) -> None:
         """Connect, and start reading.
 
-        Raises ApiError with the reason if there is no connection within `socket_connection_setup_timeout_ms`.
-        With `wait=False`, return immediately and connect in the background, for as long as it takes.
+        Args:
+            wait: With False, return immediately and connect in the background, for as long as it takes.
+
+        Raises:
+            ApiError: There is no connection within `socket_connection_setup_timeout_ms`. The text says why.
         """
         async with self._starting:
             if not self._is_started:
@@ -78,13 +87,13 @@ class Consumer(Generic[Key, Value]):
     async def _start(self, *, wait: bool) -> None:
         if wait:
             await connect(self.cluster)
-        self._is_started, self._stream.failure = True, None
+        self._is_started = True
+        self._stream.start()
         if self._settings.group_id is not None:
             self._membership = self._subscription.membership = Membership(
                 self.cluster,
                 self._settings,
                 self._fetch_sender,
-                self._stream,
                 self.rebalance_listener,
                 joins=bool(self._subscription),
             )
@@ -96,32 +105,38 @@ class Consumer(Generic[Key, Value]):
     async def close(self, *, leave: bool = True) -> None:
         """Stop, and leave the group.
 
-        The last record or list that the application got does not count as processed, because its processing
-        may have failed. Call `commit` first if it has succeeded.
+        The last record or list that you got does not count as handled, because its processing may have
+        failed. Call `commit` first if it has succeeded. The end of an `async with` block calls this method.
 
-        With `leave=False`, the consumer just disconnects. The group waits for it until its session times out.
+        Args:
+            leave: With False, just disconnect. The group waits for the consumer until its session times out.
         """
-        if not leave:
-            self._membership = None
-        await self._close(self._stream.processed())
+        self._stream.check_not_in_listener()
+        self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
+        self._reader.close()
+        await self._background.stop()
+        self._stream.read_again(self._stream.queue.handled())  # for a listener that calls `commit`
+        try:
+            await self._fetch_sender.close()
+            if self._membership is not None and leave:
+                with raising_exits():
+                    await self._membership.leave()
+        finally:
+            self._fetch_sender.remove(self.assignment)
+            try:
+                await self._telemetry.close()
+            finally:
+                await self.cluster.close()
 
     async def __aenter__(self) -> Self:
         await self.start()
         return self
 
-    async def __aexit__(self, error_type: type[BaseException] | None, *error: object) -> None:
-        """Close. The last records count as processed if the code that got them has ended without an error."""
-        reader = self._reader
-        has_succeeded = error_type is None and (
-            reader is None
-            or reader is asyncio.current_task()
-            or (reader.done() and not reader.cancelled() and reader.exception() is None)
-        )
-        await self._close(self._stream.returned() if has_succeeded else self._stream.processed())
+    async def __aexit__(self, *error: object) -> None:
+        await self.close()
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[Key, Value]]:
-        self._reader = asyncio.current_task()
-        return self._stream
+        return self._reader
 
     @property
     def is_connected(self) -> bool:
@@ -131,22 +146,47 @@ class Consumer(Generic[Key, Value]):
     async def poll(
         self, max_records: int | None = None, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. Waits until there is one, or returns [] after `timeout_ms`.
+        """Return the next records. The records of the previous call then count as handled.
 
-        Returns up to `max_records`. Default: the setting `max_poll_records`.
+        Args:
+            max_records: The most records to return. Default: the setting `max_poll_records`.
+            timeout_ms: How long to wait for the first record. Default: for ever.
+
+        Returns:
+            At least one record, or [] after the timeout.
+
+        Raises:
+            UndecodableRecord: The next record does not have the types of its `Topic`. Poll again to skip it.
+
+        Example:
+            ```python
+            for record in await consumer.poll(timeout_ms=1000):
+                print(record.value)
+            ```
         """
         if max_records is None:
             max_records = self._settings.max_poll_records
-        self._reader = asyncio.current_task()
-        return await self._stream.poll(max_records, None if timeout_ms is None else timeout_ms / 1000)
+        return await self._reader.poll(max_records, None if timeout_ms is None else timeout_ms / 1000)
 
     async def batches(
         self, max_records: int = 500, max_wait_ms: int = 1_000
     ) -> AsyncIterator[list[ConsumerRecord[Key, Value]]]:
-        """Iterate over lists of records. A list is complete after `max_wait_ms`, even if it is short."""
+        """Iterate over lists of records.
+
+        Args:
+            max_records: The size of a complete list.
+            max_wait_ms: How long to wait for a complete list after its first record.
+
+        Example:
+            ```python
+            async for records in consumer.batches(max_records=100):
+                await database.insert(records)
+            ```
+        """
         while True:
-            self._reader = asyncio.current_task()
-            yield await self._stream.poll(max_records, None, max_wait_ms / 1000)
+            yield await self._reader.poll(max_records, None, max_wait_ms / 1000)
+
+    # --- services --------------------------------------------------------------------------------
 
     async def process(
         self,
@@ -156,199 +196,137 @@ class Consumer(Generic[Key, Value]):
         retry_delays_ms: Sequence[int] = (100, 1_000, 10_000),
         dead_letter_topic: str | None = None,
     ) -> None:
-        """Call `handler` for each record, until `stop` is called or the process gets SIGINT or SIGTERM.
+        """Call `handler` for each record, until `stop` is called.
 
-        `handler` is a coroutine function, or a plain function, which runs in a thread. Up to `concurrency`
-        records are handled at the same time, but those with the same key one after the other. A record that
-        still fails after all retries is written to `dead_letter_topic`. Without one, its error is raised, and
-        the group reads it again later. While a schema registry is away, the records that need it wait.
+        While a schema registry is away, the records that need it wait.
+
+        Args:
+            handler: A coroutine function, or a plain function, which runs in a thread.
+            concurrency: How many records to handle at once. Those with the same key keep their order.
+            retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
+            dead_letter_topic: Gets the records that still fail after all retries.
+
+        Raises:
+            Exception: The last error of a record, if there is no `dead_letter_topic`. The group reads the
+                record again.
+
+        Example:
+            ```python
+            with consumer.stop_on_signals():
+                await consumer.process(admit, concurrency=20, dead_letter_topic="admissions.failed")
+            ```
         """
-        async with AsyncExitStack() as stack:
-            stream, deserialize = stack.enter_context(self._undecoded_until_stopped())
-            letters = None
-            if dead_letter_topic is not None:
-                names = {each.name for each in fields(ClientSettings)}
-                shared = {name: value for name, value in vars(self._settings).items() if name in names}
-                shared |= PRODUCER_SETTINGS
-                letters = DeadLetters(dead_letter_topic, await stack.enter_async_context(Producer(**shared)))
-            await RecordProcessor(
-                stream,
-                deserialize,
-                handler,
-                concurrency,
-                retry_delays_ms,
-                letters,
-                self._stopped,
-            ).run()
+        async with dead_letters_to(dead_letter_topic, self._settings) as dead_letters:
+            with self._processing():
+                await RecordProcessor(
+                    self._stream,
+                    self._topics,
+                    handler,
+                    concurrency=concurrency,
+                    retry_delays_ms=retry_delays_ms,
+                    dead_letters=dead_letters,
+                    stopped=self._stopped,
+                ).run()
 
     async def process_in_transactions(
         self,
-        handler: Callable[[ConsumerRecord[Key, Value]], Awaitable[None]],
+        handler: Handler[Key, Value],
         producer: Producer,
         *,
         max_records: int = 500,
         retry_delays_ms: Sequence[int] = (100, 1_000, 10_000),
         dead_letter_topic: str | None = None,
     ) -> None:
-        """Call `handler` for each record, until `stop` is called or the process gets SIGINT or SIGTERM.
+        """Call `handler` for each record, exactly once, until `stop` is called.
 
-        What `handler` writes with `producer` becomes visible together with the offsets of the records, so
-        that each record is processed exactly once. `producer` needs a `transactional_id`, and the consumer a
-        `group_id`. A record that still fails after all retries is written to `dead_letter_topic`, as part of
-        a transaction too. Without one, its error is raised, and the group reads it again later. A transaction
-        has up to `max_records`, and takes no more of them after 100 ms. From this call on, the consumer
-        reads only committed records, whatever its `isolation_level` is.
+        What `handler` writes with `producer` becomes visible together with the offsets of the records. From
+        this call on, the consumer reads only committed records, whatever its `isolation_level` is.
+
+        Args:
+            handler: A coroutine function, or a plain function, which runs in a thread.
+            producer: A started producer with a `transactional_id`.
+            max_records: The most records of one transaction. It also takes no more records after 100 ms.
+            retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
+            dead_letter_topic: Gets the records that still fail after all retries, in a transaction too.
+
+        Raises:
+            ValueError: The producer has no `transactional_id`, or the consumer no `group_id`.
+            Exception: The last error of a record, if there is no `dead_letter_topic`. The group reads the
+                record again.
+
+        Example:
+            ```python
+            async def bill(record):
+                await producer.enqueue("bills", record.value, key=record.key)
+
+
+            await consumer.process_in_transactions(bill, producer)
+            ```
         """
         if not producer.has_transactions:
             raise ValueError("The producer needs the setting transactional_id.")
         membership = self._member()
         membership.commits_automatically = False  # offsets are committed by the transactions alone
         self._fetcher.read_only_committed()
-        with self._undecoded_until_stopped() as (stream, deserialize):
+        self._stream.read_again(self._stream.queue.returned())  # queued records may be aborted ones
+        with self._processing():
             await TransactionalProcessor(
-                stream,
-                deserialize,
-                lambda: membership.identity,
-                producer,
+                self._stream,
+                self._topics,
                 handler,
-                max_records,
-                retry_delays_ms,
-                None if dead_letter_topic is None else DeadLetters(dead_letter_topic, producer),
-                self._stopped,
+                membership=membership,
+                producer=producer,
+                max_records=max_records,
+                retry_delays_ms=retry_delays_ms,
+                dead_letters=None if dead_letter_topic is None else DeadLetters(dead_letter_topic, producer),
+                stopped=self._stopped,
             ).run()
 
     @contextmanager
-    def _undecoded_until_stopped(self) -> Iterator[tuple[RawStream, RecordDeserializer[Key, Value]]]:
-        """Let signals call `stop`, and read records as bytes. Yields them, and the function to decode one."""
-        stream = cast(RawStream, self._stream)
-        deserialize = self._stream.deserialize
-        self._stream.decode_with(None)
+    def _processing(self) -> Iterator[None]:
+        """At the end, read the unfinished records again, and raise the SystemExit of a handler."""
         try:
-            with stopped_by_signals(self.stop, asyncio.get_running_loop()):
-                yield stream, deserialize or _unchanged
+            with raising_exits():
+                yield
         finally:
-            self._stream.decode_with(deserialize)
+            self._stream.read_again(self._stream.queue.handled())
+            self._stream.release()
 
     def stop(self) -> None:
         """End `process` or `process_in_transactions` when the current records are done."""
         self._stopped.set()
 
-    # --- positions -------------------------------------------------------------------------------
+    def stop_on_signals(self) -> AbstractContextManager[None]:
+        """Return a context manager in which SIGINT and SIGTERM call `stop`. A second signal ends the process.
 
-    @property
-    def assignment(self) -> list[TopicPartition]:
-        """The partitions that this consumer reads."""
-        return self._fetcher.partitions
-
-    def assign(self, partitions: Iterable[TopicPartition]) -> None:
-        """Read these partitions, without joining a group. Create the consumer with `topics=()` for this.
-
-        With a `group_id`, the consumer starts at the offsets of that group, and commits to it.
+        Use it if the consumer is the main work of the process. Do not use it inside a web server, which
+        handles these signals itself. It has no effect outside of the main thread.
         """
-        if self._subscription:
-            raise ValueError("This consumer has topics, so its partitions are assigned automatically.")
-        wanted = set(partitions)
-        gone = set(self._fetcher.partitions) - wanted
-        self._fetch_sender.remove(gone)
-        for partition in gone:
-            self._stream.set_position(partition, None)
-        self._fetch_sender.add_at_committed(wanted - set(self._fetcher.partitions))
-        self._fetch_sender.metadata_is_stale.set()
-
-    def seek(self, partition: TopicPartition, offset: int) -> None:
-        """Continue with the record at `offset`. Raises ValueError if `partition` is not assigned."""
-        self._check_assigned(partition)
-        self._fetcher.seek(partition, offset)
-        self._stream.set_position(partition, CommittedOffset(offset))
-        self._fetch_sender.wake()
-
-    def seek_to_time(self, partition: TopicPartition, timestamp_ms: int) -> None:
-        """Continue with the first record that has this timestamp or a later one.
-
-        Raises ValueError if `partition` is not assigned.
-        """
-        self._check_assigned(partition)
-        self._fetcher.seek_to_time(partition, timestamp_ms)
-        self._stream.set_position(partition, None)
-        self._fetch_sender.wake()
-
-    def _check_assigned(self, partition: TopicPartition) -> None:
-        if partition not in self._fetcher.partitions:
-            raise ValueError(f"This consumer does not read {partition}.")
-
-    def seek_to_beginning(self, partition: TopicPartition) -> None:
-        """Continue with the first record. Raises ValueError if `partition` is not assigned."""
-        self.seek_to_time(partition, EARLIEST)
-
-    def seek_to_end(self, partition: TopicPartition) -> None:
-        """Continue with the next new record. Raises ValueError if `partition` is not assigned."""
-        self.seek_to_time(partition, LATEST)
-
-    def position(self, partition: TopicPartition) -> int | None:
-        """Return the offset of the next record to read, or None if it is not known yet."""
-        known = self._stream.returned().get(partition)
-        return self._fetcher.next_offset(partition) if known is None else known.offset
-
-    def pause(self, partitions: Iterable[TopicPartition]) -> None:
-        """Return no more records of these partitions until `resume`. The consumer keeps them.
-
-        Raises ValueError if one is not assigned.
-        """
-        for partition in partitions:
-            self._check_assigned(partition)
-            self._fetcher.pause(partition, is_paused=True)
-            self._stream.drop_unread(partition)
-
-    def resume(self, partitions: Iterable[TopicPartition]) -> None:
-        """Continue with partitions that were paused. Raises ValueError if one is not assigned."""
-        for partition in partitions:
-            self._check_assigned(partition)
-            self._fetcher.pause(partition, is_paused=False)
-        self._fetch_sender.wake()
-
-    def paused(self) -> set[TopicPartition]:
-        """Return the partitions that are paused."""
-        return {partition for partition in self.assignment if self._fetcher.is_paused(partition)}
-
-    def current_lag(self, partition: TopicPartition) -> int | None:
-        """Return how many offsets this consumer is behind the end of `partition`, or None if unknown."""
-        end, position = self._fetcher.end_offset(partition), self.position(partition)
-        return None if end is None or position is None else max(0, end - position)
-
-    async def beginning_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Return the offset of the first record of each partition. Raises ApiError, CallTimedOut."""
-        return await self._find_offsets(dict.fromkeys(partitions, EARLIEST))
-
-    async def end_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Return the offset of the next new record of each partition. Raises ApiError, CallTimedOut."""
-        return await self._find_offsets(dict.fromkeys(partitions, LATEST))
-
-    async def offsets_for_times(
-        self, timestamps_ms: Mapping[TopicPartition, int]
-    ) -> dict[TopicPartition, int | None]:
-        """Return the offset of the first record at or after each timestamp, or None if there is none.
-
-        Raises ApiError, CallTimedOut.
-        """
-        found = await self._find_offsets(timestamps_ms)
-        return {partition: None if offset < 0 else offset for partition, offset in found.items()}
-
-    async def _find_offsets(self, timestamps_ms: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-        found = await find_offsets(self.cluster, timestamps_ms, read_committed=self._settings.read_committed)
-        return {partition: result.offset for partition, result in found.complete().items()}
+        return stopped_by_signals(self.stop, asyncio.get_running_loop())
 
     # --- offsets of the group --------------------------------------------------------------------
 
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
-        """Commit `offsets`. Default: the current position of each assigned partition.
+        """Commit offsets for the group.
 
-        Raises ApiError, CallTimedOut.
+        Args:
+            offsets: The offset of the next record to read, by partition. Default: the current positions, so
+                that all records that you got count as handled.
+
+        Raises:
+            ApiError: The group has refused the offsets, for example after a rebalance.
+            CallTimedOut: The coordinator has not responded within `default_api_timeout_ms`.
+
+        Example:
+            ```python
+            await consumer.commit({TopicPartition(record.topic, record.partition): record.offset + 1})
+            ```
         """
-        positions = self._stream.returned()
+        positions = self._stream.queue.returned()
         if offsets is not None:
             positions = {partition: CommittedOffset(offset) for partition, offset in offsets.items()}
         membership = self._member()
-        self._stream.mark_processed(positions)  # or the next automatic commit would go back
+        self._stream.queue.mark_handled(positions)  # or the next automatic commit would go back
         await membership.commit(positions)
 
     async def committed(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
@@ -371,48 +349,8 @@ class Consumer(Generic[Key, Value]):
 
     # --- background ------------------------------------------------------------------------------
 
-    async def _close(self, positions: Positions) -> None:
-        self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
-        await self._background.stop()
-        try:
-            await self._fetch_sender.close()
-            if self._membership is not None:
-                await self._membership.leave(positions)
-            await self._telemetry.close()
-        finally:
-            await self.cluster.close()
-
     def _member_id(self) -> str | None:
         return None if self._membership is None else self._membership.identity.member_id
 
     def _on_error(self, error: Exception) -> None:
         self._stream.fail(error)
-
-
-def _unchanged(record: Any) -> Any:
-    return record
-
-
-def _by_name(topics: Topics[Any, Any]) -> dict[str, Topic[Any, Any] | None]:
-    """Return the topics by name. None for those without types."""
-    if isinstance(topics, re.Pattern):
-        return {}
-    listed = [topics] if isinstance(topics, str | Topic) else topics
-    return {
-        each if isinstance(each, str) else each.name: None if isinstance(each, str) else each
-        for each in listed
-    }
-
-
-def _deserializer(
-    topics: Mapping[str, Topic[Any, Any] | None],
-) -> Callable[[RawRecord], ConsumerRecord[Any, Any]]:
-    def deserialize(record: RawRecord) -> ConsumerRecord[Any, Any]:
-        topic = topics[record.topic]
-        if topic is None:
-            return record
-        if topic.uses_schemas:
-            topic.check_has_schemas(record)
-        return topic.deserialize(record)
-
-    return deserialize

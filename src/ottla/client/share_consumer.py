@@ -1,127 +1,92 @@
 """The consumer for share groups: work queues on Kafka's topics (KIP-932)."""
 
 import asyncio
-import logging
-from collections import deque
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
-from typing import Any, Generic, NamedTuple, Self
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
+from typing import Any, Generic, Self
 
-from ottla.client.attempt import CallTimedOut
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.connecting import connect
-from ottla.client.core.call import Coordinator, Node, RetriableError, error_code
-from ottla.client.core.cluster_view import NO_LEADER
-from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.consumer.share_member import ShareMember
-from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
+from ottla.client.consuming.dead_letters import dead_letters_to
+from ottla.client.consuming.record_processor import Handler, RecordProcessor
+from ottla.client.consuming.record_reader import by_name, decode
+from ottla.client.consuming.share_deliveries import (
+    AcknowledgedOffsets as AcknowledgedOffsets,
+)
+from ottla.client.consuming.share_deliveries import (
+    ShareDeliveries,
+)
+from ottla.client.consuming.share_membership import ShareMembership
+from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.consuming.user_code import raising_exits
+from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
-from ottla.client.ports import current_ports
 from ottla.client.telemetry import Telemetry
-from ottla.client.topic import Key, Topic, UndecodableRecord, Value
-from ottla.net.channel import Disconnected
-from ottla.ottla_command import tool_command
-from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.ids import TopicIdPartition, TopicPartition
-from ottla.protocol.uuid import uuid_text
-from ottla.protocol.wire.messages.share_acknowledge_response import ShareAcknowledgeTopicResponse
-from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.client.topic import Key, Topic, Value
+from ottla.protocol.ids import TopicPartition
 
-_log = logging.getLogger("ottla.client")
 Topics = str | Topic[Key, Value] | Sequence[str]
-_UNSUPPORTED = (
-    "The cluster has no share groups. They need Ottla or Apache Kafka 4.2 or newer, and this feature: "
-    "{} upgrade --feature share.version=1"
-)
-_SESSION_LOST = frozenset(
-    {
-        ErrorCode.SHARE_SESSION_NOT_FOUND,
-        ErrorCode.INVALID_SHARE_SESSION_EPOCH,
-        ErrorCode.SHARE_SESSION_LIMIT_REACHED,
-    }
-)
-
-
-class AcknowledgedOffsets(NamedTuple):
-    """The outcome of acknowledgements of one partition."""
-
-    partition: TopicPartition
-    offsets: Sequence[int]
-    error: ApiError | None
-    """Why the broker did not accept them. The records may be delivered again."""
-
-
-class _Delivery(NamedTuple):
-    """A record of which the broker expects an acknowledgement."""
-
-    record: RawRecord
-    session: ShareSession
-    partition: TopicIdPartition
+AcknowledgementCallback = Callable[[Sequence[AcknowledgedOffsets]], None]
 
 
 class ShareConsumer(Generic[Key, Value]):
     """Reads records that no other consumer of the group gets at the same time.
 
     Use it with `async with` and `async for`. A record counts as accepted when your code asks for the next
-    one, unless you call `acknowledge` before. After an exception, the record is delivered again.
+    one, unless you call `acknowledge` before. A record that is not accepted is delivered again.
+
+    Args:
+        topics: A topic, or the names of several topics.
+
+    Example:
+        ```python
+        async with ShareConsumer("scans", bootstrap_servers="localhost:9092", group_id="x-ray") as consumer:
+            async for record in consumer:
+                print(record.value)
+        ```
     """
 
     @reading_configured_by(ShareConsumerSettings)
     def __init__(self, topics: Topics[Key, Value], settings: ShareConsumerSettings) -> None:
         self._settings = settings
         self.cluster = Cluster(settings.addresses, settings)
-        self._topic = topics if isinstance(topics, Topic) else None
-        self._names = [topics.name] if isinstance(topics, Topic) else topics
-        if isinstance(self._names, str):
-            self._names = [self._names]
-        member_id = uuid_text(current_ports().entropy.uuid())
-        self._member = ShareMember(settings.group_id, member_id, settings.client_rack)
-        self._coordinator = Coordinator(settings.group_id)
-        self._sessions: dict[int, ShareSession] = {}
-        """By node id."""
-        self._busy_nodes: set[int] = set()
-        """Nodes that have not responded to a fetch yet."""
-        self._arrived: deque[_Delivery] = deque()
-        self._delivered: dict[TopicPartition, dict[int, _Delivery]] = {}
-        """Records that the application has, but has not acknowledged yet, by offset."""
-        self._renewed: dict[tuple[TopicIdPartition, int], _Delivery] = {}
-        """Records that the application gets again when the broker has granted more time."""
-        self.on_acknowledged: Callable[[Sequence[AcknowledgedOffsets]], None] | None = None
-        """Called after a broker has accepted or refused acknowledgements."""
-        self._lacks_leaders = asyncio.Event()
-        """Set while a partition has no known leader."""
-        self._changed = asyncio.Event()
-        self._failure: Exception | None = RuntimeError(
-            "The consumer is not started. Use `async with ShareConsumer(...) as consumer:`"
-        )
-        self._background = Background(self._on_error)
-        self._telemetry = Telemetry(self.cluster, "consumer", lambda: member_id)
+        self._topics = by_name(topics)
+        self._membership = ShareMembership(self.cluster, settings, list(self._topics))
+        self._deliveries = ShareDeliveries(self.cluster, settings, self._membership)
+        self._stopped = asyncio.Event()
+        self._telemetry = Telemetry(self.cluster, "consumer", lambda: self._membership.member_id)
 
     async def start(self) -> None:
-        """Connect, and join the group. Raises ApiError with the reason if that is impossible."""
+        """Connect, and join the group.
+
+        Raises:
+            ApiError: There is no connection within `socket_connection_setup_timeout_ms`. The text says why.
+        """
         await connect(self.cluster)
-        self._failure = None
-        self._member.subscribe(self._names)
-        self._background.start(self._send_heartbeats())
-        self._background.start(self._watch_topics())
+        self._deliveries.start()
         self._telemetry.start()
 
     async def close(self) -> None:
-        """Accept the records that the application got, and leave the group."""
-        self._acknowledge_all(Acknowledgement.ACCEPT)
-        await self._close()
+        """Send the acknowledgements, and leave the group.
+
+        The last record or list that you got is delivered again, because its processing may have failed. Call
+        `acknowledge` or `commit` first if it has succeeded. The end of `async with` calls this method.
+        """
+        try:
+            await self._deliveries.close()
+            await self._telemetry.close()
+        finally:
+            await self.cluster.close()
 
     async def __aenter__(self) -> Self:
         await self.start()
         return self
 
-    async def __aexit__(self, error_type: type[BaseException] | None, *error: object) -> None:
-        """After an exception, the current records are delivered again."""
-        kind = Acknowledgement.ACCEPT if error_type is None else Acknowledgement.RELEASE
-        self._acknowledge_all(kind)
-        await self._close()
+    async def __aexit__(self, *error: object) -> None:
+        await self.close()
 
     def __aiter__(self) -> Self:
         return self
@@ -134,24 +99,50 @@ class ShareConsumer(Generic[Key, Value]):
         """Whether a broker is connected, for health checks. If not, the consumer tries again and again."""
         return self.cluster.is_connected
 
-    async def poll(
-        self, max_records: int = 500, timeout_ms: int | None = None
-    ) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. Waits until there is one, or returns [] after `timeout_ms`."""
-        self._acknowledge_all(Acknowledgement.ACCEPT)
-        if self._renewed:
-            await self._send_acknowledgements()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
-                while not self._arrived:
-                    await self._fetch()
-        return await self._deliver_arrived(max_records)
-
     @property
     def assignment(self) -> list[TopicPartition]:
         """The partitions that this consumer reads. Others may read them too."""
-        found = [(self.cluster.view.name_of(each.topic_id), each.partition) for each in self._member.assigned]
-        return [TopicPartition(name, partition) for name, partition in found if name is not None]
+        return self._membership.assignment
+
+    @property
+    def on_acknowledged(self) -> AcknowledgementCallback | None:
+        """Your function to call after a broker has accepted or refused acknowledgements, or None."""
+        return self._deliveries.on_acknowledged
+
+    @on_acknowledged.setter
+    def on_acknowledged(self, callback: AcknowledgementCallback | None) -> None:
+        self._deliveries.on_acknowledged = callback
+
+    async def poll(
+        self, max_records: int = 500, timeout_ms: int | None = None
+    ) -> list[ConsumerRecord[Key, Value]]:
+        """Return the next records. Records of the previous call are accepted, unless you acknowledged them.
+
+        Args:
+            max_records: The most records to return.
+            timeout_ms: How long to wait for the first record. Default: for ever.
+
+        Returns:
+            At least one record, or [] after the timeout.
+
+        Raises:
+            UndecodableRecord: The next record does not have the types of its `Topic`. It is rejected.
+
+        Example:
+            ```python
+            for record in await consumer.poll(timeout_ms=1000):
+                print(record.value)
+            ```
+        """
+        polled = await self._deliveries.poll(max_records, timeout_ms)
+        records: list[ConsumerRecord[Key, Value]] = []
+        try:
+            for record in polled:
+                records.append(await decode(self._topics, record))  # noqa: PERF401  # keeps those before an error
+        except BaseException as error:
+            if self._deliveries.end_decoding(polled, len(records), error):
+                raise
+        return records
 
     def acknowledge(
         self, record: ConsumerRecord[Any, Any], kind: Acknowledgement = Acknowledgement.ACCEPT
@@ -159,260 +150,78 @@ class ShareConsumer(Generic[Key, Value]):
         """Accept, release, reject or renew a record. Sent with the next `poll`, `commit` or `close`.
 
         If you renew a record, `poll` returns it again, and you have more time to process it.
+
+        Raises:
+            ValueError: The record is acknowledged already, or is not from the last poll.
+
+        Example:
+            ```python
+            consumer.acknowledge(record, Acknowledgement.REJECT)
+            ```
         """
-        kind = Acknowledgement(kind)
-        waiting = self._delivered.get(TopicPartition(record.topic, record.partition), {})
-        delivery = waiting.pop(record.offset, None)
-        if delivery is None:
-            raise ValueError("This record was acknowledged already, or is not from the last poll.")
-        if kind is Acknowledgement.RENEW:
-            self._renewed[delivery.partition, record.offset] = delivery
-        delivery.session.acknowledge(delivery.partition, record.offset, kind)
+        self._deliveries.acknowledge(record, kind)
 
     async def commit(self) -> None:
-        """Accept the records that the application got, and send all acknowledgements. Raises ApiError."""
-        self._acknowledge_all(Acknowledgement.ACCEPT)
-        await self._send_acknowledgements()
+        """Accept the records that you got, and send all acknowledgements.
 
-    # --- records ---------------------------------------------------------------------------------
+        Raises:
+            ApiError: A broker has refused acknowledgements. Their records may be delivered again.
+        """
+        self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
+        await self._deliveries.send_acknowledgements()
 
-    async def _deliver_arrived(self, max_records: int) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records that can be decoded. Raises the error if the first one can't."""
-        records: list[ConsumerRecord[Key, Value]] = []
-        while self._arrived and len(records) < max_records:
-            delivery = self._arrived.popleft()
-            try:
-                records.append(await self._deliver(delivery))
-            except Exception as error:
-                if records:  # the next poll accepts them, so the application must get them first
-                    self._arrived.appendleft(delivery)
-                    break
-                if isinstance(error, UndecodableRecord):
-                    delivery.session.acknowledge(
-                        delivery.partition, delivery.record.offset, Acknowledgement.REJECT
-                    )
-                raise
-        return records
-
-    async def _deliver(self, delivery: _Delivery) -> ConsumerRecord[Key, Value]:
-        record = delivery.record
-        if self._topic is not None:
-            decoded = await self._topic.look_up_and_deserialize(record)
-        else:
-            decoded = record  # type: ignore[assignment]  # without types, keys and values are bytes
-        place = TopicPartition(record.topic, record.partition)
-        self._delivered.setdefault(place, {})[record.offset] = delivery
-        return decoded
-
-    def _acknowledge_all(self, kind: Acknowledgement) -> None:
-        for waiting in self._delivered.values():
-            for offset, delivery in waiting.items():
-                delivery.session.acknowledge(delivery.partition, offset, kind)
-        self._delivered.clear()
-
-    async def _send_acknowledgements(self) -> None:
-        """Send acknowledgements without fetching records. Raises ApiError if one was refused."""
-        for node, session in list(self._sessions.items()):
-            while node in self._busy_nodes:  # a session has one request at a time
-                self._changed.clear()
-                await self._changed.wait()
-            request = session.acknowledge_request()
-            if request is None:
-                continue
-            try:
-                response = await self.cluster.request(Node(node), request)
-            except (Disconnected, RetriableError):
-                self._lose_session(session)
-                raise ApiError(ErrorCode.NETWORK_EXCEPTION) from None
-            if not self._check(session, response.error_code, response.error_message):
-                raise ApiError(error_code(response.error_code), response.error_message)
-            errors = _errors(response.responses)
-            self._finish_acknowledgements(session, errors.get)
-            for error in errors.values():
-                raise error
-
-    def _finish_acknowledgements(
-        self, session: ShareSession, error_of: Callable[[TopicIdPartition], ApiError | None]
+    async def process(
+        self,
+        handler: Handler[Key, Value],
+        *,
+        concurrency: int = 1,
+        retry_delays_ms: Sequence[int] = (100, 1_000, 10_000),
+        dead_letter_topic: str | None = None,
     ) -> None:
-        """Report the outcome of the last request, and deliver renewed records again."""
-        outcomes: list[AcknowledgedOffsets] = []
-        for partition, kinds in session.take_sent().items():
-            error = error_of(partition)
-            renewed = [
-                self._renewed.pop((partition, offset))
-                for offset, kind in kinds.items()
-                if kind is Acknowledgement.RENEW
-            ]
-            if error is None:
-                self._arrived.extendleft(reversed(renewed))
-            offsets = [offset for offset, kind in kinds.items() if kind is not Acknowledgement.GAP]
-            if offsets:
-                topic_partition = TopicPartition(
-                    self.cluster.view.name_of(partition.topic_id) or "", partition.partition
-                )
-                outcomes.append(AcknowledgedOffsets(topic_partition, offsets, error))
-        if outcomes and self.on_acknowledged is not None:
-            self.on_acknowledged(outcomes)
+        """Call `handler` for each record, until `stop` is called.
 
-    def _lose_session(self, session: ShareSession, error: ApiError | None = None) -> None:
-        """Open a new session with the next request. The last acknowledgements may be lost."""
-        failure = ApiError(ErrorCode.NETWORK_EXCEPTION) if error is None else error
-        self._finish_acknowledgements(session, lambda partition: failure)
-        self._renewed = {at: each for at, each in self._renewed.items() if each.session is not session}
-        session.reset()
+        A record is accepted when `handler` returns, unless `handler` has released or rejected it with
+        `acknowledge`. The broker delivers a record again if that takes longer than the group's
+        `share.record.lock.duration.ms` since the fetch. So choose a small `max_poll_records` for slow work.
 
-    async def _fetch(self) -> None:
-        """Fetch from all nodes that lead assigned partitions, and wait for the first response."""
-        self._changed.clear()
-        if self._failure is not None:
-            raise self._failure
-        for node, partitions in self._by_leader().items():
-            if node not in self._busy_nodes:
-                self._busy_nodes.add(node)
-                self._background.start(self._fetch_from(node, partitions))
-        await self._changed.wait()
+        Args:
+            handler: A coroutine function, or a plain function, which runs in a thread.
+            concurrency: How many records to handle at the same time.
+            retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
+            dead_letter_topic: Gets the records that still fail after all retries. They are then rejected.
 
-    def _by_leader(self) -> dict[int, set[TopicIdPartition]]:
-        view, found = self.cluster.view, dict[int, set[TopicIdPartition]]()
-        for each in self._member.assigned:
-            name = view.name_of(each.topic_id)
-            leader = NO_LEADER if name is None else view.leader(TopicPartition(name, each.partition))
-            if leader != NO_LEADER:
-                found.setdefault(leader, set()).add(each)
-        return found
+        Raises:
+            Exception: The last error of a record, if there is no `dead_letter_topic`. The record is released.
 
-    async def _fetch_from(self, node: int, partitions: set[TopicIdPartition]) -> None:
-        session = self._sessions.setdefault(
-            node, ShareSession(self._settings, self._member.member_id, _log.warning)
-        )
-        request = session.fetch(partitions)
-        try:
-            response = await self.cluster.request(Node(node), request)
-        except (Disconnected, RetriableError):
-            self._lose_session(session)
-            await self._refresh()
-        else:
-            if self._check(session, response.error_code, response.error_message):
-                await self._take(session, response.responses)
-        finally:
-            self._busy_nodes.discard(node)
-            self._changed.set()
-
-    def _check(self, session: ShareSession, code: int, message: str | None) -> bool:
-        """Return whether the request succeeded. Raises ApiError if it never will."""
-        error = error_code(code)
-        if error is ErrorCode.NONE:
-            session.succeeded()
-            return True
-        self._lose_session(session, ApiError(error, message))
-        if error not in _SESSION_LOST and not error.retriable:
-            raise ApiError(error, message)
-        return False
-
-    async def _take(self, session: ShareSession, responses: Sequence[Any]) -> None:
-        is_stale, refused = False, dict[TopicIdPartition, ApiError]()
-        for topic in responses:
-            name = self.cluster.view.name_of(topic.topic_id) or ""
-            for data in topic.partitions:
-                id_ = TopicIdPartition(topic.topic_id, data.partition_index)
-                if data.acknowledge_error_code:
-                    code = error_code(data.acknowledge_error_code)
-                    refused[id_] = ApiError(code, data.acknowledge_error_message)
-                error = error_code(data.error_code)
-                if error is ErrorCode.NONE:
-                    records = session.acquired(TopicPartition(name, data.partition_index), id_, data)
-                    self._arrived.extend([_Delivery(record, session, id_) for record in records])
-                elif error.retriable:
-                    is_stale = True
-                else:
-                    raise ApiError(error, data.error_message)
-        self._finish_acknowledgements(session, refused.get)
-        if is_stale:
-            await self._refresh()
-
-    async def _refresh(self) -> None:
-        with suppress(CallTimedOut):
-            await self.cluster.refresh(self._names, create=True)
-        if self._all_have_leaders():
-            self._lacks_leaders.clear()
-        else:
-            self._lacks_leaders.set()
-        self._changed.set()
-
-    def _all_have_leaders(self) -> bool:
-        view = self.cluster.view
-        return all(
-            (numbers := view.partitions_of(name))
-            and all(view.leader(TopicPartition(name, number)) != NO_LEADER for number in numbers)
-            for name in self._names
-        )
-
-    async def _watch_topics(self) -> None:
-        """Refresh the metadata regularly, and more often while a partition has no leader."""
-        settings = self._settings
-        while True:
-            await self._refresh()
-            if self._lacks_leaders.is_set():
-                await asyncio.sleep(settings.retry_backoff_ms / 1000)
-                continue
-            with suppress(TimeoutError):
-                async with asyncio.timeout(settings.metadata_max_age_ms / 1000):
-                    await self._lacks_leaders.wait()
-
-    # --- membership ------------------------------------------------------------------------------
-
-    async def _send_heartbeats(self) -> None:
-        while True:
-            pause_ms = self._settings.retry_backoff_ms
+        Example:
+            ```python
+            with consumer.stop_on_signals():
+                await consumer.process(examine, concurrency=4, dead_letter_topic="scans.failed")
+            ```
+        """
+        async with dead_letters_to(dead_letter_topic, self._settings) as dead_letters:
+            self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
+            acknowledging = Background(self._deliveries.fail)
+            acknowledging.start(self._deliveries.acknowledge_regularly())
             try:
-                response = await self.cluster.request(self._coordinator, self._member.heartbeat())
-                is_coordinator = self._member.handle_response(response)
-            except (Disconnected, RetriableError):
-                is_coordinator = False
-            except UnsupportedVersion:
-                raise self._unsupported() from None
-            except ApiError as error:
-                raise self._unsupported() if error.code is ErrorCode.UNSUPPORTED_VERSION else error from None
-            if is_coordinator:
-                pause_ms = self._member.heartbeat_interval_ms
-            else:
-                self.cluster.forget_coordinator(self._coordinator)
-            self._changed.set()
-            await asyncio.sleep(pause_ms / 1000)
+                with raising_exits():
+                    await RecordProcessor(
+                        self._deliveries,
+                        self._topics,
+                        handler,
+                        concurrency=concurrency,
+                        retry_delays_ms=retry_delays_ms,
+                        dead_letters=dead_letters,
+                        stopped=self._stopped,
+                    ).run()
+            finally:
+                self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
+                await acknowledging.stop()
 
-    def _unsupported(self) -> ApiError:
-        command = tool_command("features", "--bootstrap-server", self.cluster.address)
-        return ApiError(ErrorCode.UNSUPPORTED_VERSION, _UNSUPPORTED.format(command))
+    def stop(self) -> None:
+        """End `process` when the current records are done."""
+        self._stopped.set()
 
-    def _on_error(self, error: Exception) -> None:
-        self._failure = error
-        self._changed.set()
-
-    async def _close(self) -> None:
-        """Release the records that the application did not get, and leave the group."""
-        self._on_error(RuntimeError("The consumer is closed. Create another one."))
-        await self._background.stop()
-        for record, session, partition in (*self._arrived, *self._renewed.values()):
-            session.acknowledge(partition, record.offset, Acknowledgement.RELEASE)
-        self._renewed.clear()
-        with suppress(Disconnected, RetriableError):
-            for node, session in self._sessions.items():
-                request = session.acknowledge_request(close=True)
-                if request is not None:
-                    response = await self.cluster.request(Node(node), request)
-                    self._finish_acknowledgements(session, _errors(response.responses).get)
-            await self.cluster.request(self._coordinator, self._member.leave())
-        await self._telemetry.close()
-        await self.cluster.close()
-
-
-def _errors(topics: Iterable[ShareAcknowledgeTopicResponse]) -> dict[TopicIdPartition, ApiError]:
-    """Return the errors of partitions whose acknowledgements were refused."""
-    return {
-        TopicIdPartition(topic.topic_id, each.partition_index): ApiError(
-            error_code(each.error_code), each.error_message
-        )
-        for topic in topics
-        for each in topic.partitions
-        if each.error_code
-    }
+    def stop_on_signals(self) -> AbstractContextManager[None]:
+        """Return a context manager in which SIGINT and SIGTERM call `stop`, as for `Consumer`."""
+        return stopped_by_signals(self.stop, asyncio.get_running_loop())

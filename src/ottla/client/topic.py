@@ -109,16 +109,6 @@ class SchemaMissing(Exception):
         return await self._topic.look_up_and_deserialize(self._record)
 
 
-async def decode(
-    record: RawRecord, deserialize: RecordDeserializer[Key, Value]
-) -> ConsumerRecord[Key, Value]:
-    """Decode a record, and load its schema first if necessary. Raises UndecodableRecord."""
-    try:
-        return deserialize(record)
-    except SchemaMissing as missing:
-        return await missing.resolve()
-
-
 class UndecodableRecord(KafkaError):
     """The key or value of a record can't be decoded. To skip the record, continue with the next one."""
 

@@ -16,6 +16,7 @@ from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.topic import Key, Topic, Value
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
+from ottla.streams.failures import loggable
 from ottla.streams.pool import Pool
 from ottla.streams.queries.client import ask_application
 from ottla.streams.queries.errors import QueryFailed, Unavailable
@@ -157,7 +158,9 @@ class App:
         """Report an error at once. The `async with` block only raises it at its end, which may never come."""
         if not running.cancelled() and (error := running.exception()) is not None:
             _log.error(
-                "%s has failed, and processes no more records", self.topology.application_id, exc_info=error
+                "%s has failed, and processes no more records: %s",
+                self.topology.application_id,
+                loggable(error),
             )
 
     async def __aexit__(self, *error: object) -> None:

@@ -1,11 +1,15 @@
 """Records that fail, and the handlers that decide whether the application continues (KIP-1033)."""
 
 from collections.abc import Callable, Iterable
+from traceback import format_tb
 from typing import Literal, NamedTuple, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
+from ottla.client.invalid_data import describe_error
+from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
+from ottla.protocol.errors import KafkaError
 from ottla.streams.results import Change, Output
 
 
@@ -61,3 +65,10 @@ def place_of(record: RawRecord) -> str:
     if record.offset < 0:
         return f"a timer or held-back result of {record.topic}, partition {record.partition}"
     return f"{record.topic}-{record.partition}, offset {record.offset}"
+
+
+def loggable(error: BaseException) -> str:
+    """Return an error with its traceback, but without a text that could quote a record."""
+    is_ours = isinstance(error, KafkaError | RegistryError | WrongResult | BufferFull)
+    text = f"{type(error).__name__}: {error}" if is_ours else describe_error(error)
+    return "".join([f"{text}\n", *format_tb(error.__traceback__)]).rstrip()

@@ -6,6 +6,7 @@ from typing import Any, Final, Protocol
 
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.murmur2 import key_hash
+from ottla.client.invalid_data import describe_error
 from ottla.protocol.records.records import Header
 from ottla.streams.failures import WrongResult
 from ottla.streams.state.subscriptions import Response
@@ -39,7 +40,9 @@ def start_sink(
         try:
             key_bytes, value_bytes = serialize_key(key), None if value is None else serialize_value(value)
         except (TypeError, ValueError, AttributeError) as error:
-            raise WrongResult(f"A result for the topic {topic} can't be encoded: {error}") from error
+            raise WrongResult(
+                f"A result for the topic {topic} can't be encoded: {describe_error(error)}"
+            ) from error
         if partitioner is not None:
             partition_hash: int | None = partitioner(key, value)
         else:
@@ -79,5 +82,7 @@ def _partitioner(sink: Sink, *, is_output: bool) -> Partitioner | None:
 def _checked_partition(topic: str, partitioner: Callable[[Any, Any], object], key: Any, value: Any) -> int:
     number = partitioner(key, value)
     if not isinstance(number, int):
-        raise WrongResult(f"The partitioner for the topic {topic} has returned {number!r} instead of an int")
+        raise WrongResult(
+            f"The partitioner for the topic {topic} has returned {type(number).__name__} instead of an int"
+        )
     return number

@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.invalid_data import InvalidData, describe_error
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.streams.state.segments import TIME_MAX
@@ -19,14 +20,18 @@ def extract_timestamp(extract: Callable[[Any], object], record: RawRecord, key: 
     try:
         return _as_timestamp(extract(record._replace(key=key, value=value)))
     except Exception as error:
-        raise UndecodableRecord(record, f"Its timestamp can't be extracted: {error!r}") from error
+        raise UndecodableRecord(
+            record, f"Its timestamp can't be extracted: {describe_error(error)}"
+        ) from error
 
 
 def _as_timestamp(time: object) -> int:
     if isinstance(time, datetime) and time.tzinfo is not None:
         time = milliseconds(time - _EPOCH)
     if not isinstance(time, int) or not 0 <= time <= TIME_MAX:
-        raise ValueError(f"{time!r} is neither an int of milliseconds since 1970 nor a datetime with a zone")
+        raise InvalidData(
+            f"this {type(time).__name__} is neither milliseconds since 1970 nor a datetime with a zone"
+        )
     return time
 
 

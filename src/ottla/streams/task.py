@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
+from ottla.client.invalid_data import describe_error
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
@@ -143,7 +144,7 @@ class Task:
             raise
         except Exception as error:
             raise UndecodableRecord(
-                record, f"Its key or value does not have the type of the Topic: {error}"
+                record, f"Its key or value does not have the type of the Topic: {describe_error(error)}"
             ) from error
         if extract is not None:
             timestamp = extract_timestamp(extract, record, key, value)

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
-from ottla.client.consuming import membership
+from ottla.client.consuming import group_offsets
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.groups.offsets.commit import CommitOffsets
@@ -20,7 +20,7 @@ def _members_start_at_unstable_offsets() -> Plant:
     def fetch_unstable(group: str, partitions: Sequence[TopicPartition], **_: Any) -> Any:
         return fetch_offsets(group, partitions)
 
-    return instead(membership, "fetch_offsets", fetch_unstable)
+    return instead(group_offsets, "fetch_offsets", fetch_unstable)
 
 
 BUGS = (

@@ -94,6 +94,7 @@ def test_records_of_a_consumer_that_dies_go_to_another(bootstrap: str) -> None:
         await write(bootstrap, "tasks", ["a"])
         async with ShareConsumer("tasks", group_id="tasks", bootstrap_servers=bootstrap) as consumer:
             await consumer.poll()
+            await consumer.commit()
         await write(bootstrap, "tasks", ["b"])
         await asyncio.to_thread(fetch_and_disconnect, int(bootstrap.partition(":")[2]), "tasks")
         async with ShareConsumer("tasks", group_id="tasks", bootstrap_servers=bootstrap) as consumer:
@@ -123,6 +124,7 @@ def test_consumers_in_java_and_python_share_a_partition(bootstrap: str) -> None:
                     [(record.value or b"").decode() for record in await consumer.poll(timeout_ms=100)]
                 )
                 await asyncio.sleep(0.02)  # so that the other consumer, which starts slowly, gets records too
+            await consumer.commit()
         seen.extend([line for line in in_java.result().stdout.splitlines() if line in values])
 
     asyncio.run(work())
@@ -251,6 +253,7 @@ def test_an_administrator_sees_moves_and_deletes_the_offsets_of_a_group(bootstra
         await write(bootstrap, "moved", ["a", "b", "c"])
         async with ShareConsumer("moved", group_id="moved", bootstrap_servers=bootstrap) as consumer:
             assert len(await consumer.poll()) == 3
+            await consumer.commit()
 
     asyncio.run(process_all())
     [(start_offset, lag)] = offset_and_lag()

@@ -71,7 +71,8 @@ async def consumer(
     finally:
         with suppress(TimeoutError):
             async with asyncio.timeout(close_timeout_s):
-                await client.__aexit__(None)  # Kafka's tools commit all polled records, even after an error
+                client._stream.release()  # noqa: SLF001  # Kafka's tools commit all polled records
+                await client.close()
 
 
 @asynccontextmanager

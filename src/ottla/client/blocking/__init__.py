@@ -7,6 +7,7 @@ One background thread serves all connections of a process.
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from ottla.client.blocking.callbacks import RebalanceListener
 from ottla.client.blocking.consumer import Consumer
 from ottla.client.blocking.producer import Producer
 
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
     from ottla.client.blocking.admin import Admin
     from ottla.client.blocking.share_consumer import ShareConsumer
 
-__all__ = ["Admin", "Consumer", "Producer", "ShareConsumer"]
+__all__ = ["Admin", "Consumer", "Producer", "RebalanceListener", "ShareConsumer"]
 
 _MODULES = {"Admin": "admin", "ShareConsumer": "share_consumer"}
 """Clients that few applications need. Each is imported when it is first used."""

@@ -8,6 +8,7 @@ from functools import cache, cached_property, wraps
 from typing import Concatenate, Generic, ParamSpec, TypeVar
 
 Client = TypeVar("Client")
+Client_co = TypeVar("Client_co", covariant=True)
 P = ParamSpec("P")
 Result = TypeVar("Result")
 
@@ -54,10 +55,10 @@ class Caller:
             raise
 
 
-class BlockingClient(Generic[Client]):
+class BlockingClient(Generic[Client_co]):
     """A client whose coroutine methods are called from other threads."""
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: Client_co) -> None:
         self._client, self._caller = client, Caller()
 
 

@@ -1,43 +1,54 @@
 """The consumer for share groups, for code without an event loop."""
 
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
+from functools import partial
 from typing import Generic, Self
 
 from ottla.client import share_consumer
+from ottla.client.blocking.callbacks import Callbacks
 from ottla.client.blocking.calling import BlockingClient, plain, waiting
 from ottla.client.configured_by import reading_configured_by
-from ottla.client.core.consumer.record import ConsumerRecord
-from ottla.client.core.consumer.share_session import Acknowledgement
+from ottla.client.consuming.record_reader import blocking_deserializer
+from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
-from ottla.client.share_consumer import AcknowledgedOffsets, Topics
+from ottla.client.share_consumer import AcknowledgementCallback, Topics
 from ottla.client.topic import Key, Value
 from ottla.protocol.ids import TopicPartition
-
-_AcknowledgementCallback = Callable[[Sequence[AcknowledgedOffsets]], None]
 
 
 class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Generic[Key, Value]):
     """Reads records that no other consumer of the group gets at the same time.
 
     Use it with `with` and `for`. `ottla.client.ShareConsumer` explains when a record counts as accepted.
+
+    Example:
+        ```python
+        with ShareConsumer("scans", bootstrap_servers="localhost:9092", group_id="radiology") as consumer:
+            for record in consumer:
+                print(record.value)
+        ```
     """
 
     @reading_configured_by(ShareConsumerSettings)
     def __init__(self, topics: Topics[Key, Value], settings: ShareConsumerSettings) -> None:
         super().__init__(share_consumer.ShareConsumer(topics, **vars(settings)))
+        self._deliveries = self._client._deliveries  # noqa: SLF001  both classes are one consumer
+        self._deserialize = blocking_deserializer(self._client._topics)  # noqa: SLF001
+        self._callbacks = Callbacks(self._caller)
+        self._on_acknowledged: AcknowledgementCallback | None = None
 
     start = waiting(share_consumer.ShareConsumer.start)
-    close = waiting(share_consumer.ShareConsumer.close)
     acknowledge = plain(share_consumer.ShareConsumer.acknowledge)
-    commit = waiting(share_consumer.ShareConsumer.commit)
+    stop = plain(share_consumer.ShareConsumer.stop)
 
     def __enter__(self) -> Self:
         self.start()
         return self
 
-    def __exit__(self, error_type: type[BaseException] | None, *error: object) -> None:
-        """After an exception, the current records are delivered again."""
-        self._caller.run(lambda: self._client.__aexit__(error_type))
+    def __exit__(self, *error: object) -> None:
+        self.close()
 
     def __iter__(self) -> Self:
         return self
@@ -46,22 +57,57 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return self.poll(1)[0]
 
     def poll(self, max_records: int = 500, timeout_ms: int | None = None) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. Waits until there is one, or returns [] after `timeout_ms`."""
+        """Return the next records, or [] after `timeout_ms`. See `ottla.client.ShareConsumer.poll`."""
+        polled: list[RawRecord] = []
         records: list[ConsumerRecord[Key, Value]] = []
 
-        async def fetch() -> None:
-            records.extend(await self._client.poll(max_records, timeout_ms))
+        async def fetch() -> None:  # KeyboardInterrupt can follow a fetch whose result this thread never gets
+            polled.extend(await self._deliveries.poll(max_records, timeout_ms))
 
-        async def release() -> None:
-            for record in records:
-                self._client.acknowledge(record, Acknowledgement.RELEASE)
+        async def end_decoding(error: BaseException) -> bool:
+            return self._deliveries.end_decoding(polled, len(records), error)
 
         try:
-            self._caller.run(fetch)
-        except BaseException:  # KeyboardInterrupt can follow a fetch whose records the caller never gets
-            self._caller.run(release)
-            raise
+            self._callbacks.run(fetch)
+            for record in polled:
+                records.append(self._deserialize(record) if self._deserialize else record)  # type: ignore[arg-type]  # noqa: PERF401
+        except BaseException as error:
+            if self._caller.run(partial(end_decoding, error)):
+                raise
         return records
+
+    def commit(self) -> None:
+        """Accept the records that you got, and send all acknowledgements. Raises ApiError."""
+        self._callbacks.run(self._client.commit)
+
+    def close(self) -> None:
+        """Send the acknowledgements, and leave the group. See `ottla.client.ShareConsumer.close`."""
+        self._callbacks.run(self._client.close)
+
+    def process(
+        self,
+        handler: Callable[[ConsumerRecord[Key, Value]], None],
+        *,
+        concurrency: int = 1,
+        retry_delays_ms: Sequence[int] = (100, 1_000, 10_000),
+        dead_letter_topic: str | None = None,
+    ) -> None:
+        """Call `handler` for each record in a thread, until `stop` is called.
+
+        `ottla.client.ShareConsumer.process` explains the arguments.
+        """
+        self._callbacks.run(
+            lambda: self._client.process(
+                handler,
+                concurrency=concurrency,
+                retry_delays_ms=retry_delays_ms,
+                dead_letter_topic=dead_letter_topic,
+            )
+        )
+
+    def stop_on_signals(self) -> AbstractContextManager[None]:
+        """Return a context manager in which SIGINT and SIGTERM call `stop`, for the main thread."""
+        return stopped_by_signals(self._client.stop, self._caller.loop)
 
     @property
     def is_connected(self) -> bool:
@@ -74,10 +120,11 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return self._client.assignment
 
     @property
-    def on_acknowledged(self) -> _AcknowledgementCallback | None:
-        """Called in the background thread with the outcome of acknowledgements. It must not call a client."""
-        return self._client.on_acknowledged
+    def on_acknowledged(self) -> AcknowledgementCallback | None:
+        """Called with the outcome of acknowledgements, in `poll`, `commit`, `process` or `close`."""
+        return self._on_acknowledged
 
     @on_acknowledged.setter
-    def on_acknowledged(self, callback: _AcknowledgementCallback | None) -> None:
-        self._client.on_acknowledged = callback
+    def on_acknowledged(self, callback: AcknowledgementCallback | None) -> None:
+        self._on_acknowledged = callback
+        self._client.on_acknowledged = None if callback is None else partial(self._callbacks.post, callback)

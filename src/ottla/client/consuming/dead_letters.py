@@ -1,16 +1,20 @@
 """Keeps records that can't be processed."""
 
 import logging
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import fields
 from typing import Any
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.invalid_data import describe_error
 from ottla.client.producer import Producer
 from ottla.client.serde import RegistryError
+from ottla.net.client_settings import ClientSettings
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.records.records import Header
 
-PRODUCER_SETTINGS: dict[str, Any] = {"max_request_size": 2**31 - 1, "compression_type": "gzip"}
+_PRODUCER_SETTINGS: dict[str, Any] = {"max_request_size": 2**31 - 1, "compression_type": "gzip"}
 """For a producer that writes only dead letters. A record may have fit its topic only in compressed form."""
 _MESSAGE_CHARACTERS_MAX = 2_000
 """The message of a handler's error can contain a whole value."""
@@ -55,6 +59,17 @@ class DeadLetters:
         )
         place = f"{record.topic}-{record.partition}, offset {record.offset}"
         await self._producer.send(self._topic, None, key=place, headers=_error_headers(record, error))
+
+
+@asynccontextmanager
+async def dead_letters_to(topic: str | None, settings: ClientSettings) -> AsyncIterator[DeadLetters | None]:
+    """Yield dead letters with their own producer, which connects with `settings`. None without a topic."""
+    if topic is None:
+        yield None
+        return
+    shared = {each.name: getattr(settings, each.name) for each in fields(ClientSettings)}
+    async with Producer(**shared | _PRODUCER_SETTINGS) as producer:
+        yield DeadLetters(topic, producer)
 
 
 def is_too_large(error: Exception) -> bool:

@@ -2,15 +2,16 @@
 
 import asyncio
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from ottla.client.attempt import CallTimedOut
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
-from ottla.client.consuming.record_stream import Positions, RecordStream
-from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
+from ottla.client.consuming.group_offsets import start_positions
+from ottla.client.consuming.record_queue import Positions
+from ottla.client.consuming.record_stream import RecordStream
+from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.offsets import list_offsets
 from ottla.client.core.call import Node, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
@@ -32,34 +33,56 @@ class FetchSender:
     ) -> None:
         self._cluster, self._settings, self._fetcher = cluster, settings, fetcher
         self._background, self._wall_s = background, current_ports().wall_s
-        self.stream: RecordStream[Any, Any]
-        """Where the records go. Must be set before `run`."""
-        self._changed = asyncio.Event()
+        self.stream = RecordStream(fetcher, self.wake, cluster.metrics)
+        self._changed, self._looked_up = asyncio.Event(), asyncio.Event()
+        self._has_reset_policy = settings.auto_offset_reset != "none"
         self._awaiting_committed: set[TopicPartition] = set()
         """Partitions whose committed offsets must be fetched before `auto_offset_reset` applies."""
         self.metadata_is_stale = asyncio.Event()
         """Set if a partition has no known leader, or has moved. The consumer then refreshes the metadata."""
 
-    def add(
-        self, partitions: Iterable[TopicPartition], positions: Mapping[TopicPartition, CommittedOffset]
-    ) -> None:
-        """Read more partitions. Those without a position start where `auto_offset_reset` says."""
+    @property
+    def partitions(self) -> list[TopicPartition]:
+        return self._fetcher.partitions
+
+    def add(self, partitions: Iterable[TopicPartition]) -> None:
+        """Read more partitions. Without a seek, they start where `auto_offset_reset` says."""
         self._fetcher.assign([*self._fetcher.partitions, *partitions])
-        for partition, position in positions.items():
-            self._fetcher.seek(partition, position.offset)
         self._changed.set()
+
+    def seek_to_committed(self, committed: Positions, topic_ids: Mapping[str, bytes]) -> None:
+        """Start at the group's offsets, in the partitions that have no position yet."""
+        for partition in self._without_position(set(committed)):
+            self._fetcher.seek(partition, committed[partition].offset, committed[partition].leader_epoch)
+            self._fetcher.bind_to_topic(partition, topic_ids[partition.topic])
+            self.stream.queue.set_position(partition, committed[partition])
 
     def add_at_committed(self, partitions: set[TopicPartition]) -> None:
         """Read more partitions, from the offsets of `group_id` if it has any and no seek comes first."""
-        self.add(partitions, {})
+        self.add(partitions)
         self._awaiting_committed |= partitions
 
-    def remove(self, partitions: Iterable[TopicPartition]) -> None:
+    def remove(self, partitions: Collection[TopicPartition]) -> None:
+        """Stop reading these partitions, and forget their positions."""
         self._fetcher.assign(set(self._fetcher.partitions) - set(partitions))
+        for partition in partitions:
+            self.stream.queue.set_position(partition, None)
+
+    def topic_ids(self, partitions: Iterable[TopicPartition]) -> dict[str, bytes]:
+        """Return the ids of the topics that the positions of `partitions` belong to, by name."""
+        return {partition.topic: self._fetcher.topic_id(partition) for partition in partitions}
 
     def without_deleted(self, positions: Positions) -> Positions:
-        """Leave out positions in topics that seem deleted. A commit would apply them to a new topic."""
+        """Leave out positions in topics that seem deleted. Old brokers commit by topic name."""
         return {key: value for key, value in positions.items() if not self._fetcher.may_be_deleted(key)}
+
+    async def until_positions(self, timeout_s: float) -> None:
+        """Wait until `auto_offset_reset` has given each partition an offset, or `timeout_s` has passed."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                while self._has_reset_policy and None in map(self._fetcher.next_offset, self.partitions):
+                    self._looked_up.clear()
+                    await self._looked_up.wait()
 
     def wake(self) -> None:
         """Called when the state of the fetcher has changed."""
@@ -73,14 +96,14 @@ class FetchSender:
                 await self._seek_to_committed(self._settings.group_id)
             for partition in self._fetcher.reset_recreated():
                 _log.warning("The topic of %s was created again. auto_offset_reset applies.", partition)
-                self.stream.set_position(partition, None)
+                self.stream.queue.set_position(partition, None)
             now_ms = self._now_ms()
             if self._fetcher.needs_metadata:
                 self._fetcher.needs_metadata = False
                 self.metadata_is_stale.set()
-            unknown = self._fetcher.positions_to_look_up(now_ms, int(self._wall_s() * 1000))
-            if unknown:
-                await self._look_up(unknown)
+            if self._has_reset_policy or not self.stream.is_paused:  # or a rebalance listener may still seek
+                await self._look_up(self._fetcher.positions_to_look_up(now_ms, int(self._wall_s() * 1000)))
+            self._looked_up.set()
             for fetch in self._fetcher.fetches(self._now_ms()):
                 self._background.start(self._send(fetch))
             await self._until_changed()
@@ -111,21 +134,20 @@ class FetchSender:
             fetched = self._fetcher.handle_response(fetch, response, self._now_ms())
             if fetched:
                 self.stream.add(fetched)
+            while self._fetcher.truncated:
+                partition, end = self._fetcher.truncated.popitem()
+                _log.warning(
+                    "The log of %s was truncated. Reading on at offset %d.",
+                    partition,
+                    end.end_offset,
+                )
+                self.stream.drop_queued(partition, CommittedOffset(end.end_offset, end.epoch))
         self._changed.set()
 
     async def _seek_to_committed(self, group_id: str) -> None:
         partitions, self._awaiting_committed = self._awaiting_committed, set()
         wanted = self._without_position(partitions)
-        if not wanted:
-            return
-        try:
-            committed = await self._cluster.call(fetch_offsets(group_id, wanted, require_stable=True))
-        except CallTimedOut:
-            self._awaiting_committed |= partitions
-            return
-        for partition in self._without_position(set(committed)):
-            self._fetcher.seek(partition, committed[partition].offset)
-            self.stream.set_position(partition, committed[partition])
+        self.seek_to_committed(*await start_positions(self._cluster, group_id, wanted))
 
     def _without_position(self, partitions: set[TopicPartition]) -> list[TopicPartition]:
         fetcher = self._fetcher
@@ -151,11 +173,13 @@ class FetchSender:
             self.metadata_is_stale.set()
             return
         for partition, result in found.items():
+            if not self._fetcher.is_looking_for(partition, timestamps[partition]):
+                continue
             if result.error is ErrorCode.NONE and result.offset < 0:
                 self._fetcher.seek_to_time(partition, LATEST)  # all records are older
             elif result.error is ErrorCode.NONE:
                 if self._fetcher.set_looked_up(partition, result.offset, self._now_ms()):
-                    self.stream.set_position(partition, CommittedOffset(result.offset))
+                    self.stream.queue.set_position(partition, CommittedOffset(result.offset))
             elif result.error.retriable:
                 self.metadata_is_stale.set()
             else:

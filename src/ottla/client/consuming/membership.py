@@ -2,16 +2,18 @@
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from typing import Any
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
-from ottla.client.consuming.record_stream import Positions, RecordStream
-from ottla.client.core.admin.committed_offsets import commit_offsets, fetch_offsets
-from ottla.client.core.call import Coordinator, RetriableError
+from ottla.client.consuming.group_offsets import start_positions
+from ottla.client.consuming.rebalance_listener import RebalanceListener
+from ottla.client.consuming.record_queue import Positions
+from ottla.client.consuming.user_code import Exit, call_in_loop
+from ottla.client.core.admin.committed_offsets import commit_offsets
+from ottla.client.core.call import COORDINATOR_RETRIABLE, Coordinator, RetriableError, error_code
 from ottla.client.core.consumer.classic_member import ClassicMember
 from ottla.client.core.consumer.consumer_member import ConsumerMember
 from ottla.client.core.consumer.membership_events import (
@@ -35,25 +37,12 @@ from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest
 _JOIN_EXTRA_MS = 5_000
 """Added to the rebalance timeout for JoinGroup requests, like in Kafka's clients."""
 _LEAVE_TIMEOUT_MS = 5_000
+_POSITIONS_TIMEOUT_S = 1
+"""How long a listener waits for the positions of new partitions, whose leaders may be down."""
 _NOT_JOINED = 0
 """A generation in which no member has partitions."""
+_ListenerMethod = Callable[[Sequence[TopicPartition]], Awaitable[None]]
 _log = logging.getLogger("ottla.client")
-
-
-class RebalanceListener:
-    """Override these methods to learn which partitions the consumer reads.
-
-    The application gets no records while one of them runs.
-    """
-
-    async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called with new partitions before their first record."""
-
-    async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called before other consumers get these partitions. Offsets can still be committed."""
-
-    async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called when other consumers may have these partitions already."""
 
 
 class Membership:
@@ -67,18 +56,14 @@ class Membership:
         cluster: Cluster,
         settings: ConsumerSettings,
         fetch_sender: FetchSender,
-        stream: RecordStream[Any, Any],
         listener: RebalanceListener,
         *,
         joins: bool,
     ) -> None:
-        self._cluster, self._settings, self._fetch_sender, self._stream = (
-            cluster,
-            settings,
-            fetch_sender,
-            stream,
-        )
+        self._cluster, self._settings = cluster, settings
+        self._fetch_sender, self._stream = fetch_sender, fetch_sender.stream
         self._listener, self._joins = listener, joins
+        self._has_listener = type(listener) is not RebalanceListener
         self._instance_id = settings.group_instance_id if joins else None
         self._member: ClassicMember | ConsumerMember = ClassicMember(settings, ())
         if joins and settings.group_protocol == "consumer":
@@ -91,6 +76,8 @@ class Membership:
         self.commits_automatically = settings.enable_auto_commit
         self._commit_due_ms = 0
         self._joining_since_ms: int | None = None
+        self.has_left = False
+        """Whether the member is out of the group: after a fatal error, or while the application is slow."""
 
     @property
     def identity(self) -> ConsumerGroupMetadata:
@@ -110,6 +97,7 @@ class Membership:
         try:
             await (self._run() if self._joins else self._commit_regularly())
         except ApiError as error:
+            self.has_left = True
             if error.code is not ErrorCode.GROUP_AUTHORIZATION_FAILED:
                 raise
             raise self._not_authorized() from None
@@ -124,14 +112,19 @@ class Membership:
         self._commit_due_ms = self._now_ms() + self._settings.auto_commit_interval_ms
         while self._topics is None:
             await self._changed.wait()
+        _log.info("Joining the group %s.", self._member.group_id)
         progress, progress_ms = self._stream.in_progress, self._now_ms()
         while True:
             self._changed.clear()
             if self._stream.in_progress is not progress:
                 progress, progress_ms = self._stream.in_progress, self._now_ms()
             elif progress is not None and self._now_ms() >= progress_ms + self._settings.max_poll_interval_ms:
-                await self._leave_until_idle()
+                await self._leave_for_now()
+            if self.has_left:
+                await self._lose_all_when_ready()
             await self._handle_events(self._check_metadata())
+            if self.has_left:
+                continue
             request = self._member.next_request(self._now_ms())
             if request is not None:
                 await self._handle_events(await self._send(request))
@@ -143,8 +136,10 @@ class Membership:
 
     async def commit(self, positions: Positions) -> None:
         """Commit offsets as this member. Raises ApiError, CallTimedOut."""
-        if not positions:
-            return
+        if positions:
+            await self._commit(positions, self._fetch_sender.topic_ids(positions))
+
+    async def _commit(self, positions: Positions, topic_ids: dict[str, bytes]) -> None:
         generation, began_ms = self._member.generation, self._now_ms()
         call = commit_offsets(
             self._member.group_id,
@@ -152,12 +147,13 @@ class Membership:
             generation=generation,
             member_id=self._member.member_id,
             instance_id=self._instance_id,
+            topic_ids=topic_ids,
         )
         committed = await self._cluster.call(call)
         self._cluster.metrics.measure("coordinator.commit.latency", self._now_ms() - began_ms)
         for code in committed.values():
             if code is ErrorCode.STALE_MEMBER_EPOCH and self._member.generation != generation:
-                await self.commit(positions)
+                await self._commit(positions, topic_ids)
                 return
             if code is ErrorCode.GROUP_AUTHORIZATION_FAILED:
                 raise self._not_authorized()
@@ -168,18 +164,25 @@ class Membership:
         text = f"Not authorized to access group: {self._member.group_id}"
         return ApiError(ErrorCode.GROUP_AUTHORIZATION_FAILED, text)
 
-    async def leave(self, positions: Positions) -> None:
-        """Commit `positions` if `enable_auto_commit` is set, and leave the group."""
+    async def leave(self) -> None:
+        """Call the listener, commit handled records if `enable_auto_commit` is set, and leave the group.
+
+        Raises the error of the listener.
+        """
         try:
-            async with asyncio.timeout(_LEAVE_TIMEOUT_MS / 1000):
-                if self.commits_automatically:
-                    with suppress(ApiError, CallTimedOut):
-                        await self.commit(self._fetch_sender.without_deleted(positions))
-                request = self._member.leave()
-                if request is not None:
-                    await self._cluster.request(self._coordinator, request)
-        except (Disconnected, RetriableError, TimeoutError):
-            return  # the coordinator removes the member when its session times out
+            if self._joins and (partitions := tuple(self._fetch_sender.partitions)):
+                listener = self._listener
+                method = listener.on_partitions_lost if self.has_left else listener.on_partitions_revoked
+                await self._start_listener(method, partitions)
+        finally:
+            # After an error, the coordinator removes the member when its session times out.
+            with suppress(Disconnected, RetriableError, TimeoutError):
+                async with asyncio.timeout(_LEAVE_TIMEOUT_MS / 1000):
+                    if self.commits_automatically:
+                        await self._try_commit()
+                    if (request := self._member.leave()) is not None:
+                        _log.info("Leaving the group %s.", self._member.group_id)
+                        await self._cluster.request(self._coordinator, request)
 
     def _check_metadata(self) -> list[MemberEvent]:
         if self._topics is None:
@@ -201,57 +204,108 @@ class Membership:
         return self._member.handle_response(request, response, self._now_ms())
 
     async def _handle_events(self, events: list[MemberEvent]) -> None:
-        began_ms = self._joining_since_ms or self._now_ms()
+        began_ms, group_id = self._joining_since_ms or self._now_ms(), self._member.group_id
         for event in events:
             match event:
                 case AssignmentDue(topics):
                     await self._assign(topics)
-                case Assigned(partitions):
+                case Assigned(partitions) if not self.has_left:
+                    generation = self._member.generation
+                    _log.info(
+                        "Group %s, generation %d: assigned %s", group_id, generation, _listed(partitions)
+                    )
                     await self._start_reading(partitions)
                     self._joining_since_ms = None
                     self._cluster.metrics.measure("coordinator.rebalance.latency", self._now_ms() - began_ms)
                 case Revoked(partitions):
+                    _log.info("Group %s is rebalancing: revoked %s", group_id, _listed(partitions))
                     await self._pause_application()
                     if self.commits_automatically:
                         await self._try_commit()
-                    await self._listener.on_partitions_revoked(partitions)
-                    self._stop_reading(partitions)
-                    self._stream.resume()
+                    if not self.has_left:
+                        await self._call_listener(self._listener.on_partitions_revoked, partitions)
+                        self._stop_reading(partitions)
                 case Lost(partitions):
+                    _log.warning("Group %s has removed this consumer: lost %s", group_id, _listed(partitions))
                     self._stop_reading(partitions)
-                    await self._listener.on_partitions_lost(partitions)
+                    await self._call_listener(self._listener.on_partitions_lost, partitions)
                 case CoordinatorLost():
                     self._cluster.forget_coordinator(self._coordinator)
+        if events and not self.has_left:
+            self._stream.set_paused(is_paused=False)
+
+    # --- waiting for the application -------------------------------------------------------------
 
     async def _pause_application(self) -> None:
-        """Wait until the application has processed its records. Stay a member meanwhile."""
-        pause = asyncio.create_task(self._stream.pause())
+        """Give the application no records, and wait until it has handled those that it has."""
+        self._stream.set_paused(is_paused=True)
+        if not self._stream.queue.is_idle:
+            await self._stay_member_during(asyncio.create_task(self._stream.until_idle()))
+
+    async def _call_listener(self, method: _ListenerMethod, partitions: Sequence[TopicPartition]) -> None:
+        """Call the listener between two records. As in Java, its error is raised by the next poll."""
+        if not self._has_listener:
+            return
+        await self._pause_application()
+        task = self._start_listener(method, partitions)
+        await self._stay_member_during(task)
+        try:
+            await call_in_loop(lambda: task)
+        except Exit as carrier:
+            self._stream.raise_once(carrier.error)
+        except Exception as error:  # noqa: BLE001  # the application gets it
+            self._stream.raise_once(error)
+
+    def _start_listener(
+        self, method: _ListenerMethod, partitions: Sequence[TopicPartition]
+    ) -> "asyncio.Task[None]":
+        self._stream.listener_task = asyncio.create_task(call_in_loop(method, partitions))
+        return self._stream.listener_task
+
+    async def _stay_member_during(self, task: "asyncio.Task[None]") -> None:
+        """Send heartbeats until `task` ends. Leave the group if that takes `max_poll_interval_ms`."""
         ends_ms = self._now_ms() + self._settings.max_poll_interval_ms
         try:
-            while not pause.done() and self._now_ms() < ends_ms:
-                await asyncio.wait({pause}, timeout=self._settings.heartbeat_interval_ms / 1000)
-                if not pause.done():
-                    with suppress(Disconnected, RetriableError):
-                        await self._cluster.request(self._coordinator, self._member.heartbeat())
+            while not (await asyncio.wait([task], timeout=self._settings.heartbeat_interval_ms / 1000))[0]:
+                if not self.has_left and self._member.generation > _NOT_JOINED:
+                    await (self._send_heartbeat() if self._now_ms() < ends_ms else self._leave_for_now())
         finally:
-            pause.cancel()
+            task.cancel()  # has no effect on one that is done
 
-    async def _leave_until_idle(self) -> None:
-        """Leave the group, because the application takes too long, and return when it is ready again."""
+    async def _send_heartbeat(self) -> None:
+        with suppress(Disconnected, RetriableError):
+            response = await self._cluster.request(self._coordinator, self._member.heartbeat())
+            if isinstance(self._member, ConsumerMember):
+                self._member.handle_delayed(response)
+            if error_code(response.error_code) not in COORDINATOR_RETRIABLE:
+                return  # the first regular request gets any other error again
+        self._cluster.forget_coordinator(self._coordinator)
+
+    async def _leave_for_now(self) -> None:
+        """Leave the group, because the application takes too long."""
         _log.warning(
             "The application has processed the same records for more than max_poll_interval_ms=%d. Other "
             "consumers of the group %s get its partitions.",
             self._settings.max_poll_interval_ms,
             self._member.group_id,
         )
-        lost, request = self._member.owned, self._member.leave("the application takes too long")
+        self.has_left = True
+        self._stream.set_paused(is_paused=True)
+        request = self._member.leave("the application takes too long")
         if request is not None:
             with suppress(Disconnected, RetriableError):
                 await self._cluster.request(self._coordinator, request)
-        self._stream.polled_partitions.clear()  # so that transactions skip the remaining polled records
-        await self._stream.pause()
-        await self._handle_events([Lost(lost)])
-        self._stream.resume()
+
+    async def _lose_all_when_ready(self) -> None:
+        """Wait until the slow application asks for records again, and give up all partitions."""
+        await self._stream.until_reading()
+        partitions = tuple(self._fetch_sender.partitions)
+        self._stop_reading(partitions)
+        await self._call_listener(self._listener.on_partitions_lost, partitions)
+        self.has_left = False
+        self._stream.set_paused(is_paused=False)
+
+    # --- partitions ------------------------------------------------------------------------------
 
     async def _assign(self, topics: tuple[str, ...]) -> None:
         view = self._cluster.view
@@ -264,30 +318,25 @@ class Membership:
 
     async def _start_reading(self, partitions: tuple[TopicPartition, ...]) -> None:
         """Read new partitions from their committed offsets."""
-        committed: Positions = {}
-        while partitions:
-            try:
-                call = fetch_offsets(self._member.group_id, partitions, require_stable=True)
-                committed = await self._cluster.call(call)
-                break
-            except CallTimedOut:
-                continue
-        await self._listener.on_partitions_assigned(partitions)
-        for partition in partitions:
-            self._stream.set_position(partition, committed.get(partition))
-        self._fetch_sender.add(partitions, committed)
+        committed, topic_ids = await start_positions(self._cluster, self._member.group_id, partitions)
+        self._fetch_sender.add(partitions)
+        self._fetch_sender.seek_to_committed(committed, topic_ids)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
+        if self._has_listener:
+            self._stream.set_paused(is_paused=True)
+            await self._fetch_sender.until_positions(_POSITIONS_TIMEOUT_S)
+        await self._call_listener(self._listener.on_partitions_assigned, partitions)
 
     def _stop_reading(self, partitions: tuple[TopicPartition, ...]) -> None:
         self._fetch_sender.remove(partitions)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
-        for partition in partitions:
-            self._stream.set_position(partition, None)
 
     async def _try_commit(self) -> None:
         """Commit and ignore errors: the next automatic commit includes these offsets."""
+        if self.has_left:
+            return
         with suppress(ApiError, CallTimedOut):
-            await self.commit(self._fetch_sender.without_deleted(self._stream.processed()))
+            await self.commit(self._fetch_sender.without_deleted(self._stream.queue.handled()))
 
     async def _wait(self) -> None:
         deadlines = [self._member.next_deadline()]
@@ -302,3 +351,7 @@ class Membership:
 
     def _now_ms(self) -> int:
         return int(asyncio.get_running_loop().time() * 1000)
+
+
+def _listed(partitions: Sequence[TopicPartition]) -> str:
+    return f"[{', '.join(map(str, partitions))}]"

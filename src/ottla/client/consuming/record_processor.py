@@ -1,20 +1,18 @@
 """Calls a handler for each record, with retries, for several records at the same time."""
 
 import asyncio
-import contextvars
-import inspect
 import logging
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
-from typing import Generic, TypeVar
+from typing import Generic, Protocol, TypeVar
 
 from ottla.client.consuming.dead_letters import DeadLetters, described, loggable
-from ottla.client.consuming.record_stream import RawStream
+from ottla.client.consuming.record_reader import TypedTopics, decode
+from ottla.client.consuming.user_code import call_handler, call_in_loop
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.serde import RegistryError
-from ottla.client.topic import RecordDeserializer, decode
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -23,25 +21,37 @@ _log = logging.getLogger("ottla.client")
 _REGISTRY_BACKOFF_MS, _REGISTRY_BACKOFF_MS_MAX = 100, 5_000
 
 
+class RecordSource(Protocol):
+    """The records of a consumer or of a share consumer."""
+
+    async def next_unfinished(self) -> RawRecord:
+        """Return the next record. It is delivered again unless it is passed to `finish`."""
+
+    def finish(self, record: RawRecord, error: Exception | None = None) -> None:
+        """Called when a record was handled, or became a dead letter because of `error`."""
+
+
 class RecordProcessor(Generic[Key, Value]):
     """Reads records and passes them to a handler, those with the same key one after the other."""
 
     def __init__(
         self,
-        stream: RawStream,
-        deserialize: RecordDeserializer[Key, Value],
+        source: RecordSource,
+        topics: TypedTopics,
         handler: Handler[Key, Value],
+        *,
         concurrency: int,
         retry_delays_ms: Sequence[int],
         dead_letters: DeadLetters | None,
         stopped: asyncio.Event,
     ) -> None:
         """Without `dead_letters`, a record that can't be processed ends the processing."""
-        self._stream, self._deserialize, self._handler = stream, deserialize, handler
+        self._source, self._topics, self._handler = source, topics, handler
         self._retry_delays_ms, self._dead_letters = retry_delays_ms, dead_letters
         self._free = asyncio.Semaphore(concurrency)
         self._threads = ThreadPoolExecutor(concurrency, "ottla.handler")
         self._stopped = stopped
+        self._is_ending = False
         self._last_of_key: dict[Hashable, asyncio.Task[None]] = {}
         self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
@@ -55,6 +65,7 @@ class RecordProcessor(Generic[Key, Value]):
         try:
             await asyncio.wait((reading, stopping, self._failure), return_when=asyncio.FIRST_COMPLETED)
         finally:
+            self._is_ending = True
             reading.cancel()
             stopping.cancel()
             tasks = list(self._last_of_key.values())
@@ -71,8 +82,7 @@ class RecordProcessor(Generic[Key, Value]):
     async def _read(self) -> None:
         while True:
             await self._free.acquire()
-            record = await anext(self._stream)
-            self._stream.begin(record)
+            record = await call_in_loop(self._source.next_unfinished)  # raises the errors of listeners
             key: Hashable = (
                 record.topic,
                 record.partition,
@@ -85,7 +95,10 @@ class RecordProcessor(Generic[Key, Value]):
     def _on_end(self, key: Hashable, task: "asyncio.Task[None]") -> None:
         if self._last_of_key.get(key) is task:
             del self._last_of_key[key]
-        if not task.cancelled() and (error := task.exception()) and not self._failure.done():
+        error = None if task.cancelled() else task.exception()
+        if task.cancelled() and not self._is_ending and not self._stopped.is_set():
+            error = RuntimeError("The task of a handler was cancelled.")
+        if error is not None and not self._failure.done():
             self._failure.set_exception(error)
 
     async def _process(self, record: RawRecord, previous: "asyncio.Task[None] | None") -> None:
@@ -98,7 +111,9 @@ class RecordProcessor(Generic[Key, Value]):
             if self._dead_letters is None:
                 raise
             await self._dead_letters.send(record, error)
-        self._stream.finish(record)
+            self._source.finish(record, error)
+        else:
+            self._source.finish(record)
         self._free.release()
 
     async def _decode(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
@@ -106,7 +121,7 @@ class RecordProcessor(Generic[Key, Value]):
         delay_ms = _REGISTRY_BACKOFF_MS
         while True:
             try:
-                return await decode(record, self._deserialize)
+                return await call_in_loop(decode, self._topics, record)
             except RegistryError as error:
                 _log.warning("%s needs its schema, retrying in %d ms: %s", described(record), delay_ms, error)
             with suppress(TimeoutError):
@@ -118,19 +133,10 @@ class RecordProcessor(Generic[Key, Value]):
     async def _handle_with_retries(self, record: ConsumerRecord[Key, Value]) -> None:
         for delay_ms in self._retry_delays_ms:
             try:
-                await self._handle(record)
+                await call_handler(self._threads, self._handler, record)
             except Exception as error:  # noqa: BLE001  # tried again
                 _log.warning("%s, retrying in %d ms: %s", described(record), delay_ms, loggable(error))
                 await asyncio.sleep(delay_ms / 1000)
             else:
                 return
-        await self._handle(record)
-
-    async def _handle(self, record: ConsumerRecord[Key, Value]) -> None:
-        if inspect.iscoroutinefunction(self._handler):
-            await self._handler(record)
-        else:  # it may take long, and must not delay the heartbeats
-            call = partial(contextvars.copy_context().run, self._handler, record)
-            result = await asyncio.get_running_loop().run_in_executor(self._threads, call)
-            if inspect.isawaitable(result):  # from a lambda that calls a coroutine function
-                await result
+        await call_handler(self._threads, self._handler, record)

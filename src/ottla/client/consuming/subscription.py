@@ -102,4 +102,4 @@ class Subscription:
             everything = (
                 TopicPartition(name, at) for name in self._topics for at in view.partitions_of(name)
             )
-            self._fetch_sender.add([partition for partition in everything if partition not in read], {})
+            self._fetch_sender.add([partition for partition in everything if partition not in read])

@@ -8,11 +8,17 @@ from functools import partial
 from typing import Generic
 
 from ottla.client.consuming.dead_letters import DeadLetters, described, is_too_large, loggable
-from ottla.client.consuming.record_stream import RawStream
-from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.producer.transactions import ConsumerGroupMetadata, TransactionState
+from ottla.client.consuming.membership import Membership
+from ottla.client.consuming.record_processor import Handler
+from ottla.client.consuming.record_queue import first_positions, partition_of
+from ottla.client.consuming.record_reader import RecordReader, TypedTopics, decode
+from ottla.client.consuming.record_stream import RecordStream
+from ottla.client.consuming.user_code import call_handler, call_in_loop
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.producer import Producer
-from ottla.client.topic import Key, RecordDeserializer, UndecodableRecord, Value, decode
+from ottla.client.topic import Key, UndecodableRecord, Value
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
@@ -43,18 +49,19 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     def __init__(
         self,
-        stream: RawStream,
-        deserialize: RecordDeserializer[Key, Value],
-        member: Callable[[], ConsumerGroupMetadata],
+        stream: RecordStream,
+        topics: TypedTopics,
+        handler: Handler[Key, Value],
+        *,
+        membership: Membership,
         producer: Producer,
-        handler: Callable[[ConsumerRecord[Key, Value]], Awaitable[None]],
         max_records: int,
         retry_delays_ms: Sequence[int],
         dead_letters: DeadLetters | None,
         stopped: asyncio.Event,
     ) -> None:
-        """`member` returns the current membership of the consumer."""
-        self._stream, self._deserialize, self._member = stream, deserialize, member
+        self._stream, self._topics, self._membership = stream, topics, membership
+        self._reader = RecordReader[bytes | None, bytes | None](stream, {})
         self._producer, self._handler, self._max_records = producer, handler, max_records
         self._retry_delays_ms, self._dead_letters, self._stopped = retry_delays_ms, dead_letters, stopped
         self._committed_count = 0
@@ -65,7 +72,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         stopping = asyncio.create_task(self._stopped.wait())
         try:
             while not self._stopped.is_set():
-                polling = asyncio.create_task(self._stream.poll(self._max_records, None))
+                polling = asyncio.create_task(call_in_loop(self._reader.poll, self._max_records, None))
                 try:
                     await asyncio.wait((polling, stopping), return_when=asyncio.FIRST_COMPLETED)
                 finally:
@@ -89,13 +96,14 @@ class TransactionalProcessor(Generic[Key, Value]):
                 records = records[1:]
             raise failed.error from None
         finally:
-            unprocessed = {
-                TopicPartition(each.topic, each.partition): each.offset for each in reversed(records)
-            }
-            owned = self._stream.polled_partitions
             self._stream.read_again(
-                {partition: unprocessed[partition] for partition in unprocessed.keys() & owned}
+                {key: at for key, at in first_positions(records).items() if self._owns(key)}
             )
+            self._stream.release()
+
+    def _owns(self, partition: TopicPartition) -> bool:
+        """Return whether the polled records of `partition` are still for this consumer to process."""
+        return self._stream.queue.holds(partition) and not self._membership.has_left
 
     async def _transact_with_retries(self, records: list[RawRecord]) -> None:
         """Process the first records in one transaction.
@@ -139,8 +147,8 @@ class TransactionalProcessor(Generic[Key, Value]):
 
         Records of partitions that this consumer has lost are left out: others read them again.
         """
-        member, owned = self._member(), self._stream.polled_partitions
-        next_offsets: dict[TopicPartition, int] = {}
+        member = self._membership.identity
+        next_offsets: dict[TopicPartition, CommittedOffset] = {}
         now_s = asyncio.get_running_loop().time
         ends_s = now_s() + _TRANSACTION_S
         count = 0
@@ -148,13 +156,13 @@ class TransactionalProcessor(Generic[Key, Value]):
             async with self._producer.transaction():
                 while count < len(records) and now_s() < ends_s:
                     record = records[count]
-                    partition = TopicPartition(record.topic, record.partition)
-                    if partition in owned:
+                    partition = partition_of(record)
+                    if self._owns(partition):
                         try:
                             await process(record)
                         except Exception as error:
                             raise _RecordFailed(count, error) from error
-                        next_offsets[partition] = record.offset + 1
+                        next_offsets[partition] = CommittedOffset(record.offset + 1, record.leader_epoch)
                     count += 1
                 if next_offsets:
                     await self._producer.send_offsets(member, next_offsets)
@@ -168,4 +176,4 @@ class TransactionalProcessor(Generic[Key, Value]):
                 self._committed_count = count
 
     async def _handle(self, record: RawRecord) -> None:
-        await self._handler(await decode(record, self._deserialize))
+        await call_handler(None, self._handler, await call_in_loop(decode, self._topics, record))

@@ -31,17 +31,12 @@ class Task(NamedTuple):
 
 
 class _Partitions(RebalanceListener):
-    """The assigned partitions."""
-
-    def __init__(self) -> None:
-        self.owned: list[TopicPartition] = []
+    """Prints the changes of the assignment."""
 
     async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
-        self.owned += partitions
         emit("partitions_assigned", partitions=named(partitions))
 
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
-        self.owned = [each for each in self.owned if each not in partitions]
         emit("partitions_revoked", partitions=named(partitions))
 
     async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
@@ -62,8 +57,6 @@ async def consume(task: Task, properties: dict[str, str]) -> None:
             log("ERROR", text, "org.apache.kafka.tools.VerifiableConsumer", error)
         if stop.is_set():
             emit("shutdown_requested")
-        if partitions.owned:
-            emit("partitions_revoked", partitions=named(partitions.owned))
     emit("shutdown_complete")
     if not stop.is_set():
         emit("shutdown_requested")

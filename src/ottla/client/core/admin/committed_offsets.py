@@ -1,6 +1,7 @@
 """Fetches, commits and deletes the offsets of groups."""
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from ottla.client.core.call import COORDINATOR_RETRIABLE, Call, Coordinator, error_code, raise_error
@@ -24,6 +25,7 @@ from ottla.protocol.wire.messages.offset_fetch_response import OffsetFetchRespon
 
 _BY_NAME_MAX = 9
 """The last versions of OffsetFetch and OffsetCommit with topic names instead of ids."""
+_NO_TOPIC_ID = bytes(16)
 _FETCH_RETRIABLE = COORDINATOR_RETRIABLE | {ErrorCode.UNSTABLE_OFFSET_COMMIT}
 
 
@@ -40,22 +42,39 @@ def fetch_offsets(
     partitions: Sequence[TopicPartition] | None,
     *,
     require_stable: bool = False,
+    topic_ids: Mapping[str, bytes] | None = None,
 ) -> Call[dict[TopicPartition, CommittedOffset]]:
-    """Fetch the committed offsets of `partitions`, or of all. Partitions without a commit are left out."""
+    """Fetch the committed offsets of `partitions`, or of all. Partitions without a commit are left out.
+
+    With `topic_ids` by name, the call raises ApiError if one of these topics was deleted (KIP-848).
+    """
+    ids = topic_ids or {}
     topics = None
     if partitions is not None:
         topics = [
-            OffsetFetchRequestTopics(name=topic, partition_indexes=indexes)
+            OffsetFetchRequestTopics(
+                name=topic, topic_id=ids.get(topic, _NO_TOPIC_ID), partition_indexes=indexes
+            )
             for topic, indexes in by_topic(partitions).items()
         ]
     request = OffsetFetchRequest(
         groups=[OffsetFetchRequestGroup(group_id=group, member_id=None, member_epoch=-1, topics=topics)],
         require_stable=require_stable,
     )
-    return Call("offsetFetch", Coordinator(group), request, _fetched, _BY_NAME_MAX)
+    return Call("offsetFetch", Coordinator(group), request, partial(_fetched, _names(ids)), _version_max(ids))
 
 
-def _fetched(response: OffsetFetchResponse) -> dict[TopicPartition, CommittedOffset]:
+def _names(topic_ids: Mapping[str, bytes]) -> dict[bytes, str]:
+    return {id_: name for name, id_ in topic_ids.items()}
+
+
+def _version_max(topic_ids: Mapping[str, bytes]) -> int | None:
+    return None if topic_ids and _NO_TOPIC_ID not in topic_ids.values() else _BY_NAME_MAX
+
+
+def _fetched(
+    names: Mapping[bytes, str], response: OffsetFetchResponse
+) -> dict[TopicPartition, CommittedOffset]:
     group = response.groups[0]
     raise_error(group.error_code, retriable=_FETCH_RETRIABLE)
     found = {}
@@ -63,8 +82,8 @@ def _fetched(response: OffsetFetchResponse) -> dict[TopicPartition, CommittedOff
         for each in topic.partitions:
             raise_error(each.error_code, retriable=_FETCH_RETRIABLE)
             if each.committed_offset >= 0:
-                found[TopicPartition(topic.name, each.partition_index)] = CommittedOffset(
-                    each.committed_offset, each.committed_leader_epoch, each.metadata or ""
+                found[TopicPartition(topic.name or names[topic.topic_id], each.partition_index)] = (
+                    CommittedOffset(each.committed_offset, each.committed_leader_epoch, each.metadata or "")
                 )
     return found
 
@@ -76,11 +95,14 @@ def commit_offsets(
     generation: int = -1,
     member_id: str = "",
     instance_id: str | None = None,
+    topic_ids: Mapping[str, bytes] | None = None,
 ) -> Call[dict[TopicPartition, ErrorCode]]:
     """Commit offsets as a member, or for a group without members.
 
-    Returns the error code of each partition.
+    Returns the error code of each partition. With `topic_ids` by name, the offsets can't reach later topics
+    with the same names.
     """
+    ids = topic_ids or {}
     request = OffsetCommitRequest(
         group_id=group,
         generation_id_or_member_epoch=generation,
@@ -89,6 +111,7 @@ def commit_offsets(
         topics=[
             OffsetCommitRequestTopic(
                 name=topic,
+                topic_id=ids.get(topic, _NO_TOPIC_ID),
                 partitions=[
                     OffsetCommitRequestPartition(
                         partition_index=index,
@@ -102,16 +125,19 @@ def commit_offsets(
             for topic, indexes in by_topic(offsets).items()
         ],
     )
-    return Call("offsetCommit", Coordinator(group), request, _committed, _BY_NAME_MAX)
+    return Call(
+        "offsetCommit", Coordinator(group), request, partial(_committed, _names(ids)), _version_max(ids)
+    )
 
 
-def _committed(response: OffsetCommitResponse) -> dict[TopicPartition, ErrorCode]:
+def _committed(names: Mapping[bytes, str], response: OffsetCommitResponse) -> dict[TopicPartition, ErrorCode]:
     outcome = {}
     for topic in response.topics:
         for each in topic.partitions:
             if error_code(each.error_code) in COORDINATOR_RETRIABLE:
                 raise_error(each.error_code, retriable=COORDINATOR_RETRIABLE)
-            outcome[TopicPartition(topic.name, each.partition_index)] = error_code(each.error_code)
+            partition = TopicPartition(topic.name or names[topic.topic_id], each.partition_index)
+            outcome[partition] = error_code(each.error_code)
     return outcome
 
 

@@ -119,6 +119,15 @@ class ConsumerMember:
             self._target = {each.topic_id: each.partitions for each in response.assignment.topic_partitions}
         return self._reconcile()
 
+    def handle_delayed(self, response: ConsumerGroupHeartbeatResponse) -> None:
+        """Handle the response to `heartbeat` during a rebalance. A new assignment waits for its end."""
+        if not response.error_code:
+            self.generation = response.member_epoch
+            if response.assignment is not None:
+                self._target = {
+                    each.topic_id: each.partitions for each in response.assignment.topic_partitions
+                }
+
     def handle_disconnect(self, now_ms: int) -> list[MemberEvent]:
         """Handle a failed request."""
         self._not_before_ms = now_ms + self._settings.retry_backoff_ms

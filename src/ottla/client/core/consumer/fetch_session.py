@@ -19,6 +19,9 @@ class Position(NamedTuple):
 
     offset: int
     leader_epoch: int
+    """The newest epoch that the consumer knows."""
+    last_fetched_epoch: int = -1
+    """Epoch of the record before `offset`. The node compares it with its log (KIP-320, KIP-595)."""
 
 
 class FetchSession:

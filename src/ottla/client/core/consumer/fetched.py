@@ -16,6 +16,7 @@ class FetchedPartition:
     """The data that one fetch returned for a partition.
 
     `position` is the offset of the next record. When there are no more records, the next fetch starts there.
+    `leader_epoch` is the epoch of the batch before `position`, or -1 if unknown.
     """
 
     def __init__(
@@ -26,8 +27,10 @@ class FetchedPartition:
         *,
         read_committed: bool,
         check_crcs: bool,
+        leader_epoch: int = -1,
     ) -> None:
         self.partition, self.position = partition, position
+        self.leader_epoch = leader_epoch
         self._buffer: Buffer = data.records or b""
         self._read_committed, self._check_crcs = read_committed, check_crcs
         aborted = data.aborted_transactions or []
@@ -52,7 +55,8 @@ class FetchedPartition:
             if not self._is_hidden(at, header):
                 self._is_last_batch = at + header.size >= len(self._buffer)
                 yield from self._records(at, header)
-            self.position = max(self.position, header.last_offset + 1)
+            if self.position <= header.last_offset:
+                self.position, self.leader_epoch = header.last_offset + 1, header.leader_epoch
         self.is_decoded = True
 
     def _records(self, at: int, header: BatchHeader) -> Iterator[list[RawRecord]]:
@@ -62,7 +66,7 @@ class FetchedPartition:
                 new = [record for record in found if record.offset >= self.position]
             if not new:
                 continue
-            self.position = new[-1].offset + 1
+            self.position, self.leader_epoch = new[-1].offset + 1, header.leader_epoch
             if self.position > header.last_offset:
                 self.is_decoded = self._is_last_batch
             yield new

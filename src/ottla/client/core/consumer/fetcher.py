@@ -5,22 +5,17 @@ from dataclasses import dataclass
 
 from ottla.client.core.call import error_code
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView
+from ottla.client.core.consumer.fetch_position import NO_TOPIC_ID, FetchPosition
+from ottla.client.core.consumer.fetch_request import fetch_request
 from ottla.client.core.consumer.fetch_session import FetchSession, Position
 from ottla.client.core.consumer.fetched import FetchedPartition
-from ottla.client.core.consumer.protocol import by_topic
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.wire.messages.fetch_request import (
-    FetchPartition,
-    FetchRequest,
-    FetchTopic,
-    ForgottenTopic,
-)
-from ottla.protocol.wire.messages.fetch_response import FetchResponse, PartitionData
+from ottla.protocol.wire.messages.fetch_request import FetchRequest
+from ottla.protocol.wire.messages.fetch_response import EpochEndOffset, FetchResponse, PartitionData
 
 _NO_REPLICA = -1
-_NO_TOPIC_ID = bytes(16)
 _SESSION_LOST = frozenset(
     {
         ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
@@ -50,33 +45,7 @@ class NoOffsetForPartition(KafkaError):
 
 
 class OffsetOutOfRange(KafkaError):
-    """The position is outside the log, and `auto.offset.reset` is `none`."""
-
-
-@dataclass(slots=True)
-class _Position:
-    offset: int | None = None
-    """Offset of the next fetch. None if it must be found by timestamp first."""
-    reset_to: int | None = None
-    """That timestamp. None for the one of `auto.offset.reset`."""
-    is_in_flight: bool = False
-    """Whether a fetch is in flight."""
-    unread: FetchedPartition | None = None
-    """Fetched data that is not decoded completely."""
-    not_before_ms: int = 0
-    is_paused: bool = False
-    nearest_replica: int | None = None
-    """Node that the leader recommends for reading (KIP-392)."""
-    end_offset: int | None = None
-    """Offset after the last record that this consumer could read at the last fetch."""
-    topic_id: bytes = _NO_TOPIC_ID
-    """Id of the topic that `offset` belongs to."""
-    is_unknown_to_node: bool = False
-    """Whether the last fetch has failed with UNKNOWN_TOPIC_ID."""
-
-    @property
-    def may_fetch(self) -> bool:
-        return not self.is_in_flight and not self.is_paused and self.unread is None
+    """The position is outside the log or in a truncated part, and `auto.offset.reset` is `none`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +63,7 @@ class Fetcher:
     def __init__(self, settings: ConsumerSettings, view: ClusterView) -> None:
         self._settings, self._view = settings, view
         self._read_committed = settings.read_committed
-        self._positions: dict[TopicPartition, _Position] = {}
+        self._positions: dict[TopicPartition, FetchPosition] = {}
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
         self._sessions: dict[int, FetchSession] = {}
@@ -103,6 +72,8 @@ class Fetcher:
         """A node with old metadata may still report these ids."""
         self.needs_metadata = False
         """Whether the metadata must be refreshed. The caller resets it."""
+        self.truncated: dict[TopicPartition, EpochEndOffset] = {}
+        """Where logs were truncated below their positions. The caller removes the entries, and seeks."""
 
     @property
     def partitions(self) -> list[TopicPartition]:
@@ -114,16 +85,26 @@ class Fetcher:
         for partition in [partition for partition in self._positions if partition not in wanted]:
             del self._positions[partition]
         for partition in sorted(wanted):
-            self._positions.setdefault(partition, _Position())
+            self._positions.setdefault(partition, FetchPosition())
 
-    def seek(self, partition: TopicPartition, offset: int) -> None:
-        self._move(partition, _Position(offset))
+    def seek(self, partition: TopicPartition, offset: int, leader_epoch: int = -1) -> None:
+        """Seek to an offset. With the epoch of the record before it, a truncation is detected."""
+        self._move(partition, FetchPosition(offset, leader_epoch))
+
+    def bind_to_topic(self, partition: TopicPartition, topic_id: bytes) -> None:
+        """Note that the position of `partition` belongs to the topic with this id."""
+        self._positions[partition].topic_id = topic_id
+
+    def topic_id(self, partition: TopicPartition) -> bytes:
+        """Return the id of the topic that the position of `partition` belongs to. Zeros if unknown."""
+        position = self._positions.get(partition)
+        return NO_TOPIC_ID if position is None else position.topic_id
 
     def seek_to_time(self, partition: TopicPartition, timestamp: int) -> None:
         """Seek to the first record with this timestamp or a later one, or to EARLIEST or LATEST."""
-        self._move(partition, _Position(reset_to=timestamp))
+        self._move(partition, FetchPosition(reset_to=timestamp))
 
-    def _move(self, partition: TopicPartition, position: _Position) -> None:
+    def _move(self, partition: TopicPartition, position: FetchPosition) -> None:
         before = self._positions.get(partition)
         if before is not None:
             position.is_paused, position.end_offset = before.is_paused, before.end_offset
@@ -136,7 +117,7 @@ class Fetcher:
             self._read_committed = True
             for partition in self.partitions:
                 if (offset := self.next_offset(partition)) is not None:
-                    self.seek(partition, offset)
+                    self.seek(partition, offset, self._positions[partition].leader_epoch)
 
     def pause(self, partition: TopicPartition, *, is_paused: bool) -> None:
         """Stop or continue fetching. Raises KeyError."""
@@ -166,20 +147,20 @@ class Fetcher:
         recreated = []
         for partition, position in self._positions.items():
             topic_id = self._view.topic_id(partition.topic)
-            if topic_id in (position.topic_id, _NO_TOPIC_ID) or topic_id in self._deleted_topic_ids:
+            if topic_id in (position.topic_id, NO_TOPIC_ID) or topic_id in self._deleted_topic_ids:
                 continue
-            if position.topic_id == _NO_TOPIC_ID:
+            if position.topic_id == NO_TOPIC_ID:
                 position.topic_id = topic_id
             else:
                 self._deleted_topic_ids.add(position.topic_id)
-                self._positions[partition] = _Position(is_paused=position.is_paused, topic_id=topic_id)
+                self._positions[partition] = FetchPosition(is_paused=position.is_paused, topic_id=topic_id)
                 recreated.append(partition)
         return recreated
 
     def may_be_deleted(self, partition: TopicPartition) -> bool:
         """Return whether a node no longer knows the topic that the position of `partition` belongs to."""
         position = self._positions.get(partition)
-        if position is None or position.topic_id == _NO_TOPIC_ID:
+        if position is None or position.topic_id == NO_TOPIC_ID:
             return False
         return position.is_unknown_to_node or position.topic_id != self._view.topic_id(partition.topic)
 
@@ -196,6 +177,11 @@ class Fetcher:
                     raise NoOffsetForPartition(text)
                 found[partition] = timestamp
         return found
+
+    def is_looking_for(self, partition: TopicPartition, timestamp: int) -> bool:
+        """Return whether a look-up of `timestamp` is still wanted: no seek has replaced it."""
+        position = self._positions.get(partition)
+        return position is not None and position.offset is None and position.reset_to in (None, timestamp)
 
     def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
         """Set the offset that was found. With None, it must be looked up again after a pause.
@@ -279,11 +265,12 @@ class Fetcher:
         position = self._positions.get(fetched.partition)
         if position is not None and position.unread is fetched:
             position.offset, position.unread = fetched.position, None
+            position.leader_epoch = fetched.leader_epoch
 
     def last_fetches(self) -> list[Fetch]:
         """Return requests that end the sessions of all nodes."""
         ended = [(node, session) for node, session in self._sessions.items() if session.close()]
-        return [Fetch(node, self._request(session, [], []), {}) for node, session in ended]
+        return [Fetch(node, self._request(session, {}), {}) for node, session in ended]
 
     def _fetch(self, node: int, offsets: dict[TopicPartition, int]) -> Fetch:
         self._busy_nodes.add(node)
@@ -294,51 +281,17 @@ class Fetcher:
             self._positions[partition].end_offset is None and partition in session for partition in offsets
         ):
             session.reset()  # within a session, the node sends the end of a partition only when it changes
-        # With the epoch, a new leader without current metadata returns a retriable error instead of
-        # OFFSET_OUT_OF_RANGE.
-        changed, forgotten = session.update(
-            {
-                partition: Position(offset, self._view.leader_epoch(partition))
-                for partition, offset in offsets.items()
-            }
-        )
-        topics = [
-            FetchTopic(
-                topic=topic,
-                topic_id=self._view.topic_id(topic),
-                partitions=[
-                    FetchPartition(
-                        partition=index,
-                        current_leader_epoch=self._view.leader_epoch(TopicPartition(topic, index)),
-                        fetch_offset=offsets[TopicPartition(topic, index)],
-                        partition_max_bytes=self._settings.max_partition_fetch_bytes,
-                    )
-                    for index in indexes
-                ],
-            )
-            for topic, indexes in by_topic(changed).items()
-        ]
-        gone = [
-            ForgottenTopic(topic=topic, topic_id=self._view.topic_id(topic), partitions=indexes)
-            for topic, indexes in by_topic(forgotten).items()
-        ]
-        return Fetch(node, self._request(session, topics, gone), offsets)
+        wanted = {partition: self._wanted(partition, offset) for partition, offset in offsets.items()}
+        return Fetch(node, self._request(session, wanted), offsets)
 
-    def _request(
-        self, session: FetchSession, topics: list[FetchTopic], forgotten: list[ForgottenTopic]
-    ) -> FetchRequest:
-        settings = self._settings
-        return FetchRequest(
-            max_wait_ms=0 if session.is_closed else settings.fetch_max_wait_ms,
-            min_bytes=settings.fetch_min_bytes,
-            max_bytes=settings.fetch_max_bytes,
-            isolation_level=int(self._read_committed),
-            session_id=session.id,
-            session_epoch=session.epoch,
-            rack_id=settings.client_rack,
-            topics=topics,
-            forgotten_topics_data=forgotten,
-        )
+    def _wanted(self, partition: TopicPartition, offset: int) -> Position:
+        # With the newest epoch, a node without current metadata returns a retriable error instead of
+        # OFFSET_OUT_OF_RANGE. A log can be truncated only by a later leader than that of the last record.
+        fetched, current = self._positions[partition].leader_epoch, self._view.leader_epoch(partition)
+        return Position(offset, max(fetched, current), fetched if fetched < current else -1)
+
+    def _request(self, session: FetchSession, wanted: dict[TopicPartition, Position]) -> FetchRequest:
+        return fetch_request(session, wanted, self._settings, self._view, read_committed=self._read_committed)
 
     def _finish(self, fetch: Fetch) -> None:
         self._busy_nodes.discard(fetch.node)
@@ -362,6 +315,9 @@ class Fetcher:
         if code is not ErrorCode.NONE:
             self._handle_error(partition, position, code, now_ms)
             return None
+        if data.diverging_epoch is not None and data.diverging_epoch.end_offset >= 0:
+            self._handle_divergence(partition, position, asked, data.diverging_epoch)
+            return None
         if data.preferred_read_replica != _NO_REPLICA:
             position.nearest_replica = data.preferred_read_replica
         if not data.records or position.is_paused:
@@ -372,11 +328,27 @@ class Fetcher:
             asked,
             read_committed=self._read_committed,
             check_crcs=self._settings.check_crcs,
+            leader_epoch=position.leader_epoch,
         )
         return position.unread
 
+    def _handle_divergence(
+        self, partition: TopicPartition, position: FetchPosition, offset: int, end: EpochEndOffset
+    ) -> None:
+        """Handle a log that differs from the fetched records from `end` on. Raises OffsetOutOfRange."""
+        if position.nearest_replica is not None:
+            position.nearest_replica = None  # it may just be behind, so ask the leader
+        elif end.end_offset >= offset:
+            position.leader_epoch = end.epoch
+        elif self._settings.reset_to(0) is None:
+            raise OffsetOutOfRange(
+                f"Truncation detected for partition {partition} at offset {end.end_offset}"
+            )
+        else:
+            self.truncated[partition] = end
+
     def _handle_error(
-        self, partition: TopicPartition, position: _Position, code: ErrorCode, now_ms: int
+        self, partition: TopicPartition, position: FetchPosition, code: ErrorCode, now_ms: int
     ) -> None:
         """Raises ApiError, OffsetOutOfRange."""
         if position.nearest_replica is not None:
@@ -385,7 +357,7 @@ class Fetcher:
             if self._settings.reset_to(0) is None:
                 text = f"Fetch position {position.offset} is out of range for partition {partition}"
                 raise OffsetOutOfRange(text)
-            position.offset = None
+            position.offset, position.leader_epoch = None, -1
         elif code in _STALE_METADATA:
             self.needs_metadata = True
             self._retry_later(partition, now_ms)

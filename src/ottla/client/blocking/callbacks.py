@@ -1,0 +1,118 @@
+"""Runs the callbacks of a blocking consumer in the application's thread, as Java's consumers do."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from concurrent.futures import Future
+from contextlib import suppress
+from functools import partial
+from queue import Empty, SimpleQueue
+from threading import get_ident
+from typing import Any, TypeVar
+
+from ottla.client.blocking.calling import Caller
+from ottla.client.consuming import rebalance_listener
+from ottla.client.consuming.user_code import call_in_loop, call_plain, raising_exits
+from ottla.protocol.ids import TopicPartition
+
+Result = TypeVar("Result")
+_CHECK_INTERVAL_S = 1
+"""A thread that closes the consumer can take the wake-up of a thread that reads."""
+
+
+class Callbacks:
+    """Callbacks from the background thread. They run while the application's thread waits in `run`."""
+
+    def __init__(self, caller: Caller) -> None:
+        self._caller = caller
+        self._due: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+        """None only wakes the waiting thread."""
+        self._callback_thread: int | None = None
+        """The thread that is in a callback."""
+
+    def run(self, work: Callable[[], Awaitable[Result]]) -> Result:
+        """Run `work` in the background thread, and callbacks in this thread until it has a result."""
+        self._caller.check_process()
+        if self._callback_thread == get_ident():
+            raise RuntimeError("A callback can't read from its consumer, or close it.")
+        future = asyncio.run_coroutine_threadsafe(call_in_loop(work), self._caller.loop)
+        future.add_done_callback(lambda _: self._due.put(None))
+        try:
+            while not future.done() or not self._due.empty():
+                with suppress(Empty):
+                    self._call(self._due.get(timeout=_CHECK_INTERVAL_S))
+        except BaseException:  # such as KeyboardInterrupt
+            future.cancel()
+            raise
+        with raising_exits():
+            return future.result()
+
+    def post(self, callback: Callable[[Any], None], argument: Any) -> None:
+        """Call `callback` in the current or the next `run`, which raises its error."""
+        self._due.put(partial(callback, argument))
+
+    async def call(self, callback: Callable[[Any], None], argument: Any) -> None:
+        """Call `callback` in the current or the next `run`, and wait for it. Raises its error."""
+        outcome: Future[None] = Future()
+
+        def call_once(argument: Any) -> None:
+            if outcome.set_running_or_notify_cancel():
+                try:
+                    outcome.set_result(call_plain(callback, argument))
+                except BaseException as error:  # noqa: BLE001  # raised in the background thread
+                    outcome.set_exception(error)
+
+        self.post(call_once, argument)
+        await asyncio.wrap_future(outcome)
+
+    def _call(self, callback: Callable[[], None] | None) -> None:
+        if callback is not None:
+            self._callback_thread = get_ident()
+            try:
+                callback()
+            finally:
+                self._callback_thread = None
+
+
+class RebalanceListener:
+    """Callbacks for changes of a blocking consumer's partitions. Override the ones that you need.
+
+    A method runs in the thread that reads, while that thread is in `poll`, `next`, `process` or `close`. In
+    all else, it works like a method of `ottla.client.RebalanceListener`.
+
+    Example:
+        ```python
+        class Committing(RebalanceListener):
+            def on_partitions_revoked(self, partitions):
+                consumer.commit()
+
+
+        consumer.rebalance_listener = Committing()
+        ```
+    """
+
+    def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+        """Called with new partitions before their first record."""
+
+    def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
+        """Called before other consumers get these partitions, and by `close`. You can still commit."""
+
+    def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
+        """Called when other consumers may have these partitions already."""
+
+
+class ForwardingListener(rebalance_listener.RebalanceListener):
+    """Passes the calls of the background thread to a blocking listener."""
+
+    def __init__(self, listener: RebalanceListener, callbacks: Callbacks) -> None:
+        if not isinstance(listener, RebalanceListener):
+            raise TypeError("A blocking consumer needs a RebalanceListener from ottla.client.blocking.")
+        self.listener, self._callbacks = listener, callbacks
+
+    async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+        await self._callbacks.call(self.listener.on_partitions_assigned, partitions)
+
+    async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
+        await self._callbacks.call(self.listener.on_partitions_revoked, partitions)
+
+    async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
+        await self._callbacks.call(self.listener.on_partitions_lost, partitions)

@@ -1,0 +1,162 @@
+"""The methods of a consumer that show and change where it reads."""
+
+from collections.abc import Iterable, Mapping
+
+from ottla.client.cluster import Cluster
+from ottla.client.consuming.fetch_sender import FetchSender
+from ottla.client.consuming.record_stream import RecordStream
+from ottla.client.consuming.subscription import Subscription
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.consumer.fetcher import Fetcher
+from ottla.client.core.consumer.settings import EARLIEST, LATEST, ConsumerSettings
+from ottla.client.offsets import find_offsets
+from ottla.protocol.ids import TopicPartition
+
+
+class AssignedPartitions:
+    """The partitions of a consumer, with their positions. The base class of `Consumer`."""
+
+    cluster: Cluster
+    _settings: ConsumerSettings
+    _subscription: Subscription
+    _fetcher: Fetcher
+    _fetch_sender: FetchSender
+    _stream: RecordStream
+
+    @property
+    def assignment(self) -> list[TopicPartition]:
+        """The partitions that this consumer reads."""
+        return self._fetcher.partitions
+
+    def assign(self, partitions: Iterable[TopicPartition]) -> None:
+        """Read these partitions, without joining a group. Create the consumer with `topics=()` for this.
+
+        With a `group_id`, the consumer starts at the offsets of that group, and commits to it.
+
+        Raises:
+            ValueError: The consumer has topics.
+
+        Example:
+            ```python
+            consumer.assign([TopicPartition("pulse", 0)])
+            consumer.seek(TopicPartition("pulse", 0), 42)
+            ```
+        """
+        if self._subscription:
+            raise ValueError("This consumer has topics, so its partitions are assigned automatically.")
+        wanted = set(partitions)
+        self._fetch_sender.remove(set(self._fetcher.partitions) - wanted)
+        self._fetch_sender.add_at_committed(wanted - set(self._fetcher.partitions))
+        self._fetch_sender.metadata_is_stale.set()
+
+    def seek(self, partition: TopicPartition, offset: int) -> None:
+        """Continue with the record at `offset`.
+
+        Raises:
+            ValueError: The partition is not assigned to this consumer.
+        """
+        self._check_assigned(partition)
+        self._fetcher.seek(partition, offset)
+        self._stream.queue.set_position(partition, CommittedOffset(offset))
+        self._fetch_sender.wake()
+
+    def seek_to_time(self, partition: TopicPartition, timestamp_ms: int) -> None:
+        """Continue with the first record that has this timestamp or a later one.
+
+        Raises:
+            ValueError: The partition is not assigned to this consumer.
+        """
+        self._check_assigned(partition)
+        self._fetcher.seek_to_time(partition, timestamp_ms)
+        self._stream.queue.set_position(partition, None)
+        self._fetch_sender.wake()
+
+    def _check_assigned(self, partition: TopicPartition) -> None:
+        if partition not in self._fetcher.partitions:
+            raise ValueError(f"This consumer does not read {partition}.")
+
+    def seek_to_beginning(self, partition: TopicPartition) -> None:
+        """Continue with the first record.
+
+        Raises:
+            ValueError: The partition is not assigned to this consumer.
+        """
+        self.seek_to_time(partition, EARLIEST)
+
+    def seek_to_end(self, partition: TopicPartition) -> None:
+        """Continue with the next new record.
+
+        Raises:
+            ValueError: The partition is not assigned to this consumer.
+        """
+        self.seek_to_time(partition, LATEST)
+
+    def position(self, partition: TopicPartition) -> int | None:
+        """Return the offset of the next record to read, or None if it is not known yet."""
+        known = self._stream.queue.returned().get(partition)
+        return self._fetcher.next_offset(partition) if known is None else known.offset
+
+    def pause(self, partitions: Iterable[TopicPartition]) -> None:
+        """Return no more records of these partitions until `resume`. The consumer keeps them.
+
+        Raises:
+            ValueError: A partition is not assigned to this consumer.
+        """
+        for partition in partitions:
+            self._check_assigned(partition)
+            self._fetcher.pause(partition, is_paused=True)
+            self._stream.drop_queued(partition)
+
+    def resume(self, partitions: Iterable[TopicPartition]) -> None:
+        """Continue with partitions that were paused.
+
+        Raises:
+            ValueError: A partition is not assigned to this consumer.
+        """
+        for partition in partitions:
+            self._check_assigned(partition)
+            self._fetcher.pause(partition, is_paused=False)
+        self._fetch_sender.wake()
+
+    def paused(self) -> set[TopicPartition]:
+        """Return the partitions that are paused."""
+        return {partition for partition in self.assignment if self._fetcher.is_paused(partition)}
+
+    def current_lag(self, partition: TopicPartition) -> int | None:
+        """Return how many offsets this consumer is behind the end of `partition`, or None if unknown."""
+        end, position = self._fetcher.end_offset(partition), self.position(partition)
+        return None if end is None or position is None else max(0, end - position)
+
+    async def beginning_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
+        """Return the offset of the first record of each partition.
+
+        Raises:
+            ApiError: A broker has refused the request.
+            CallTimedOut: A leader has not responded within `default_api_timeout_ms`.
+        """
+        return await self._find_offsets(dict.fromkeys(partitions, EARLIEST))
+
+    async def end_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
+        """Return the offset of the next new record of each partition.
+
+        Raises:
+            ApiError: A broker has refused the request.
+            CallTimedOut: A leader has not responded within `default_api_timeout_ms`.
+        """
+        return await self._find_offsets(dict.fromkeys(partitions, LATEST))
+
+    async def offsets_for_times(
+        self, timestamps_ms: Mapping[TopicPartition, int]
+    ) -> dict[TopicPartition, int | None]:
+        """Return the offset of the first record at or after each timestamp, or None if there is none.
+
+        Raises:
+            ApiError: A broker has refused the request.
+            CallTimedOut: A leader has not responded within `default_api_timeout_ms`.
+        """
+        found = await self._find_offsets(timestamps_ms)
+        return {partition: None if offset < 0 else offset for partition, offset in found.items()}
+
+    async def _find_offsets(self, timestamps_ms: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
+        found = await find_offsets(self.cluster, timestamps_ms, read_committed=self._settings.read_committed)
+        return {partition: result.offset for partition, result in found.complete().items()}

@@ -1,0 +1,127 @@
+"""Decodes the records of a consumer in the event loop, without blocking it for a schema."""
+
+import asyncio
+from collections.abc import Mapping
+from typing import Any, Generic, Self
+
+from ottla.client.consuming.record_queue import Deserializer
+from ottla.client.consuming.record_stream import RecordStream
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.topic import Key, SchemaMissing, Topic, Value
+
+TypedTopics = Mapping[str, Topic[Any, Any] | None]
+"""Topics by name. None for those without types."""
+
+
+class RecordReader(Generic[Key, Value]):
+    """An asynchronous iterator over the records of a `RecordStream`."""
+
+    def __init__(self, stream: RecordStream, topics: TypedTopics) -> None:
+        self._stream, self._queue, self._topics = stream, stream.queue, topics
+        self._deserialize: Deserializer = self._decode if any(topics.values()) else None
+        self._look_up: tuple[RawRecord, asyncio.Task[ConsumerRecord[Key, Value]]] | None = None
+        """A record whose schema was missing, and the task that decodes it. The task outlives a `poll`."""
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> ConsumerRecord[Key, Value]:
+        while True:
+            try:
+                record = self._queue.pop(self._deserialize)
+            except SchemaMissing:
+                await self._wait_for_schema(None)
+                continue
+            if record is not None:
+                return record
+            await self._stream.wait()
+
+    async def poll(
+        self, max_records: int, timeout_s: float | None, gather_s: float = 0
+    ) -> list[ConsumerRecord[Key, Value]]:
+        """Return the available records. If there are none, wait for the first ones, or return [] in time.
+
+        Waits up to `gather_s` for further records. If a record can't be decoded, the ones before it are
+        returned, and the next call raises the error.
+        """
+        deadline_s = None if timeout_s is None else asyncio.get_running_loop().time() + timeout_s
+        is_ready = len(self._queue) >= max_records
+        while is_ready or await self._stream.wait(max_records, deadline_s, gather_s):
+            is_ready = False
+            try:
+                if records := self._queue.pop_many(self._deserialize, max_records):
+                    return records
+            except SchemaMissing:
+                if not await self._wait_for_schema(deadline_s):
+                    break
+        return []
+
+    def close(self) -> None:
+        """Stop loading a schema."""
+        if self._look_up is not None:
+            self._look_up[1].cancel()
+            self._look_up = None
+
+    def _decode(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
+        """Raises SchemaMissing while a task loads the schema."""
+        topic = self._topics[record.topic]
+        if topic is None:
+            return record  # type: ignore[return-value]  # without types, keys and values are bytes
+        if topic.uses_schemas:
+            if self._look_up is not None and self._look_up[0] is record and self._look_up[1].done():
+                task, self._look_up = self._look_up[1], None
+                return task.result()
+            try:
+                topic.check_has_schemas(record)
+            except SchemaMissing as missing:
+                if self._look_up is None or self._look_up[0] is not record:
+                    self.close()
+                    self._look_up = record, asyncio.create_task(missing.resolve())
+                    self._look_up[1].add_done_callback(_ignore_error)
+                raise
+        return topic.deserialize(record)
+
+    async def _wait_for_schema(self, deadline_s: float | None) -> bool:
+        """Return whether the look-up has ended before the deadline."""
+        assert self._look_up is not None, "`_decode` has started it"
+        timeout_s = None if deadline_s is None else deadline_s - asyncio.get_running_loop().time()
+        self._stream.release()
+        done, _ = await asyncio.wait([self._look_up[1]], timeout=timeout_s)
+        return bool(done)
+
+
+def blocking_deserializer(topics: TypedTopics) -> Deserializer:
+    """Return a function that decodes a record, and blocks its thread while it loads a schema."""
+
+    def deserialize(record: RawRecord) -> ConsumerRecord[Any, Any]:
+        topic = topics[record.topic]
+        return record if topic is None else topic.deserialize(record)
+
+    return deserialize if any(topics.values()) else None
+
+
+async def decode(topics: TypedTopics, record: RawRecord) -> ConsumerRecord[Any, Any]:
+    """Decode a record, and load its schema first if necessary. Raises UndecodableRecord, RegistryError."""
+    topic = topics.get(record.topic)
+    if topic is None:
+        return record
+    try:
+        if topic.uses_schemas:
+            topic.check_has_schemas(record)
+    except SchemaMissing as missing:
+        return await missing.resolve()
+    return topic.deserialize(record)
+
+
+def by_name(topics: Any) -> TypedTopics:
+    """Return a topic or a sequence of topics by name."""
+    listed = [topics] if isinstance(topics, str | Topic) else topics
+    return {
+        each if isinstance(each, str) else each.name: None if isinstance(each, str) else each
+        for each in listed
+    }
+
+
+def _ignore_error(task: "asyncio.Task[Any]") -> None:
+    if not task.cancelled():
+        task.exception()  # asyncio would log the error if the application does not read on

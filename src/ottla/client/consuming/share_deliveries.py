@@ -1,0 +1,304 @@
+"""Fetches the records of a share consumer, and sends their acknowledgements."""
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from ottla.client.background import Background
+from ottla.client.cluster import Cluster
+from ottla.client.consuming.record_queue import partition_of
+from ottla.client.consuming.share_membership import ShareMembership
+from ottla.client.core.call import Node, RetriableError, error_code
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
+from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.client.topic import UndecodableRecord
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicIdPartition, TopicPartition
+from ottla.protocol.wire.messages.share_acknowledge_response import ShareAcknowledgeTopicResponse
+
+_log = logging.getLogger("ottla.client")
+_ACKNOWLEDGE_INTERVAL_S = 1
+_SESSION_LOST = frozenset(
+    {
+        ErrorCode.SHARE_SESSION_NOT_FOUND,
+        ErrorCode.INVALID_SHARE_SESSION_EPOCH,
+        ErrorCode.SHARE_SESSION_LIMIT_REACHED,
+    }
+)
+
+
+class AcknowledgedOffsets(NamedTuple):
+    """The outcome of acknowledgements of one partition."""
+
+    partition: TopicPartition
+    offsets: Sequence[int]
+    error: ApiError | None
+    """Why the broker did not accept them. The records may be delivered again."""
+
+
+class _Delivery(NamedTuple):
+    """A record of which the broker expects an acknowledgement."""
+
+    record: RawRecord
+    session: ShareSession
+    partition: TopicIdPartition
+
+
+class ShareDeliveries:
+    """The records that the brokers have locked for this consumer, as bytes. Both APIs use this one queue."""
+
+    def __init__(
+        self, cluster: Cluster, settings: ShareConsumerSettings, membership: ShareMembership
+    ) -> None:
+        self._cluster, self._settings, self._membership = cluster, settings, membership
+        self._background = Background(self.fail)
+        self._changed = membership.changed
+        self._sessions: dict[int, ShareSession] = {}
+        """By node id."""
+        self._busy_nodes: set[int] = set()
+        """Nodes that have not responded to a fetch yet."""
+        self._arrived: deque[_Delivery] = deque()
+        self._delivered: dict[TopicPartition, dict[int, _Delivery]] = {}
+        """Records that the application has, but has not acknowledged yet, by offset."""
+        self._renewed: dict[tuple[TopicIdPartition, int], _Delivery] = {}
+        """Records that the application gets again when the broker has granted more time."""
+        self.on_acknowledged: Callable[[Sequence[AcknowledgedOffsets]], None] | None = None
+        """Called after a broker has accepted or refused acknowledgements."""
+        self.failure: Exception | None = RuntimeError(
+            "The consumer is not started. Use `async with ShareConsumer(...) as consumer:`"
+        )
+
+    def start(self) -> None:
+        self.failure = None
+        self._membership.start(self._background)
+
+    def fail(self, error: Exception) -> None:
+        """Raise `error` whenever the application waits for a record."""
+        self.failure = error
+        self._changed.set()
+
+    async def poll(self, max_records: int, timeout_ms: int | None) -> list[RawRecord]:
+        """Accept the delivered records, and return the next ones. Returns [] after `timeout_ms`."""
+        self.acknowledge_all(Acknowledgement.ACCEPT)
+        if self._renewed:
+            await self.send_acknowledgements()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
+                while not self._arrived:
+                    await self._fetch()
+        return [self._deliver() for _ in range(min(max_records, len(self._arrived)))]
+
+    def put_back(self, records: Sequence[RawRecord]) -> None:
+        """Return these records with the next `poll`, because the application has not got them."""
+        for record in reversed(records):
+            delivery = self._delivered.get(partition_of(record), {}).pop(record.offset, None)
+            if delivery is not None:
+                self._arrived.appendleft(delivery)
+
+    def end_decoding(self, records: Sequence[RawRecord], decoded_count: int, error: BaseException) -> bool:
+        """Handle the error of a polled record. Returns whether the caller must raise the error.
+
+        If records before it are decoded, the application gets them first, and the error with the next `poll`.
+        """
+        if not isinstance(error, Exception):  # a cancellation
+            self.put_back(records)
+            return True
+        is_rejected = not decoded_count and isinstance(error, UndecodableRecord)
+        if is_rejected:
+            self.acknowledge(records[0], Acknowledgement.REJECT)
+        self.put_back(records[decoded_count + is_rejected :])
+        return not decoded_count
+
+    async def next_unfinished(self) -> RawRecord:
+        """Return the next record, without accepting earlier ones."""
+        while not self._arrived:
+            await self._fetch()
+        return self._deliver()
+
+    def finish(self, record: RawRecord, error: Exception | None = None) -> None:
+        """Accept a record, or reject it because of `error`."""
+        if record.offset in self._delivered.get(partition_of(record), {}):  # not if the handler has done so
+            self.acknowledge(record, Acknowledgement.ACCEPT if error is None else Acknowledgement.REJECT)
+
+    async def acknowledge_regularly(self) -> None:
+        """Send acknowledgements until cancelled. The next fetch may come after the locks have expired."""
+        while True:
+            await asyncio.sleep(_ACKNOWLEDGE_INTERVAL_S)
+            self._background.start(self._try_to_acknowledge())  # a cancellation would break its session
+
+    async def _try_to_acknowledge(self) -> None:
+        try:
+            await self.send_acknowledgements()
+        except ApiError as error:
+            _log.warning("Records may be delivered again, because their acknowledgement failed: %s", error)
+
+    async def close(self) -> None:
+        """Release the records without an acknowledgement, and leave the group."""
+        self.fail(RuntimeError("The consumer is closed. Create another one."))
+        await self._background.stop()
+        self.acknowledge_all(Acknowledgement.RELEASE)
+        for record, session, partition in (*self._arrived, *self._renewed.values()):
+            session.acknowledge(partition, record.offset, Acknowledgement.RELEASE)
+        self._arrived.clear()
+        self._renewed.clear()
+        with suppress(Disconnected, RetriableError):
+            for node, session in self._sessions.items():
+                request = session.acknowledge_request(close=True)
+                if request is not None:
+                    response = await self._cluster.request(Node(node), request)
+                    self._finish_acknowledgements(session, _errors(response.responses).get)
+            await self._membership.leave()
+
+    def acknowledge(self, record: ConsumerRecord[Any, Any], kind: Acknowledgement) -> None:
+        """Add an acknowledgement to the next request. Raises ValueError."""
+        kind = Acknowledgement(kind)
+        waiting = self._delivered.get(TopicPartition(record.topic, record.partition), {})
+        delivery = waiting.pop(record.offset, None)
+        if delivery is None:
+            raise ValueError("This record was acknowledged already, or is not from the last poll.")
+        if kind is Acknowledgement.RENEW:
+            self._renewed[delivery.partition, record.offset] = delivery
+        delivery.session.acknowledge(delivery.partition, record.offset, kind)
+
+    def acknowledge_all(self, kind: Acknowledgement) -> None:
+        for waiting in self._delivered.values():
+            for offset, delivery in waiting.items():
+                delivery.session.acknowledge(delivery.partition, offset, kind)
+        self._delivered.clear()
+
+    async def send_acknowledgements(self) -> None:
+        """Send acknowledgements without fetching records. Raises ApiError if one was refused."""
+        for node, session in list(self._sessions.items()):
+            while node in self._busy_nodes:  # a session has one request at a time
+                self._changed.clear()
+                await self._changed.wait()
+            request = session.acknowledge_request()
+            if request is None:
+                continue
+            self._busy_nodes.add(node)
+            try:
+                response = await self._cluster.request(Node(node), request)
+            except (Disconnected, RetriableError):
+                self._lose_session(session)
+                raise ApiError(ErrorCode.NETWORK_EXCEPTION) from None
+            finally:
+                self._busy_nodes.discard(node)
+                self._changed.set()
+            if not self._check(session, response.error_code, response.error_message):
+                raise ApiError(error_code(response.error_code), response.error_message)
+            errors = _errors(response.responses)
+            self._finish_acknowledgements(session, errors.get)
+            for error in errors.values():
+                raise error
+
+    def _finish_acknowledgements(
+        self, session: ShareSession, error_of: Callable[[TopicIdPartition], ApiError | None]
+    ) -> None:
+        """Report the outcome of the last request, and deliver renewed records again."""
+        outcomes: list[AcknowledgedOffsets] = []
+        for partition, kinds in session.take_sent().items():
+            error = error_of(partition)
+            renewed = [
+                self._renewed.pop((partition, offset))
+                for offset, kind in kinds.items()
+                if kind is Acknowledgement.RENEW
+            ]
+            if error is None:
+                self._arrived.extendleft(reversed(renewed))
+            offsets = [offset for offset, kind in kinds.items() if kind is not Acknowledgement.GAP]
+            if offsets:
+                topic_partition = TopicPartition(
+                    self._cluster.view.name_of(partition.topic_id) or "", partition.partition
+                )
+                outcomes.append(AcknowledgedOffsets(topic_partition, offsets, error))
+        if outcomes and self.on_acknowledged is not None:
+            self.on_acknowledged(outcomes)
+
+    def _lose_session(self, session: ShareSession, error: ApiError | None = None) -> None:
+        """Open a new session with the next request. The last acknowledgements may be lost."""
+        failure = ApiError(ErrorCode.NETWORK_EXCEPTION) if error is None else error
+        self._finish_acknowledgements(session, lambda partition: failure)
+        self._renewed = {at: each for at, each in self._renewed.items() if each.session is not session}
+        session.reset()
+
+    async def _fetch(self) -> None:
+        """Fetch from all nodes that lead assigned partitions, and wait for the first response."""
+        self._changed.clear()
+        if self.failure is not None:
+            raise self.failure
+        for node, partitions in self._membership.by_leader().items():
+            if node not in self._busy_nodes:
+                self._busy_nodes.add(node)
+                self._background.start(self._fetch_from(node, partitions))
+        await self._changed.wait()
+
+    async def _fetch_from(self, node: int, partitions: set[TopicIdPartition]) -> None:
+        session = self._sessions.setdefault(
+            node, ShareSession(self._settings, self._membership.member_id, _log.warning)
+        )
+        request = session.fetch(partitions)
+        try:
+            response = await self._cluster.request(Node(node), request)
+        except (Disconnected, RetriableError):
+            self._lose_session(session)
+            await self._membership.refresh()
+        else:
+            if self._check(session, response.error_code, response.error_message):
+                await self._take(session, response.responses)
+        finally:
+            self._busy_nodes.discard(node)
+            self._changed.set()
+
+    def _check(self, session: ShareSession, code: int, message: str | None) -> bool:
+        """Return whether the request succeeded. Raises ApiError if it never will."""
+        error = error_code(code)
+        if error is ErrorCode.NONE:
+            session.succeeded()
+            return True
+        self._lose_session(session, ApiError(error, message))
+        if error not in _SESSION_LOST and not error.retriable:
+            raise ApiError(error, message)
+        return False
+
+    async def _take(self, session: ShareSession, responses: Sequence[Any]) -> None:
+        is_stale, refused = False, dict[TopicIdPartition, ApiError]()
+        for topic in responses:
+            name = self._cluster.view.name_of(topic.topic_id) or ""
+            for data in topic.partitions:
+                id_ = TopicIdPartition(topic.topic_id, data.partition_index)
+                if data.acknowledge_error_code:
+                    code = error_code(data.acknowledge_error_code)
+                    refused[id_] = ApiError(code, data.acknowledge_error_message)
+                error = error_code(data.error_code)
+                if error is ErrorCode.NONE:
+                    records = session.acquired(TopicPartition(name, data.partition_index), id_, data)
+                    self._arrived.extend([_Delivery(record, session, id_) for record in records])
+                elif error.retriable:
+                    is_stale = True
+                else:
+                    raise ApiError(error, data.error_message)
+        self._finish_acknowledgements(session, refused.get)
+        if is_stale:
+            await self._membership.refresh()
+
+    def _deliver(self) -> RawRecord:
+        delivery = self._arrived.popleft()
+        self._delivered.setdefault(partition_of(delivery.record), {})[delivery.record.offset] = delivery
+        return delivery.record
+
+
+def _errors(topics: Iterable[ShareAcknowledgeTopicResponse]) -> dict[TopicIdPartition, ApiError]:
+    """Return the errors of partitions whose acknowledgements were refused."""
+    return {
+        TopicIdPartition(topic.topic_id, each.partition_index): ApiError(
+            error_code(each.error_code), each.error_message
+        )
+        for topic in topics
+        for each in topic.partitions
+        if each.error_code
+    }

@@ -1,0 +1,127 @@
+"""A consumer's membership of its share group, and the leaders of its partitions."""
+
+import asyncio
+import logging
+from collections.abc import Sequence
+from contextlib import suppress
+
+from ottla.client.attempt import CallTimedOut
+from ottla.client.background import Background
+from ottla.client.cluster import Cluster
+from ottla.client.core.call import Coordinator, RetriableError
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.share_member import ShareMember
+from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.client.ports import current_ports
+from ottla.net.channel import Disconnected
+from ottla.ottla_command import tool_command
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicIdPartition, TopicPartition
+from ottla.protocol.uuid import uuid_text
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+_log = logging.getLogger("ottla.client")
+_UNSUPPORTED = (
+    "The cluster has no share groups. They need Ottla or Apache Kafka 4.2 or newer, and this feature: "
+    "{} upgrade --feature share.version=1"
+)
+
+
+class ShareMembership:
+    """Sends heartbeats and refreshes the metadata, in two background tasks."""
+
+    def __init__(self, cluster: Cluster, settings: ShareConsumerSettings, names: Sequence[str]) -> None:
+        self._cluster, self._settings, self._names = cluster, settings, names
+        self.member_id = uuid_text(current_ports().entropy.uuid())
+        self._member = ShareMember(settings.group_id, self.member_id, settings.client_rack)
+        self._coordinator = Coordinator(settings.group_id)
+        self._lacks_leaders = asyncio.Event()
+        """Set while a partition has no known leader."""
+        self.changed = asyncio.Event()
+        """Set when the assignment or a leader may have changed."""
+
+    def start(self, background: Background) -> None:
+        _log.info("Joining the share group %s.", self._settings.group_id)
+        self._member.subscribe(self._names)
+        background.start(self._send_heartbeats())
+        background.start(self._watch_topics())
+
+    async def leave(self) -> None:
+        """Raises Disconnected, RetriableError."""
+        await self._cluster.request(self._coordinator, self._member.leave())
+
+    @property
+    def assignment(self) -> list[TopicPartition]:
+        """The partitions that this consumer reads. Others may read them too."""
+        found = [
+            (self._cluster.view.name_of(each.topic_id), each.partition) for each in self._member.assigned
+        ]
+        return [TopicPartition(name, partition) for name, partition in found if name is not None]
+
+    def by_leader(self) -> dict[int, set[TopicIdPartition]]:
+        """Return the assigned partitions by the node id of their leader."""
+        view, found = self._cluster.view, dict[int, set[TopicIdPartition]]()
+        for each in self._member.assigned:
+            name = view.name_of(each.topic_id)
+            leader = NO_LEADER if name is None else view.leader(TopicPartition(name, each.partition))
+            if leader != NO_LEADER:
+                found.setdefault(leader, set()).add(each)
+        return found
+
+    async def refresh(self) -> None:
+        with suppress(CallTimedOut):
+            await self._cluster.refresh(self._names, create=True)
+        if self._all_have_leaders():
+            self._lacks_leaders.clear()
+        else:
+            self._lacks_leaders.set()
+        self.changed.set()
+
+    def _all_have_leaders(self) -> bool:
+        view = self._cluster.view
+        return all(
+            (numbers := view.partitions_of(name))
+            and all(view.leader(TopicPartition(name, number)) != NO_LEADER for number in numbers)
+            for name in self._names
+        )
+
+    async def _watch_topics(self) -> None:
+        """Refresh the metadata regularly, and more often while a partition has no leader."""
+        settings = self._settings
+        while True:
+            await self.refresh()
+            if self._lacks_leaders.is_set():
+                await asyncio.sleep(settings.retry_backoff_ms / 1000)
+                continue
+            with suppress(TimeoutError):
+                async with asyncio.timeout(settings.metadata_max_age_ms / 1000):
+                    await self._lacks_leaders.wait()
+
+    async def _send_heartbeats(self) -> None:
+        while True:
+            pause_ms, before = self._settings.retry_backoff_ms, self._member.assigned
+            try:
+                response = await self._cluster.request(self._coordinator, self._member.heartbeat())
+                is_coordinator = self._member.handle_response(response)
+            except (Disconnected, RetriableError):
+                is_coordinator = False
+            except UnsupportedVersion:
+                raise self._unsupported() from None
+            except ApiError as error:
+                raise self._unsupported() if error.code is ErrorCode.UNSUPPORTED_VERSION else error from None
+            if self._member.assigned != before:
+                _log.info(
+                    "Share group %s: assigned [%s]",
+                    self._settings.group_id,
+                    ", ".join(map(str, self.assignment)),
+                )
+            if is_coordinator:
+                pause_ms = self._member.heartbeat_interval_ms
+            else:
+                self._cluster.forget_coordinator(self._coordinator)
+            self.changed.set()
+            await asyncio.sleep(pause_ms / 1000)
+
+    def _unsupported(self) -> ApiError:
+        command = tool_command("features", "--bootstrap-server", self._cluster.address)
+        return ApiError(ErrorCode.UNSUPPORTED_VERSION, _UNSUPPORTED.format(command))

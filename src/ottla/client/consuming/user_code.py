@@ -1,0 +1,69 @@
+"""Calls functions of the application, so that nothing they raise can stop a client or its event loop."""
+
+import asyncio
+import contextvars
+import inspect
+from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import Executor
+from contextlib import contextmanager
+from typing import Any, TypeVar
+
+Result = TypeVar("Result")
+
+
+class Exit(BaseException):
+    """Carries SystemExit or KeyboardInterrupt to the application. In a task, these end the event loop."""
+
+    def __init__(self, error: BaseException) -> None:
+        super().__init__()
+        self.error = error
+
+
+@contextmanager
+def raising_exits() -> Iterator[None]:
+    """Raise the error that an `Exit` carries. Only for code that runs in the application's task or thread."""
+    try:
+        yield
+    except Exit as carrier:
+        raise carrier.error from None
+
+
+async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
+    """Call a coroutine function.
+
+    Raises Exit, and RuntimeError for a CancelledError although the current task was not cancelled.
+    """
+    try:
+        return await function(*arguments)
+    except (SystemExit, KeyboardInterrupt) as error:
+        raise Exit(error) from None
+    except asyncio.CancelledError as error:
+        task = asyncio.current_task()
+        if task is not None and task.cancelling():
+            raise
+        raise RuntimeError("A function of the application raised CancelledError.") from error
+
+
+async def call_handler(threads: Executor | None, handler: Callable[[Any], Any], record: Any) -> None:
+    """Like `call_in_loop`, but a plain function runs in a thread, so that it does not delay heartbeats."""
+    await call_in_loop(_call_handler, threads, handler, record)
+
+
+def call_plain(function: Callable[[Any], Any], argument: Any) -> Any:
+    """Call a function whose outcome goes into a future. Raises Exit, and RuntimeError for StopIteration."""
+    try:
+        return function(argument)
+    except (SystemExit, KeyboardInterrupt) as error:
+        raise Exit(error) from None
+    except StopIteration as error:  # a future refuses it, and would never be done
+        raise RuntimeError("A function of the application raised StopIteration.") from error
+
+
+async def _call_handler(threads: Executor | None, handler: Callable[[Any], Any], record: Any) -> None:
+    if inspect.iscoroutinefunction(handler):
+        await handler(record)
+        return
+    run = contextvars.copy_context().run
+    result = await asyncio.get_running_loop().run_in_executor(threads, run, call_plain, handler, record)
+    if inspect.isawaitable(result):  # from a lambda that calls a coroutine function
+        await result
