@@ -50,7 +50,7 @@ def test_partitions_are_added(bootstrap: str, topic: str) -> None:
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.create_topic(topic, 1)
             await admin.create_partitions({topic: 3}, {topic: [[1], [1]]})
-            while len((await admin.describe_topics([topic], 100)).topics[0].partitions) < 3:
+            while len((await admin.describe_topics([topic]))[0].partitions) < 3:
                 pass
 
     run(work)

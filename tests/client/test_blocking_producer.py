@@ -1,5 +1,6 @@
 """The blocking producer writes what the caller passed, in the order of the calls."""
 
+import itertools
 import os
 import subprocess
 import sys
@@ -8,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from ottla.client import Topic
+from ottla.client import RecordTooLarge, Topic
 from ottla.client.blocking import Consumer, Producer
 from tests.support.waiting import wait_until
 
@@ -57,6 +58,33 @@ def test_flush_returns_while_records_keep_arriving(ottla_servers: str, topic: st
             assert delivered
         finally:
             is_flushed.set()
+
+
+def test_enqueue_itself_refuses_a_record_that_is_too_large(ottla_servers: str, topic: str) -> None:
+    with Producer(bootstrap_servers=ottla_servers) as producer:
+        producer.enqueue(topic, "small")
+        with pytest.raises(RecordTooLarge):
+            producer.enqueue(topic, bytes(2_000_000))
+        assert producer.send(topic, "small").offset == 1
+
+
+def test_close_writes_exactly_the_records_that_other_threads_could_enqueue(
+    ottla_servers: str, topic: str
+) -> None:
+    def write_until_closed(key: str) -> int:
+        for count in itertools.count():
+            try:
+                producer.enqueue(topic, str(count), key=key)
+            except RuntimeError:
+                break
+        return count
+
+    with ThreadPoolExecutor() as threads, Producer(bootstrap_servers=ottla_servers) as producer:
+        producer.send(topic, "first")
+        counts = threads.map(write_until_closed, "abc")
+        producer.flush()
+    with Producer(bootstrap_servers=ottla_servers) as producer:
+        assert producer.send(topic, "last").offset == 1 + sum(counts)
 
 
 BLOCKING = """

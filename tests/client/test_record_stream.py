@@ -8,7 +8,7 @@ from ottla.client.consuming.record_reader import RecordReader
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.settings import ConsumerSettings
-from ottla.client.core.telemetry.metrics import ClientMetrics
+from ottla.metrics.collector import Collector
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
@@ -42,7 +42,7 @@ def test_a_corrupt_batch_is_fetched_again() -> None:
         respond(second)
         assert await poll() == [b"second"]
 
-    stream = RecordStream(fetcher, lambda: None, ClientMetrics())
+    stream = RecordStream(fetcher, lambda: None, Collector(float))
     reader = RecordReader[bytes, bytes](stream, {})
     stream.start()
     first, second = (

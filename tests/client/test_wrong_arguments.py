@@ -11,8 +11,11 @@ from tests.client.running import run
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"linger_ms": "5"}, r"linger_ms is '5', but must be of type int\."),
-        ({"enable_metrics_push": "false"}, r"enable_metrics_push is 'false', but must be of type bool\."),
+        ({"linger_ms": "5"}, r"linger_ms must be int, not str\."),
+        ({"enable_metrics_push": "false"}, r"enable_metrics_push must be bool, not str\."),
+        ({"bootstrap_servers": None}, r"bootstrap_servers must be str \| Sequence\[str\], not None\."),
+        ({"bootstrap_servers": [("localhost", 9092)]}, "not list with tuple"),
+        ({"sasl_password": b"secret"}, r"sasl_password must be str \| None, not bytes\.$"),
     ],
 )
 def test_a_setting_of_a_wrong_type_is_refused(settings: dict[str, Any], message: str) -> None:

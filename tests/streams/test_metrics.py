@@ -5,8 +5,8 @@ from math import isnan
 from time import time
 
 from ottla.client import Producer
+from ottla.metrics.sensors import Latency, Sensors
 from ottla.streams import App, Context, MetricName, TimeWindows, Topic, log_and_continue
-from ottla.streams.sensors import Latency, Sensors
 from tests.client.running import run
 from tests.streams.test_running import WordCount
 from tests.support.waiting import wait_until_async

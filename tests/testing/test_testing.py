@@ -53,12 +53,12 @@ def test_clients_can_connect(kafka: Kafka, kafka_topic: str) -> None:
 def test_the_error_of_a_read_that_times_out_has_the_number_of_records(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"1")
     with pytest.raises(TimeoutError, match=rf"Topic {kafka_topic} has 1 of 2 records after 0\.2 s"):
-        kafka.read(kafka_topic, 2, timeout_s=0.2)
+        kafka.read(kafka_topic, 2, timeout_ms=200)
 
 
 def test_the_error_of_a_read_names_a_missing_topic(kafka: Kafka) -> None:
     with pytest.raises(TimeoutError, match="Topic absent does not exist"):
-        kafka.read("absent", 1, timeout_s=0.2)
+        kafka.read("absent", 1, timeout_ms=200)
 
 
 @pytest.mark.parametrize(("value", "key"), [("text", None), (1, None), ([b"a"], None), (b"a", "key")])

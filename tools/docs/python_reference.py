@@ -2,6 +2,7 @@
 
 import ast
 import inspect
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import MISSING, fields, is_dataclass
 from enum import Enum
@@ -9,12 +10,12 @@ from inspect import Parameter
 from itertools import pairwise
 from textwrap import dedent, fill
 from types import NoneType, UnionType
-from typing import Any, Final, Literal, NamedTuple, Union, get_args, get_origin, get_type_hints
+from typing import Any, Final, Literal, NamedTuple, TypeVar, Union, get_args, get_origin, get_type_hints
 
 import ottla.client
-from ottla.client import admin, blocking, schemas
+from ottla import testing
+from ottla.client import admin, blocking, schemas, tracing
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
-from ottla.client.core.call import Call
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.producer.settings import ProducerSettings
@@ -59,7 +60,16 @@ class Field(NamedTuple):
 
 def python_reference_page() -> str:
     """Return the text of docs/python-reference.md."""
-    sections = [*_clients(), *_settings(), *_blocking(), *_others(), *_schemas(), *_types_of_admin()]
+    sections = [
+        *_clients(),
+        *_settings(),
+        *_blocking(),
+        *_others(),
+        *_schemas(),
+        *_tracing(),
+        *_types_of_admin(),
+        *_testing(),
+    ]
     return "\n".join([_HEAD, *sections])
 
 
@@ -94,7 +104,7 @@ def _blocking() -> Iterator[str]:
 def _others() -> Iterator[str]:
     """Describe the exported names that are not clients."""
     yield "## Records, topics and errors\n"
-    for name in ottla.client.__all__:
+    for name in dir(ottla.client):
         found = getattr(ottla.client, name)
         if isinstance(found, type) and name not in _CLIENTS:
             yield from _class(found, "###")
@@ -106,6 +116,21 @@ def _schemas() -> Iterator[str]:
     yield "## Schema registry\n\nImport these names from `ottla.client.schemas`.\n"
     for name in schemas.__all__:
         yield from _class(getattr(schemas, name), "###")
+
+
+def _tracing() -> Iterator[str]:
+    yield "## Tracing\n\nImport these names from `ottla.client.tracing`.\n"
+    for name in tracing.__all__:
+        yield from _method(name, getattr(tracing, name), "###")
+
+
+def _testing() -> Iterator[str]:
+    yield "## Testing\n\nImport these names from `ottla.testing`. [Testing](testing.md) has examples.\n"
+    yield from _method("broker", testing.broker, "###")
+    yield from _method("broker_process", testing.broker_process, "###")
+    yield f"### Kafka\n\n{inspect.getdoc(testing.Kafka)}\n"
+    for name, member in _members(testing.Kafka).items():
+        yield from _method(f"Kafka.{name}", member, "####")
 
 
 def _types_of_admin() -> Iterator[str]:
@@ -121,17 +146,17 @@ def _types_of_admin() -> Iterator[str]:
             _collect(hint, found)
     yield "## Types of Admin\n\nImport these names from `ottla.client.admin`.\n"
     for class_ in sorted(found, key=lambda each: each.__name__):
-        if class_.__name__ not in ottla.client.__all__:
+        if class_.__name__ not in dir(ottla.client):
             assert class_.__name__ in admin.__all__, f"ottla.client.admin must export {class_.__name__}"
             yield from _class(class_, "###")
 
 
 def _collect(hint: Any, found: set[type]) -> None:
     """Add Ottla's classes in a type, and those in their fields."""
-    for part in get_args(hint):
+    for part in [hint.__bound__] if isinstance(hint, TypeVar) else get_args(hint):
         _collect(part, found)
     class_ = get_origin(hint) or hint
-    if not isinstance(class_, type) or class_ is Call or class_ in found:
+    if not isinstance(class_, type) or class_ in found:
         return
     if hasattr(class_, "_fields") or is_dataclass(class_) or issubclass(class_, Enum):
         found.add(class_)
@@ -144,12 +169,14 @@ def _collect(hint: Any, found: set[type]) -> None:
 
 def _class(class_: type, heading: str) -> Iterator[str]:
     yield f"{heading} {class_.__name__}\n"
+    if issubclass(class_, Exception):
+        yield f"A subclass of {_listed(base.__name__ for base in class_.__bases__)}.\n"
     initialize = vars(class_).get("__init__")
     if inspect.isfunction(initialize) and not issubclass(class_, Exception) and not is_dataclass(class_):
         yield f"```\n{_signature(class_.__name__, initialize)}\n```\n"
-    yield f"{inspect.getdoc(class_)}\n"
+    yield _markdown(inspect.getdoc(class_) or "")
     if initialize is not None and (text := initialize.__doc__):
-        yield f"{inspect.cleandoc(text)}\n"
+        yield _markdown(inspect.cleandoc(text))
     if issubclass(class_, Enum):
         meanings = _meanings(_source(class_))
         lines = [f"- `{name}`: {meaning}" for name, meaning in meanings.items()]
@@ -167,16 +194,35 @@ def _method(name: str, member: Any, heading: str) -> Iterator[str]:
     yield f"{heading} {name}\n"
     if callable(member):
         yield f"```\n{_signature(name.rpartition('.')[2], member)}\n```\n"
-    yield f"{text}\n"
+    yield _markdown(text)
+
+
+def _markdown(docstring: str) -> str:
+    """Convert the sections of a docstring, such as `Args` and `Example`, to lists and blocks of code."""
+
+    def convert(section: re.Match[str]) -> str:
+        title, text = section[1].replace("Args", "Arguments"), dedent(section[2]).strip()
+        if title.startswith("Example"):
+            code = re.sub(r"(?m)^```\w*\n?", "", text).strip()
+            text = f"<!-- part of a program -->\n```python\n{code}\n```"
+        elif title in ("Arguments", "Raises"):
+            text = re.sub(r"(?m)^(\S[^:\n]*):", r"- `\1`:", text).replace("\n    ", "\n  ")
+        return f"**{title}:**\n\n{text}\n\n"
+
+    sections = r"(?m)^(Args|Returns|Yields|Raises|Examples?):\n((?:    .*\n|\n)+)"
+    return re.sub(sections, convert, f"{docstring}\n").rstrip() + "\n"
 
 
 def _signature(name: str, function: Any) -> str:
     """Return how to call a function, with one parameter per line if there are many."""
     signature = inspect.signature(function)
-    parameters = [each for each in signature.parameters.values() if each.name not in ("self", "cluster")]
-    texts = [_parameter(each) for each in parameters]
+    parameters = [each for each in signature.parameters.values() if each.name != "self"]
+    has_settings = "bootstrap_servers" in signature.parameters  # they have tables of their own
+    if has_settings:
+        parameters = [each for each in parameters if each.kind is not Parameter.KEYWORD_ONLY]
+    texts = [_parameter(each) for each in parameters] + ["**settings"] * has_settings
     is_keyword = [each.kind is Parameter.KEYWORD_ONLY for each in parameters]
-    if True in is_keyword:
+    if True in is_keyword and not any(each.kind is Parameter.VAR_POSITIONAL for each in parameters):
         texts.insert(is_keyword.index(True), "*")
     start = f"{'await ' if inspect.iscoroutinefunction(function) else ''}{name}("
     end = ")" if function.__name__ == "__init__" else f") -> {_type(signature.return_annotation)}"
@@ -187,9 +233,10 @@ def _signature(name: str, function: Any) -> str:
 
 
 def _parameter(parameter: Parameter) -> str:
-    if parameter.name == "settings":  # given as keyword arguments (`configured_by`)
-        return "**settings"
-    text = f"{parameter.name}: {_type(parameter.annotation)}"
+    stars = {Parameter.VAR_POSITIONAL.name: "*", Parameter.VAR_KEYWORD.name: "**"}.get(
+        parameter.kind.name, ""
+    )
+    text = f"{stars}{parameter.name}: {_type(parameter.annotation)}"
     return text if parameter.default is Parameter.empty else f"{text} = {_literal(parameter.default)}"
 
 
@@ -267,8 +314,8 @@ def _type(hint: Any) -> str:
     origin, parts = get_origin(hint), [_type(part) for part in get_args(hint)]
     if origin in (Union, UnionType):
         return " | ".join(parts)
-    if origin is Call:  # methods of Admin return its result
-        return parts[0]
+    if isinstance(hint, TypeVar) and hint.__bound__:
+        return _type(hint.__bound__)
     if origin is Literal:
         return f"Literal[{', '.join(_literal(part) for part in get_args(hint))}]"
     if origin is not None:

@@ -4,66 +4,113 @@ They work with Apache Kafka 4.0 and later, and with Ottla.
 """
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ottla.client.admin import Admin as Admin
     from ottla.client.attempt import CallTimedOut as CallTimedOut
     from ottla.client.consumer import Consumer as Consumer
     from ottla.client.consuming.rebalance_listener import RebalanceListener as RebalanceListener
+    from ottla.client.core.admin.groups import NotAConsumerGroup as NotAConsumerGroup
     from ottla.client.core.consumer.fetcher import NoOffsetForPartition as NoOffsetForPartition
     from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
     from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
     from ottla.client.core.consumer.share_session import Acknowledgement as Acknowledgement
+    from ottla.client.core.producer.transactions import ConsumerGroupMetadata as ConsumerGroupMetadata
     from ottla.client.core.producer.transactions import TransactionState as TransactionState
     from ottla.client.producer import Producer as Producer
     from ottla.client.producing.deliveries import EarlierRecordFailed as EarlierRecordFailed
     from ottla.client.producing.deliveries import RecordMetadata as RecordMetadata
+    from ottla.client.properties import environment_properties as environment_properties
+    from ottla.client.serde import RegistryError as RegistryError
     from ottla.client.serde import Serde as Serde
     from ottla.client.serde import nullable as nullable
     from ottla.client.share_consumer import ShareConsumer as ShareConsumer
     from ottla.client.topic import Topic as Topic
     from ottla.client.topic import UndecodableRecord as UndecodableRecord
+    from ottla.metrics.sensors import MetricName as MetricName
     from ottla.net.channel import Disconnected as Disconnected
     from ottla.protocol.errors import ApiError as ApiError
+    from ottla.protocol.errors import AuthenticationFailed as AuthenticationFailed
+    from ottla.protocol.errors import AuthorizationFailed as AuthorizationFailed
+    from ottla.protocol.errors import CommitFailed as CommitFailed
+    from ottla.protocol.errors import ConnectionFailed as ConnectionFailed
     from ottla.protocol.errors import ErrorCode as ErrorCode
+    from ottla.protocol.errors import FencedInstanceId as FencedInstanceId
+    from ottla.protocol.errors import GroupNotEmpty as GroupNotEmpty
+    from ottla.protocol.errors import GroupNotFound as GroupNotFound
+    from ottla.protocol.errors import InvalidConfiguration as InvalidConfiguration
+    from ottla.protocol.errors import InvalidTopic as InvalidTopic
+    from ottla.protocol.errors import InvalidTransactionState as InvalidTransactionState
     from ottla.protocol.errors import KafkaError as KafkaError
+    from ottla.protocol.errors import NotEnoughReplicas as NotEnoughReplicas
+    from ottla.protocol.errors import ProducerFenced as ProducerFenced
+    from ottla.protocol.errors import RecordRefused as RecordRefused
+    from ottla.protocol.errors import RecordTooLarge as RecordTooLarge
+    from ottla.protocol.errors import RequestTimedOut as RequestTimedOut
+    from ottla.protocol.errors import TopicAlreadyExists as TopicAlreadyExists
+    from ottla.protocol.errors import TransactionAbortable as TransactionAbortable
+    from ottla.protocol.errors import UnknownTopicOrPartition as UnknownTopicOrPartition
     from ottla.protocol.ids import TopicPartition as TopicPartition
+    from ottla.protocol.wire.primitives import UnsupportedVersion as UnsupportedVersion
 
 _MODULES = {
     "Acknowledgement": "ottla.client.core.consumer.share_session",
     "Admin": "ottla.client.admin",
     "ApiError": "ottla.protocol.errors",
+    "AuthenticationFailed": "ottla.protocol.errors",
+    "AuthorizationFailed": "ottla.protocol.errors",
     "CallTimedOut": "ottla.client.attempt",
+    "CommitFailed": "ottla.protocol.errors",
+    "ConnectionFailed": "ottla.protocol.errors",
     "Consumer": "ottla.client.consumer",
+    "ConsumerGroupMetadata": "ottla.client.core.producer.transactions",
     "ConsumerRecord": "ottla.client.core.consumer.record",
     "Disconnected": "ottla.net.channel",
     "EarlierRecordFailed": "ottla.client.producing.deliveries",
     "ErrorCode": "ottla.protocol.errors",
+    "FencedInstanceId": "ottla.protocol.errors",
+    "GroupNotEmpty": "ottla.protocol.errors",
+    "GroupNotFound": "ottla.protocol.errors",
+    "InvalidConfiguration": "ottla.protocol.errors",
+    "InvalidTopic": "ottla.protocol.errors",
+    "InvalidTransactionState": "ottla.protocol.errors",
     "KafkaError": "ottla.protocol.errors",
+    "MetricName": "ottla.metrics.sensors",
     "NoOffsetForPartition": "ottla.client.core.consumer.fetcher",
+    "NotAConsumerGroup": "ottla.client.core.admin.groups",
+    "NotEnoughReplicas": "ottla.protocol.errors",
     "OffsetOutOfRange": "ottla.client.core.consumer.fetcher",
     "Producer": "ottla.client.producer",
+    "ProducerFenced": "ottla.protocol.errors",
     "RebalanceListener": "ottla.client.consuming.rebalance_listener",
     "RecordMetadata": "ottla.client.producing.deliveries",
+    "RecordRefused": "ottla.protocol.errors",
+    "RecordTooLarge": "ottla.protocol.errors",
+    "RegistryError": "ottla.client.serde",
+    "RequestTimedOut": "ottla.protocol.errors",
     "Serde": "ottla.client.serde",
     "ShareConsumer": "ottla.client.share_consumer",
     "Topic": "ottla.client.topic",
+    "TopicAlreadyExists": "ottla.protocol.errors",
     "TopicPartition": "ottla.protocol.ids",
+    "TransactionAbortable": "ottla.protocol.errors",
     "TransactionState": "ottla.client.core.producer.transactions",
     "UndecodableRecord": "ottla.client.topic",
+    "UnknownTopicOrPartition": "ottla.protocol.errors",
+    "UnsupportedVersion": "ottla.protocol.wire.primitives",
+    "environment_properties": "ottla.client.properties",
     "nullable": "ottla.client.serde",
 }
 """Where each name is defined. Its module is imported when the name is first used."""
 
-__all__ = list(_MODULES)
+if not TYPE_CHECKING:  # type checkers would accept any misspelt name
+    __all__ = list(_MODULES)
 
+    def __getattr__(name: str) -> object:
+        if name not in _MODULES:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(_MODULES[name]), name)
 
-def __getattr__(name: str) -> Any:
-    if name not in _MODULES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(_MODULES[name]), name)
-
-
-def __dir__() -> list[str]:
-    return __all__
+    def __dir__() -> list[str]:
+        return __all__

@@ -1,10 +1,9 @@
 """The admin client: topics, configurations, groups, transactions, brokers, users and ACLs."""
 
-from collections.abc import Callable, Coroutine
-from functools import wraps
-from typing import Any, Concatenate, ParamSpec, Self, TypeVar
+from typing import Self
 
-from ottla.client import groups, offsets, passwords, transactions
+from ottla.client import configs, groups, offsets, passwords, topics, transactions
+from ottla.client.admin_methods import from_call, from_function, with_named_methods
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import configured_by
 from ottla.client.connecting import connect
@@ -12,7 +11,6 @@ from ottla.client.core.admin import (
     acls,
     cluster,
     committed_offsets,
-    configs,
     delegation_tokens,
     elections,
     features,
@@ -23,9 +21,10 @@ from ottla.client.core.admin import (
     scram,
     share_groups,
     streams_groups,
-    topics,
 )
+from ottla.client.core.admin import configs as config_calls
 from ottla.client.core.admin import groups as group_calls
+from ottla.client.core.admin import topics as topic_calls
 from ottla.client.core.admin import transactions as transaction_calls
 from ottla.client.core.admin.cluster import DescribedCluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset
@@ -53,12 +52,12 @@ from ottla.client.core.admin.streams_groups import (
     MemberTasks,
     StreamsMember,
 )
-from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, TopicListing, TopicPage
+from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, TopicListing
 from ottla.client.core.admin.transactions import ActiveProducer, DescribedTransaction, TransactionListing
-from ottla.client.core.call import Call
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.client.leaders import PartitionResults
 from ottla.client.telemetry import Telemetry
+from ottla.metrics.sensors import MetricName
 from ottla.net.client_settings import ClientSettings
 from ottla.protocol.acls import Acl, AclFilter, PatternType, PermissionType
 from ottla.protocol.authorization import Operation, Principal, ResourceType
@@ -116,44 +115,23 @@ __all__ = [
     "Synonym",
     "Token",
     "TopicListing",
-    "TopicPage",
     "TransactionListing",
     "VoterEndpoint",
 ]
 
-P = ParamSpec("P")
-Result = TypeVar("Result")
 
-
-def _makes(
-    create_call: Callable[P, Call[Result]],
-) -> Callable[Concatenate["Admin", P], Coroutine[Any, Any, Result]]:
-    """Convert a function that creates a call into a method that makes this call and returns its result."""
-
-    @wraps(create_call)
-    async def method(self: "Admin", /, *args: P.args, **kwargs: P.kwargs) -> Result:
-        return await self.cluster.call(create_call(*args, **kwargs))
-
-    return method
-
-
-def _uses(
-    function: Callable[Concatenate[Cluster, P], Coroutine[Any, Any, Result]],
-) -> Callable[Concatenate["Admin", P], Coroutine[Any, Any, Result]]:
-    """Convert a function whose first argument is a cluster into a method."""
-
-    @wraps(function)
-    async def method(self: "Admin", /, *args: P.args, **kwargs: P.kwargs) -> Result:
-        return await function(self.cluster, *args, **kwargs)
-
-    return method
-
-
+@with_named_methods
 class Admin:
     """Manages a cluster. Use it with `async with`.
 
     All methods raise ApiError if the cluster refuses the call, and CallTimedOut if there is no response
     within `default_api_timeout_ms`.
+
+    Example:
+        ```
+        async with Admin(bootstrap_servers="localhost:9092") as admin:
+            await admin.create_topic("vitals", partitions=6, exist_ok=True)
+        ```
     """
 
     @configured_by(ClientSettings)
@@ -162,7 +140,7 @@ class Admin:
         self._telemetry = Telemetry(self.cluster, "admin.client")
 
     async def start(self) -> None:
-        """Connect. Raises ApiError with the reason if that is impossible."""
+        """Connect. Raises ConnectionFailed with the reason if that is impossible."""
         await connect(self.cluster)
         self._telemetry.start()
 
@@ -174,70 +152,74 @@ class Admin:
         await self.close()
 
     async def close(self) -> None:
-        """Disconnect."""
+        """Disconnect. Running and later calls raise RuntimeError."""
         await self._telemetry.close()
         await self.cluster.close()
 
-    list_topics = _makes(topics.list_topics)
-    create_topic = _makes(topics.create_topic)
-    delete_topics = _makes(topics.delete_topics)
-    create_partitions = _makes(topics.create_partitions)
-    describe_topics = _makes(topics.describe_topics)
-    describe_topic_ids = _makes(topics.describe_topic_ids)
+    def metrics(self) -> dict[MetricName, float]:
+        """Return the current metrics, with the names and groups of Java's client."""
+        return self.cluster.metrics.values("admin-client")
 
-    describe_configs = _makes(configs.describe_configs)
-    alter_configs = _makes(configs.alter_configs)
-    list_config_resources = _makes(configs.list_config_resources)
+    list_topics = from_call(topic_calls.list_topics)
+    create_topic = from_function(topics.create_topic)
+    delete_topics = from_function(topics.delete_topics)
+    create_partitions = from_function(topics.create_partitions)
+    describe_topics = from_function(topics.describe_topics)
+    describe_topic_ids = from_call(topic_calls.describe_topic_ids)
 
-    list_groups = _uses(groups.all_groups)
-    describe_group = _uses(groups.described_group)
-    delete_group = _makes(group_calls.delete_group)
-    remove_group_members = _makes(group_calls.remove_members)
-    fetch_group_offsets = _makes(committed_offsets.fetch_offsets)
-    alter_group_offsets = _makes(committed_offsets.commit_offsets)
-    delete_group_offsets = _makes(committed_offsets.delete_offsets)
+    describe_configs = from_function(configs.describe_configs)
+    alter_configs = from_function(configs.alter_configs)
+    list_config_resources = from_call(config_calls.list_config_resources)
 
-    describe_share_group = _makes(share_groups.describe_share_group)
-    fetch_share_group_offsets = _makes(share_groups.fetch_share_offsets)
-    alter_share_group_offsets = _makes(share_groups.alter_share_offsets)
-    delete_share_group_offsets = _makes(share_groups.delete_share_offsets)
-    describe_streams_group = _makes(streams_groups.describe_streams_group)
+    list_groups = from_function(groups.all_groups)
+    describe_group = from_function(groups.described_group)
+    delete_group = from_call(group_calls.delete_group)
+    remove_group_members = from_call(group_calls.remove_members)
+    fetch_group_offsets = from_call(committed_offsets.fetch_offsets)
+    alter_group_offsets = from_function(groups.alter_offsets)
+    delete_group_offsets = from_function(groups.delete_offsets)
 
-    find_offsets = _uses(offsets.find_offsets)
-    delete_records = _uses(offsets.delete_before)
+    describe_share_group = from_call(share_groups.describe_share_group)
+    fetch_share_group_offsets = from_call(share_groups.fetch_share_offsets)
+    alter_share_group_offsets = from_call(share_groups.alter_share_offsets)
+    delete_share_group_offsets = from_call(share_groups.delete_share_offsets)
+    describe_streams_group = from_call(streams_groups.describe_streams_group)
 
-    list_transactions = _uses(transactions.all_transactions)
-    describe_transaction = _makes(transaction_calls.describe_transaction)
-    describe_producers = _uses(transactions.producers_of)
-    abort_transaction = _makes(transaction_calls.abort_transaction)
-    fence_producer = _makes(transaction_calls.fence_producer)
+    find_offsets = from_function(offsets.find_offsets)
+    delete_records = from_function(offsets.delete_before)
 
-    describe_cluster = _makes(cluster.describe_cluster)
-    unregister_broker = _makes(cluster.unregister_broker)
-    unregister_controller = _makes(cluster.unregister_controller)
-    describe_features = _makes(features.describe_features)
-    update_features = _makes(features.update_features)
-    describe_quorum = _makes(quorum.describe_quorum)
-    add_voter = _makes(quorum.add_voter)
-    remove_voter = _makes(quorum.remove_voter)
+    list_transactions = from_function(transactions.all_transactions)
+    describe_transaction = from_call(transaction_calls.describe_transaction)
+    describe_producers = from_function(transactions.producers_of)
+    abort_transaction = from_call(transaction_calls.abort_transaction)
+    fence_producer = from_call(transaction_calls.fence_producer)
 
-    elect_leaders = _makes(elections.elect_leaders)
-    list_reassignments = _makes(reassignments.list_reassignments)
-    alter_reassignments = _makes(reassignments.alter_reassignments)
-    describe_log_dirs = _makes(log_dirs.describe_log_dirs)
-    alter_log_dirs = _makes(reassignments.alter_log_dirs)
+    describe_cluster = from_call(cluster.describe_cluster)
+    unregister_broker = from_call(cluster.unregister_broker)
+    unregister_controller = from_call(cluster.unregister_controller)
+    describe_features = from_call(features.describe_features)
+    update_features = from_call(features.update_features)
+    describe_quorum = from_call(quorum.describe_quorum)
+    add_voter = from_call(quorum.add_voter)
+    remove_voter = from_call(quorum.remove_voter)
 
-    describe_users = _makes(scram.describe_credentials)
-    set_password = _uses(passwords.set_password)
-    delete_password = _uses(passwords.delete_password)
-    describe_quotas = _makes(quotas.describe_quotas)
-    alter_quotas = _makes(quotas.alter_quotas)
+    elect_leaders = from_call(elections.elect_leaders)
+    list_reassignments = from_call(reassignments.list_reassignments)
+    alter_reassignments = from_call(reassignments.alter_reassignments)
+    describe_log_dirs = from_call(log_dirs.describe_log_dirs)
+    alter_log_dirs = from_call(reassignments.alter_log_dirs)
 
-    describe_acls = _makes(acls.describe_acls)
-    create_acls = _makes(acls.create_acls)
-    delete_acls = _makes(acls.delete_acls)
+    describe_users = from_call(scram.describe_credentials)
+    set_password = from_function(passwords.set_password)
+    delete_password = from_function(passwords.delete_password)
+    describe_quotas = from_call(quotas.describe_quotas)
+    alter_quotas = from_call(quotas.alter_quotas)
 
-    describe_delegation_tokens = _makes(delegation_tokens.describe_tokens)
-    create_delegation_token = _makes(delegation_tokens.create_token)
-    renew_delegation_token = _makes(delegation_tokens.renew_token)
-    expire_delegation_token = _makes(delegation_tokens.expire_token)
+    describe_acls = from_call(acls.describe_acls)
+    create_acls = from_call(acls.create_acls)
+    delete_acls = from_call(acls.delete_acls)
+
+    describe_delegation_tokens = from_call(delegation_tokens.describe_tokens)
+    create_delegation_token = from_call(delegation_tokens.create_token)
+    renew_delegation_token = from_call(delegation_tokens.renew_token)
+    expire_delegation_token = from_call(delegation_tokens.expire_token)

@@ -3,7 +3,7 @@
 from ottla.protocol.errors import KafkaError
 
 
-class CallTimedOut(KafkaError):
+class CallTimedOut(KafkaError, TimeoutError):
     """A call had no response in time, despite retries. The message is that of Kafka's clients."""
 
 

@@ -22,9 +22,9 @@ from ottla.client.core.call import (
 )
 from ottla.client.core.cluster_view import ClusterView, NodeAddress, metadata_request
 from ottla.client.core.coordinators import find_coordinator
-from ottla.client.core.telemetry.metrics import ClientMetrics
 from ottla.client.notices import Notice, TopicErrors, Unreachable
 from ottla.client.ports import current_ports
+from ottla.metrics.collector import Collector
 from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.client_security import security_of
@@ -56,7 +56,7 @@ class Cluster:
         """
         self.settings = settings
         self.view = ClusterView()
-        self.metrics = ClientMetrics()
+        self.metrics = Collector(current_ports().wall_s)
         self.bootstrap = [NodeAddress(-1 - at, host, port) for at, (host, port) in enumerate(bootstrap)]
         self.notify = notify or self._log_notice
         self._is_cut_off = False
@@ -66,6 +66,7 @@ class Cluster:
         self._channels: dict[tuple[str, int], Channel] = {}
         self._opening: dict[tuple[str, int], asyncio.Lock] = {}
         self._failures: dict[int, int] = {}
+        self._is_closed = False
         self._coordinators: dict[Coordinator, NodeAddress] = {}
 
     @property
@@ -143,6 +144,7 @@ class Cluster:
 
     async def channel(self, to: Target, connection_name: str = "") -> Channel:
         """Return an open channel to `to`. Raises Disconnected, and ApiError if there is no such node."""
+        self.check_open()
         match to:
             case Anyone() if not self.uses_controllers:
                 return await self._any_channel(connection_name)
@@ -159,8 +161,18 @@ class Cluster:
         """Called when the coordinator has moved or is unreachable. The next call finds it again."""
         self._coordinators.pop(coordinator, None)
 
+    def check_open(self) -> None:
+        """Raise RuntimeError after `close`."""
+        if self._is_closed:
+            raise RuntimeError("The client is closed. Create another one.")
+
     async def close(self) -> None:
-        """Send all pending data, and disconnect."""
+        """Disconnect permanently. Running and later calls raise RuntimeError."""
+        self._is_closed = True
+        await self.disconnect()
+
+    async def disconnect(self) -> None:
+        """Send all pending data, and close the connections. The next call connects again."""
         for channel in self._channels.values():
             channel.close()
         with suppress(TimeoutError):
@@ -258,7 +270,11 @@ class Cluster:
                 return known
             channel = Channel(node.host, node.port, self.settings.client_id, security=self._security)
             channel.on_response = partial(self.metrics.measure, "node.request.latency", node=node.id)
+            self.check_open()
             await self._connect(channel, node)
+            if self._is_closed:  # while it was connecting
+                channel.abort()
+            self.check_open()
             self.metrics.count("connection.creation")
             if known is not None:
                 known.retire()

@@ -1,9 +1,12 @@
 """Gives constructors the fields of a settings class as keyword arguments."""
 
 from collections.abc import Callable
-from dataclasses import fields
+from dataclasses import MISSING, fields
 from functools import wraps
+from inspect import Parameter, signature
 from typing import Any, Concatenate, ParamSpec, TypeVar
+
+from ottla.client.arguments import check_argument
 
 Self = TypeVar("Self")
 First = TypeVar("First")
@@ -16,43 +19,57 @@ def configured_by(
 ) -> Callable[[Callable[[Self, Settings], None]], Callable[Concatenate[Self, P], None]]:
     """Decorate `__init__(self, settings)`, so that it is called with the settings as keyword arguments.
 
-    Type checkers know all names and types. An unknown name raises TypeError and suggests the right one.
+    Type checkers and `inspect` know all names and types. An unknown name raises TypeError and suggests the
+    right one.
     """
-
-    def decorate(initialize: Callable[[Self, Settings], None]) -> Callable[Concatenate[Self, P], None]:
-        @wraps(initialize)
-        def initialize_from_keywords(self: Self, /, *args: P.args, **kwargs: P.kwargs) -> None:
-            initialize(self, _create(settings_class, args, kwargs))
-
-        return initialize_from_keywords
-
-    return decorate
+    return lambda initialize: _with_keywords(initialize, settings_class)
 
 
 def reading_configured_by(
     settings_class: Callable[P, Settings],
 ) -> Callable[[Callable[[Self, First, Settings], None]], Callable[Concatenate[Self, First, P], None]]:
     """Like `configured_by`, for `__init__(self, topics, settings)`."""
-
-    def decorate(
-        initialize: Callable[[Self, First, Settings], None],
-    ) -> Callable[Concatenate[Self, First, P], None]:
-        @wraps(initialize)
-        def initialize_from_keywords(self: Self, topics: First, /, *args: P.args, **kwargs: P.kwargs) -> None:
-            initialize(self, topics, _create(settings_class, args, kwargs))
-
-        return initialize_from_keywords
-
-    return decorate
+    return lambda initialize: _with_keywords(initialize, settings_class)
 
 
-def _create(settings_class: Any, args: tuple[Any, ...], given: dict[str, Any]) -> Any:
-    if args:
-        raise TypeError(f"Settings are passed by name, as in bootstrap_servers={args[0]!r}.")
-    known = [field.name for field in fields(settings_class)]
-    for name in given:
-        if name not in known:
-            raise TypeError(_unknown(name, known))
+def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Callable[..., None]:
+    original = signature(initialize)
+    positional = [each.replace(kind=Parameter.POSITIONAL_ONLY) for each in original.parameters.values()][:-1]
+
+    @wraps(initialize)
+    def initialize_from_keywords(*args: Any, **given: Any) -> None:
+        if len(args) < len(positional):
+            raise TypeError(f"The first argument must be the {positional[-1].name}, without a name.")
+        if len(args) > len(positional):
+            raise TypeError(
+                f"Settings are passed by name, as in bootstrap_servers={args[len(positional)]!r}."
+            )
+        initialize(*args, _create(settings_class, given))
+
+    keywords = [
+        Parameter(
+            field.name,
+            Parameter.KEYWORD_ONLY,
+            default=Parameter.empty if field.default is MISSING else field.default,
+            annotation=field.type,
+        )
+        for field in fields(settings_class)
+    ]
+    vars(initialize_from_keywords)["__signature__"] = original.replace(parameters=positional + keywords)
+    return initialize_from_keywords
+
+
+def _create(settings_class: Any, given: dict[str, Any]) -> Any:
+    types = {field.name: field.type for field in fields(settings_class)}
+    if (properties := given.pop("properties", None)) is not None:
+        from ottla.client.properties import with_properties
+
+        check_argument("properties", properties, types["properties"])
+        given = with_properties(given, properties, types)
+    for name, value in given.items():
+        if name not in types:
+            raise TypeError(_unknown(name, list(types)))
+        check_argument(name, value, types[name])
     return settings_class(**given)
 
 

@@ -2,7 +2,6 @@
 
 import asyncio
 
-from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.call import Node
 from ottla.net.channel import Disconnected
@@ -15,7 +14,7 @@ _PAUSE_S = 0.1
 async def connect(cluster: Cluster) -> None:
     """Wait until a broker can be reached at its advertised address.
 
-    Raises ApiError after `socket_connection_setup_timeout_ms`, with the reason and what to do about it.
+    Raises ConnectionFailed after `socket_connection_setup_timeout_ms`, with the reason and advice.
     """
     within_ms = cluster.settings.socket_connection_setup_timeout_ms
     try:
@@ -25,8 +24,8 @@ async def connect(cluster: Cluster) -> None:
                     return
                 await asyncio.sleep(_PAUSE_S)
     except BaseException as error:
-        await cluster.close()
-        if not isinstance(error, TimeoutError | CallTimedOut | UnsupportedVersion):
+        await cluster.disconnect()
+        if not isinstance(error, TimeoutError | UnsupportedVersion):
             raise
         from ottla.client.diagnosis import explain  # few programs need it, and it has many imports
 

@@ -1,9 +1,11 @@
 """Calls about groups that need several nodes or several attempts."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
+from ottla.client.core.admin import committed_offsets
+from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.groups import (
     DescribedGroup,
     GroupListing,
@@ -14,6 +16,7 @@ from ottla.client.core.admin.groups import (
     list_groups,
 )
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
@@ -60,3 +63,36 @@ async def described_group(cluster: Cluster, group: str, timeout_ms: int | None =
         if error.code is ErrorCode.GROUP_ID_NOT_FOUND and message is not None:
             raise ApiError(error.code, message) from None
         raise
+
+
+async def alter_offsets(
+    cluster: Cluster, group: str, offsets: Mapping[TopicPartition, int | CommittedOffset]
+) -> None:
+    """Set the offset of the next record that a group reads in each partition.
+
+    Raises:
+        GroupNotEmpty: The group has members.
+    """
+    wanted = {
+        place: CommittedOffset(each) if isinstance(each, int) else each for place, each in offsets.items()
+    }
+    codes = await cluster.call(committed_offsets.commit_offsets(group, wanted))
+    if ErrorCode.UNKNOWN_MEMBER_ID in codes.values():
+        raise ApiError(ErrorCode.NON_EMPTY_GROUP, f"The group {group} has members. Stop them first.")
+    _raise_first_error(codes)
+
+
+async def delete_offsets(cluster: Cluster, group: str, partitions: Sequence[TopicPartition]) -> None:
+    """Delete the committed offsets of a group.
+
+    Raises:
+        GroupNotEmpty: A member of the group reads one of the topics.
+    """
+    codes = await cluster.call(committed_offsets.delete_offsets(group, partitions))
+    _raise_first_error(codes)
+
+
+def _raise_first_error(codes: Mapping[TopicPartition, ErrorCode]) -> None:
+    for partition, code in codes.items():
+        if code is not ErrorCode.NONE:
+            raise ApiError(code, f"{partition}: {code.text}")

@@ -2,8 +2,8 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from functools import partial
 from typing import Any, Self, overload
 
@@ -18,13 +18,20 @@ from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions, TransactionState
 from ottla.client.ports import current_ports
 from ottla.client.producing.buffer import RecordBuffer
-from ottla.client.producing.deliveries import Deliveries, DeliveryCallback, RecordMetadata, settle
+from ottla.client.producing.deliveries import (
+    Deliveries,
+    DeliveryCallback,
+    RecordMetadata,
+    check_callback,
+    settle,
+)
 from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.sender import Sender
 from ottla.client.producing.transactions import TransactionCalls
 from ottla.client.serde import RawBytes
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Key, Topic, Value
+from ottla.metrics.sensors import MetricName
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
@@ -38,6 +45,12 @@ class Producer:
 
     `send` waits until a record is written. `enqueue` is for many records: it returns as soon as the record is
     in the buffer, and an error is raised by the next call.
+
+    Example:
+        ```
+        async with Producer(bootstrap_servers="localhost:9092") as producer:
+            await producer.send("vitals", "72", key="ana")
+        ```
     """
 
     @configured_by(ProducerSettings)
@@ -55,10 +68,10 @@ class Producer:
         self._deliveries = Deliveries(remembers_failures=transactions is None)
         partitioners = self._partitioners = Partitioners(settings, cluster, core)
         self._sender = Sender(settings, cluster, core, partitioners, self._deliveries, self._calls)
-        self._buffer = RecordBuffer(
-            settings, core, partitioners, self._sender, self._deliveries, transactions
-        )
+        self.buffer = RecordBuffer(settings, core, partitioners, self._sender, self._deliveries, transactions)
         self._telemetry = Telemetry(cluster, "producer")
+        self._watch_metrics(settings)
+        self._trace = _producing_spans() if settings.enable_tracing else None
         self._starting = asyncio.Lock()
         self._registering = defaultdict[str, asyncio.Lock](asyncio.Lock)
         """FIFO lock of each topic, so that records keep their order while its schemas are registered."""
@@ -66,10 +79,11 @@ class Producer:
     async def start(self, *, wait: bool = True) -> None:
         """Connect. With a `transactional_id`, replace older producers that have the same one.
 
-        Raises ApiError with the reason if there is no connection within `socket_connection_setup_timeout_ms`.
-        With `wait=False`, return immediately and connect in the background, for as long as it takes.
+        Raises ConnectionFailed with the reason, after `socket_connection_setup_timeout_ms`. With
+        `wait=False`, return immediately and connect in the background, for as long as it takes.
         """
         async with self._starting:
+            self.buffer.check_not_closed()
             if self._sender.is_started:
                 self._sender.check_open()
                 return
@@ -90,11 +104,9 @@ class Producer:
         An open transaction is aborted, and an interrupted commit is completed.
         """
         try:
+            await self.buffer.close()
             await self._end_transaction()
-            await self._sender.flush()
-            while not self._core.is_idle:  # other tasks have added records meanwhile
-                await self._sender.flush()
-            self._deliveries.raise_failure()
+            await self.flush()
         finally:
             await self._sender.close()
             await self._telemetry.close()
@@ -141,18 +153,51 @@ class Producer:
         partition: int | None = None,
         timestamp_ms: int | None = None,
     ) -> RecordMetadata:
-        """Write a record, and return its partition and offset. Raises ApiError.
+        """Write a record, and return its partition and offset.
 
-        Records with the same key go to the same partition. Concurrent calls share requests, which is faster
-        than one call after the other.
+        Concurrent calls share requests, which is faster than one call after the other. If the call is
+        cancelled, the record may still be written.
+
+        Args:
+            topic: A `Topic` with the types of key and value, or a name for bytes and text.
+            value: The content. None deletes the key from a compacted topic.
+            key: Records with the same key go to the same partition, and keep their order.
+            headers: Pairs of a name and bytes.
+            partition: The partition, if the key should not decide.
+            timestamp_ms: Milliseconds since 1970. Default: now.
+
+        Raises:
+            TypeError: The key or the value can't be encoded.
+            RequestTimedOut: The record was not confirmed within `delivery_timeout_ms`.
+            ApiError: The cluster refuses the record, for example with RecordTooLarge.
+
+        Example:
+            ```
+            written = await producer.send("vitals", "72", key="ana", headers=[("unit", b"bpm")])
+            print(written.partition, written.offset)
+            ```
         """
-        written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         if isinstance(topic, Topic) and topic.uses_schemas:
             await self._register(topic)
         name, value, key = serialized(topic, value, key)
+        if self._trace is None:
+            return await self._send(name, value, key, headers, partition, timestamp_ms)
+        with self._trace("send", name, headers or ()) as traced:
+            return await self._send(name, value, key, traced, partition, timestamp_ms)
+
+    async def _send(
+        self,
+        name: str,
+        value: bytes | None,
+        key: bytes | None,
+        headers: Sequence[Header],
+        partition: int | None,
+        timestamp_ms: int | None,
+    ) -> RecordMetadata:
+        written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         ticket = partial(settle, written)
-        if (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
-            batch = await self._buffer.wait_and_append(
+        if (batch := self.buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
+            batch = await self.buffer.wait_and_append(
                 name, value, key, headers, partition, timestamp_ms, ticket
             )
         else:
@@ -198,22 +243,36 @@ class Producer:
         timestamp_ms: int | None = None,
         on_delivery: DeliveryCallback | None = None,
     ) -> None:
-        """Add a record to the buffer, and wait if the buffer is full. Raises ApiError.
+        """Add a record to the buffer, and wait only if the buffer is full. A background task writes it.
 
-        A background task writes the record, and calls `on_delivery` with the result. If there is no
-        `on_delivery` and the record can't be written, the next call of `enqueue`, `flush` or `close` raises
-        EarlierRecordFailed.
+        Args:
+            on_delivery: A plain function that gets the RecordMetadata or the ApiError of the record. Its own
+                errors are logged. The other arguments are those of `send`.
+
+        Raises:
+            EarlierRecordFailed: An earlier record without `on_delivery` could not be written.
+            RequestTimedOut: The buffer was full, or the topic missing, for `max_block_ms`.
+
+        Example:
+            ```
+            for pulse in range(60, 100):
+                await producer.enqueue("vitals", str(pulse), key="ana")
+            await producer.flush()
+            ```
         """
+        if on_delivery is not None:
+            check_callback(on_delivery)
         if topic.__class__ is str and value.__class__ is bytes and (key is None or key.__class__ is bytes):
             name = topic  # the usual case, without a call for each record
         else:
             if isinstance(topic, Topic) and topic.uses_schemas:
                 await self._register(topic)
             name, value, key = serialized(topic, value, key)
-        if (batch := self._buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
-            await self._buffer.wait_and_append(
-                name, value, key, headers, partition, timestamp_ms, on_delivery
-            )
+        if self._trace is not None:
+            with self._trace("create", name, headers or ()) as traced:
+                headers = traced
+        if (batch := self.buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
+            await self.buffer.wait_and_append(name, value, key, headers, partition, timestamp_ms, on_delivery)
         elif on_delivery is not None:
             batch.tickets.append((batch.count - 1, on_delivery))
 
@@ -223,20 +282,21 @@ class Producer:
         Each is a tuple of topic, partition hash, key, value, timestamp in milliseconds and headers. The
         partition is this hash modulo the number of partitions. If the hash is None, the key decides.
         """
-        append, partitioners = self._buffer.append, self._partitioners
+        append, partitioners = self.buffer.append, self._partitioners
         for topic, partition_hash, key, value, timestamp_ms, headers in records:
             partition = None
             if partition_hash is not None:
                 if topic not in partitioners:
-                    transaction = self._buffer.check_open()
+                    transaction = self.buffer.check_open()
                     await partitioners.find(topic)
-                    self._buffer.check_open(transaction)
+                    self.buffer.check_open(transaction)
                 partition = partition_hash % len(partitioners[topic].partitions)
             if append(topic, value, key, headers, partition, timestamp_ms) is None:
-                await self._buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
+                await self.buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
 
     async def flush(self) -> None:
         """Wait until all earlier records are written. Raises EarlierRecordFailed if one was not."""
+        self.buffer.drain_inbox()
         await self._sender.flush()
         self._deliveries.raise_failure()
 
@@ -245,11 +305,21 @@ class Producer:
         await self._partitioners.find(topic)
         return self.cluster.view.partitions_of(topic)
 
+    def metrics(self) -> dict[MetricName, float]:
+        """Return the current metrics, with the names and groups of Java's client."""
+        return self.cluster.metrics.values("producer")
+
+    def _watch_metrics(self, settings: ProducerSettings) -> None:
+        metrics, deliveries, core = self.cluster.metrics, self._deliveries, self._core
+        metrics.watch_total("record.send", lambda: deliveries.written_records)
+        metrics.watch_total("record.error", lambda: deliveries.failed_records)
+        metrics.watch_gauge("buffer.available.bytes", lambda: settings.buffer_memory - core.buffered_bytes)
+
     async def _register(self, topic: Topic[Any, Any]) -> None:
-        transaction = self._buffer.check_open()
+        transaction = self.buffer.check_open()
         async with self._registering[topic.name]:
             await topic.register()
-        self._buffer.check_open(transaction)
+        self.buffer.check_open(transaction)
 
     # --- transactions ----------------------------------------------------------------------------
 
@@ -269,6 +339,13 @@ class Producer:
 
         A cancellation, such as that of `asyncio.timeout`, can come too late to stop the commit. The commit is
         then completed before the block raises, and `transaction_state` has the outcome.
+
+        Example:
+            ```
+            async with producer.transaction():
+                await producer.enqueue("bills", "X-ray")
+                await producer.enqueue("payments", "X-ray")
+            ```
         """
         if self.transaction_state is TransactionState.ABORTING:  # an earlier abort was interrupted
             await self.abort_transaction()
@@ -285,6 +362,7 @@ class Producer:
 
     def begin_transaction(self) -> None:
         """Begin a transaction. Raises ApiError if the previous one has not ended."""
+        self.buffer.check_not_closed()
         self._transactional()[0].begin()
 
     async def commit_transaction(self) -> None:
@@ -297,7 +375,7 @@ class Producer:
             return
         number = transactions.number
         transactions.start_ending(commit=True)
-        self._buffer.revoke_allowance()
+        self.buffer.revoke_allowance()
         await self.flush()
         await calls.end(number, commit=True)
 
@@ -306,7 +384,7 @@ class Producer:
         transactions, calls = self._transactional()
         number = transactions.number
         transactions.start_ending(commit=False)
-        self._buffer.revoke_allowance()
+        self.buffer.revoke_allowance()
         aborted = ApiError(ErrorCode.TRANSACTION_ABORTABLE, _ABORTED)
         self._deliveries.complete(self._core.fail_waiting(aborted))
         await self.flush()
@@ -338,6 +416,12 @@ class Producer:
         if self._transactions is None or self._calls is None:
             raise ValueError("Transactions need the setting transactional_id.")
         return self._transactions, self._calls
+
+
+def _producing_spans() -> Callable[[str, str, Sequence[Header]], AbstractContextManager[Sequence[Header]]]:
+    from ottla.client.tracing import producing  # it needs an optional package
+
+    return producing
 
 
 def serialized(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[str, bytes | None, bytes | None]:

@@ -8,7 +8,7 @@ from ottla.client.ports import current_ports
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.client_security import security_of
 from ottla.net.client_settings import ClientSettings
-from ottla.net.connection_security import AuthenticationFailed
+from ottla.protocol.errors import AuthenticationFailed
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 
 LISTENERS: Final = "Is the node running, and is this the port of one of its listeners?"

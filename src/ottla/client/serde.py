@@ -5,6 +5,7 @@ from typing import Any, Generic, Protocol, TypeVar, cast, runtime_checkable
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.json_serdes import Json, PydanticJson, has_pydantic_model
+from ottla.protocol.errors import KafkaError
 
 T = TypeVar("T")
 _INT64 = Struct(">q")
@@ -23,7 +24,7 @@ class Serde(Protocol[T]):
         """Return the object whose bytes are `data`."""
 
 
-class RegistryError(Exception):
+class RegistryError(KafkaError):
     """The schema registry refused a request, or can't be reached."""
 
 

@@ -7,9 +7,9 @@ from contextlib import suppress
 
 from ottla.client.cluster import Cluster
 from ottla.client.core.call import ANYONE, RetriableError
-from ottla.client.core.telemetry.metrics import ClientMetrics, Metric
-from ottla.client.core.telemetry.otlp import encode_metrics
 from ottla.client.ports import current_ports
+from ottla.metrics.collector import Collector, Metric
+from ottla.metrics.otlp import encode_metrics
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.records.compression import Codec, compress
@@ -40,7 +40,7 @@ class Telemetry:
         cluster: Cluster,
         kind: str,
         member_id: Callable[[], str | None] = lambda: None,
-        metrics: ClientMetrics | None = None,
+        metrics: Collector | None = None,
     ) -> None:
         """`kind` begins the names of the metrics, such as "producer". `metrics` replace the cluster's."""
         self._cluster, self._prefix, self._member_id = cluster, f"org.apache.kafka.{kind}", member_id
@@ -53,7 +53,7 @@ class Telemetry:
         self._task: asyncio.Task[None] | None = None
 
     def start(self) -> None:
-        if self._cluster.settings.enable_metrics_push:
+        if self._cluster.settings.enable_metrics_push and self._task is None:
             self._started_ns = self._pushed_ns = self._now_ns()
             self._task = asyncio.create_task(self._run())
 
@@ -63,10 +63,11 @@ class Telemetry:
             return
         self._task.cancel()
         await asyncio.wait((self._task,))
-        if self._subscription is not None:
+        subscription, self._subscription = self._subscription, None
+        if subscription is not None:
             with suppress(TimeoutError, Disconnected, ApiError, RetriableError):
                 async with asyncio.timeout(_LAST_PUSH_S):
-                    await self._push(self._subscription, is_last=True)
+                    await self._push(subscription, is_last=True)
 
     async def _run(self) -> None:
         """Send metrics until cancelled, or until a broker refuses them with a final error."""

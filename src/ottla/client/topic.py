@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from ottla.client.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.invalid_data import describe_error
 from ottla.client.serde import RawBytes, Serde, all_schema_serdes, schema_serde, serde_for
@@ -30,6 +31,7 @@ class Topic(Generic[Key, Value]):
         key: type[Key] | Serde[Key] | None = None,
         value: type[Value] | Serde[Value] | None = None,
     ) -> None:
+        check_argument("name", name, str)
         self.name = name
         self.key: Serde[Any] = RawBytes() if key is None else serde_for(key)
         self.value: Serde[Any] = RawBytes() if value is None else serde_for(value)
@@ -91,6 +93,11 @@ class Topic(Generic[Key, Value]):
         return ConsumerRecord(
             record.topic, record.partition, record.offset, record.timestamp, key, value, *record[6:]
         )
+
+
+def name_of(topic: str | Topic[Any, Any]) -> str:
+    """Return the name of a topic that is given by its name or as a `Topic`."""
+    return topic if isinstance(topic, str) else topic.name
 
 
 RecordDeserializer = Callable[[RawRecord], ConsumerRecord[Key, Value]]

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from ottla.net.connection import OPENED, REOPEN, ClientConnection
-from ottla.net.connection_security import PLAINTEXT, AuthenticationFailed, Security
+from ottla.net.connection_security import PLAINTEXT, Security, authentication_failed
 from ottla.net.sasl.client_login import ClientLogin
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.wire.message import Message
@@ -80,7 +80,7 @@ class Channel(asyncio.BufferedProtocol):
             self.abort()  # also if the caller cancels the call
             if isinstance(error, ssl.SSLCertVerificationError):
                 text = f"The certificate of {self.host}:{self.port} is not trusted: {error.verify_message}"
-                raise AuthenticationFailed(text) from error
+                raise authentication_failed(text) from error
             if not isinstance(error, OSError | ValueError):  # ValueError: an invalid host name
                 raise
             kind = ResponseTimedOut if isinstance(error, TimeoutError) else Unreachable

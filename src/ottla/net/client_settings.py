@@ -1,8 +1,8 @@
 """Settings that all clients share."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, fields
-from typing import Any, Literal, get_args
+from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
 Address = tuple[str, int]
 SecurityProtocol = Literal["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]
@@ -10,6 +10,26 @@ SaslMechanism = Literal["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"
 _REQUIRED_SETTINGS = {"OAUTHBEARER": ["sasl_oauth_token"], "GSSAPI": list[str]()}
 _PASSWORD_SETTINGS = ["sasl_username", "sasl_password"]
 _PORT_MAX = 65_535
+_NEEDS_PROTOCOL = {
+    "SASL": ["sasl_mechanism", *_PASSWORD_SETTINGS, "sasl_oauth_token"],
+    "SSL": [
+        "ssl_truststore_location",
+        "ssl_truststore_certificates",
+        "ssl_keystore_location",
+        "ssl_keystore_key",
+    ],
+}
+"""Settings that have no effect unless the name of `security_protocol` contains the key."""
+
+
+@runtime_checkable
+class PathLike(Protocol):
+    """A path, such as `pathlib.Path`."""
+
+    def __fspath__(self) -> str: ...
+
+
+Properties = str | PathLike | Mapping[str, object]
 
 
 # Without `__repr__`, which would show passwords, and `__eq__`: each method takes a millisecond of the import.
@@ -23,6 +43,11 @@ class ClientSettings:
 
     bootstrap_servers: str | Sequence[str] = "localhost:9092"
     """Addresses of one or more brokers, as `host:port`. The client learns the other brokers from them."""
+    properties: Properties | None = None
+    """Settings with Kafka's names, such as `linger.ms`: the path of a properties file, or a mapping.
+
+    Keyword arguments have priority. `environment_properties()` returns those of the environment.
+    """
     client_id: str = ""
     """Name of this client in the logs, metrics and quotas of the brokers."""
     request_timeout_ms: int = 30_000
@@ -86,12 +111,18 @@ class ClientSettings:
 
     def __post_init__(self) -> None:
         for field in fields(self):
-            value, kind = getattr(self, field.name), type(field.default)
-            if kind in (int, bool) and not isinstance(value, kind):
-                raise TypeError(f"{field.name} is {value!r}, but must be of type {kind.__name__}.")
+            value = getattr(self, field.name)
             if field.name.endswith("_ms") and value is not None and value < 0:
                 raise ValueError(f"{field.name} is {value}, but must not be negative.")
         check_choice("security_protocol", self.security_protocol, get_args(SecurityProtocol))
+        for part, names in _NEEDS_PROTOCOL.items():
+            for name in names:
+                if getattr(self, name) and part not in self.security_protocol:
+                    suitable = " or ".join(repr(each) for each in get_args(SecurityProtocol) if part in each)
+                    raise ValueError(
+                        f"{name} has no effect with security_protocol={self.security_protocol!r}. "
+                        f"Set security_protocol to {suitable}."
+                    )
         if not self.security_protocol.startswith("SASL"):
             return
         check_choice("sasl_mechanism", self.sasl_mechanism, get_args(SaslMechanism))

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from ottla.net.sasl.client_login import ClientLogin
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import AuthenticationFailed, ErrorCode
 
 
 class Security(NamedTuple):
@@ -20,8 +20,5 @@ class Security(NamedTuple):
 PLAINTEXT: Final = Security()
 
 
-class AuthenticationFailed(ApiError):
-    """The client or the node refused the connection. The same settings would fail again."""
-
-    def __init__(self, message: str) -> None:
-        super().__init__(ErrorCode.SASL_AUTHENTICATION_FAILED, message)
+def authentication_failed(message: str) -> AuthenticationFailed:
+    return AuthenticationFailed(ErrorCode.SASL_AUTHENTICATION_FAILED, message)

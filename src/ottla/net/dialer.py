@@ -6,7 +6,8 @@ import math
 from collections.abc import Callable, Mapping
 
 from ottla.net.channel import Channel, Disconnected, Unreachable
-from ottla.net.connection_security import PLAINTEXT, AuthenticationFailed, Security
+from ottla.net.connection_security import PLAINTEXT, Security
+from ottla.protocol.errors import AuthenticationFailed
 
 _log = logging.getLogger("org.apache.kafka.clients.NetworkClient")
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from ottla.net.connection_security import AuthenticationFailed
+from ottla.net.connection_security import authentication_failed
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.security_protocol import GSSAPI_NO_PROTECTION
 
@@ -45,7 +45,7 @@ class KerberosLogin:
             )
             self._first = self._context.step() or b""
         except gssapi.exceptions.GSSError as error:
-            raise AuthenticationFailed(
+            raise authentication_failed(
                 f"Can't get a Kerberos ticket for {service}/{host}: {error}"
             ) from error
         self._has_agreed = False

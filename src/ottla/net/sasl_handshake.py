@@ -3,7 +3,7 @@
 import asyncio
 from typing import TYPE_CHECKING
 
-from ottla.net.connection_security import AuthenticationFailed
+from ottla.net.connection_security import authentication_failed
 from ottla.net.sasl.client_login import ClientLogin
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
@@ -20,15 +20,15 @@ async def authenticate(channel: "Channel", mechanism: ClientLogin) -> int:
     handshake = await channel.request(SaslHandshakeRequest(mechanism=mechanism.name))
     if handshake.error_code:
         text = f"The node does not support {mechanism.name}. It supports: {', '.join(handshake.mechanisms)}"
-        raise AuthenticationFailed(text)
+        raise authentication_failed(text)
     message: bytes | None = mechanism.first()
     while message is not None:
         response = await channel.request(SaslAuthenticateRequest(auth_bytes=message))
         if response.error_code:
-            raise AuthenticationFailed(response.error_message or "Authentication failed")
+            raise authentication_failed(response.error_message or "Authentication failed")
         try:
             message = await asyncio.to_thread(mechanism.respond, response.auth_bytes)
         except ValueError as error:
-            raise AuthenticationFailed(f"Authentication failed: {error}") from error
+            raise authentication_failed(f"Authentication failed: {error}") from error
     lifetime_ms: int = response.session_lifetime_ms
     return lifetime_ms

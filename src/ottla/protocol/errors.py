@@ -1,6 +1,9 @@
-"""The error codes of Apache Kafka 4.4 with their messages (`Errors`), and the exception for them."""
+"""The error codes of Apache Kafka 4.4 (`Errors`), and the exceptions for them."""
 
 from enum import IntEnum
+from typing import Any
+
+from ottla.protocol.error_texts import TEXTS
 
 
 class ErrorCode(IntEnum):
@@ -148,7 +151,7 @@ class ErrorCode(IntEnum):
     @property
     def text(self) -> str:
         """Kafka's default message for this code."""
-        return _TEXTS[self]
+        return TEXTS[self.name]
 
     @property
     def retriable(self) -> bool:
@@ -161,277 +164,127 @@ NO_ERROR = ErrorCode.NONE
 
 
 class KafkaError(Exception):
-    """A request failed. All errors that clients raise for requests are of this class."""
+    """The base class of all errors from a cluster, a connection or a schema registry.
+
+    Wrong arguments raise TypeError or ValueError instead, and a client that is not open RuntimeError.
+    """
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Let `pickle` restore the error without `__init__`, whose parameters differ between classes."""
+        return _restore, (type(self), self.args), vars(self)
+
+
+def _restore(class_: type[KafkaError], args: tuple[Any, ...]) -> KafkaError:
+    error = class_.__new__(class_)
+    error.args = args
+    return error
 
 
 class ApiError(KafkaError):
     """A request failed with one of Kafka's error codes.
 
-    Errors of single items in a request are values, not exceptions.
+    As with OSError, the code selects the subclass: `ApiError(ErrorCode.TOPIC_ALREADY_EXISTS)` is a
+    `TopicAlreadyExists`.
     """
 
+    def __new__(cls, code: object = None, message: str | None = None) -> "ApiError":
+        class_ = _CLASSES.get(code, cls) if cls is ApiError else cls
+        return super(ApiError, class_).__new__(class_)
+
     def __init__(self, code: ErrorCode, message: str | None = None) -> None:
-        super().__init__(message if message is not None else code.text)
+        self.args = (code.text if message is None else message,)
         self.code = code
         """The ErrorCode of the response."""
         self.message = message
 
+    def __init_subclass__(cls, codes: str = "") -> None:
+        _CLASSES.update({ErrorCode[name]: cls for name in codes.split()})
 
-_TEXTS = {
-    ErrorCode.UNKNOWN_SERVER_ERROR: "The server experienced an unexpected error when processing the request.",
-    ErrorCode.NONE: "NONE",
-    ErrorCode.OFFSET_OUT_OF_RANGE: (
-        "The requested offset is not within the range of offsets maintained by the server."
-    ),
-    ErrorCode.CORRUPT_MESSAGE: (
-        "This message has failed its CRC checksum, exceeds the valid size, has a null key for a "
-        "compacted topic, or is otherwise corrupt."
-    ),
-    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: "This server does not host this topic-partition.",
-    ErrorCode.INVALID_FETCH_SIZE: "The requested fetch size is invalid.",
-    ErrorCode.LEADER_NOT_AVAILABLE: (
-        "There is no leader for this topic-partition as we are in the middle of a leadership election."
-    ),
-    ErrorCode.NOT_LEADER_OR_FOLLOWER: (
-        "For requests intended only for the leader, this error indicates that the broker is not the "
-        "current leader. For requests intended for any replica, this error indicates that the broker "
-        "is not a replica of the topic partition."
-    ),
-    ErrorCode.REQUEST_TIMED_OUT: "The request timed out.",
-    ErrorCode.BROKER_NOT_AVAILABLE: "The broker is not available.",
-    ErrorCode.REPLICA_NOT_AVAILABLE: (
-        "The replica is not available for the requested topic-partition. Produce/Fetch requests and "
-        "other requests intended only for the leader or follower return NOT_LEADER_OR_FOLLOWER if the "
-        "broker is not a replica of the topic-partition."
-    ),
-    ErrorCode.MESSAGE_TOO_LARGE: (
-        "The request included a message larger than the max message size the server will accept."
-    ),
-    ErrorCode.STALE_CONTROLLER_EPOCH: "The controller moved to another broker.",
-    ErrorCode.OFFSET_METADATA_TOO_LARGE: "The metadata field of the offset request was too large.",
-    ErrorCode.NETWORK_EXCEPTION: "The server disconnected before a response was received.",
-    ErrorCode.COORDINATOR_LOAD_IN_PROGRESS: "The coordinator is loading and hence can't process requests.",
-    ErrorCode.COORDINATOR_NOT_AVAILABLE: "The coordinator is not available.",
-    ErrorCode.NOT_COORDINATOR: "This is not the correct coordinator.",
-    ErrorCode.INVALID_TOPIC_EXCEPTION: "The request attempted to perform an operation on an invalid topic.",
-    ErrorCode.RECORD_LIST_TOO_LARGE: (
-        "The request included message batch larger than the configured segment size on the server."
-    ),
-    ErrorCode.NOT_ENOUGH_REPLICAS: (
-        "Messages are rejected since there are fewer in-sync replicas than required."
-    ),
-    ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND: (
-        "Messages are written to the log, but to fewer in-sync replicas than required."
-    ),
-    ErrorCode.INVALID_REQUIRED_ACKS: "Produce request specified an invalid value for required acks.",
-    ErrorCode.ILLEGAL_GENERATION: "Specified group generation id is not valid.",
-    ErrorCode.INCONSISTENT_GROUP_PROTOCOL: (
-        "The group member's supported protocols are incompatible with those of existing members or "
-        "first group member tried to join with empty protocol type or empty protocol list."
-    ),
-    ErrorCode.INVALID_GROUP_ID: "The group id is invalid.",
-    ErrorCode.UNKNOWN_MEMBER_ID: "The coordinator is not aware of this member.",
-    ErrorCode.INVALID_SESSION_TIMEOUT: (
-        "The session timeout is not within the range allowed by the broker (as configured by "
-        "group.min.session.timeout.ms and group.max.session.timeout.ms)."
-    ),
-    ErrorCode.REBALANCE_IN_PROGRESS: "The group is rebalancing, so a rejoin is needed.",
-    ErrorCode.INVALID_COMMIT_OFFSET_SIZE: "The committing offset data size is not valid.",
-    ErrorCode.TOPIC_AUTHORIZATION_FAILED: "Topic authorization failed.",
-    ErrorCode.GROUP_AUTHORIZATION_FAILED: "Group authorization failed.",
-    ErrorCode.CLUSTER_AUTHORIZATION_FAILED: "Cluster authorization failed.",
-    ErrorCode.INVALID_TIMESTAMP: "The timestamp of the message is out of acceptable range.",
-    ErrorCode.UNSUPPORTED_SASL_MECHANISM: "The broker does not support the requested SASL mechanism.",
-    ErrorCode.ILLEGAL_SASL_STATE: "Request is not valid given the current SASL state.",
-    ErrorCode.UNSUPPORTED_VERSION: "The version of API is not supported.",
-    ErrorCode.TOPIC_ALREADY_EXISTS: "Topic with this name already exists.",
-    ErrorCode.INVALID_PARTITIONS: "Number of partitions is below 1.",
-    ErrorCode.INVALID_REPLICATION_FACTOR: (
-        "Replication factor is below 1 or larger than the number of available brokers."
-    ),
-    ErrorCode.INVALID_REPLICA_ASSIGNMENT: "Replica assignment is invalid.",
-    ErrorCode.INVALID_CONFIG: "Configuration is invalid.",
-    ErrorCode.NOT_CONTROLLER: "This is not the correct controller for this cluster.",
-    ErrorCode.INVALID_REQUEST: (
-        "This most likely occurs because of a request being malformed by the client library or the "
-        "message was sent to an incompatible broker. See the broker logs for more details."
-    ),
-    ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT: (
-        "The message format version on the broker does not support the request."
-    ),
-    ErrorCode.POLICY_VIOLATION: "Request parameters do not satisfy the configured policy.",
-    ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER: "The broker received an out of order sequence number.",
-    ErrorCode.DUPLICATE_SEQUENCE_NUMBER: "The broker received a duplicate sequence number.",
-    ErrorCode.INVALID_PRODUCER_EPOCH: "Producer attempted to produce with an old epoch.",
-    ErrorCode.INVALID_TXN_STATE: "The producer attempted a transactional operation in an invalid state.",
-    ErrorCode.INVALID_PRODUCER_ID_MAPPING: (
-        "The producer attempted to use a producer id which is not currently assigned to its transactional id."
-    ),
-    ErrorCode.INVALID_TRANSACTION_TIMEOUT: (
-        "The transaction timeout is larger than the maximum value allowed by the broker (as "
-        "configured by transaction.max.timeout.ms)."
-    ),
-    ErrorCode.CONCURRENT_TRANSACTIONS: (
-        "The producer attempted to update a transaction while another concurrent operation on the "
-        "same transaction was ongoing."
-    ),
-    ErrorCode.TRANSACTION_COORDINATOR_FENCED: (
-        "Indicates that the transaction coordinator sending a WriteTxnMarker is no longer the current "
-        "coordinator for a given producer."
-    ),
-    ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED: "Transactional Id authorization failed.",
-    ErrorCode.SECURITY_DISABLED: "Security features are disabled.",
-    ErrorCode.OPERATION_NOT_ATTEMPTED: (
-        "The broker did not attempt to execute this operation. This may happen for batched RPCs where "
-        "some operations in the batch failed, causing the broker to respond without trying the rest."
-    ),
-    ErrorCode.KAFKA_STORAGE_ERROR: "Disk error when trying to access log file on the disk.",
-    ErrorCode.LOG_DIR_NOT_FOUND: "The user-specified log directory is not found in the broker config.",
-    ErrorCode.SASL_AUTHENTICATION_FAILED: "SASL Authentication failed.",
-    ErrorCode.UNKNOWN_PRODUCER_ID: (
-        "This exception is raised by the broker if it could not locate the producer metadata "
-        "associated with the producerId in question. This could happen if, for instance, the "
-        "producer's records were deleted because their retention time had elapsed. Once the last "
-        "records of the producerId are removed, the producer's metadata is removed from the broker, "
-        "and future appends by the producer will return this exception."
-    ),
-    ErrorCode.REASSIGNMENT_IN_PROGRESS: "A partition reassignment is in progress.",
-    ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED: "Delegation Token feature is not enabled.",
-    ErrorCode.DELEGATION_TOKEN_NOT_FOUND: "Delegation Token is not found on server.",
-    ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH: "Specified Principal is not valid Owner/Renewer.",
-    ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: (
-        "Delegation Token requests are not allowed on PLAINTEXT/1-way SSL channels and on delegation "
-        "token authenticated channels."
-    ),
-    ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED: "Delegation Token authorization failed.",
-    ErrorCode.DELEGATION_TOKEN_EXPIRED: "Delegation Token is expired.",
-    ErrorCode.INVALID_PRINCIPAL_TYPE: "Supplied principalType is not supported.",
-    ErrorCode.NON_EMPTY_GROUP: "The group is not empty.",
-    ErrorCode.GROUP_ID_NOT_FOUND: "The group id does not exist.",
-    ErrorCode.FETCH_SESSION_ID_NOT_FOUND: "The fetch session ID was not found.",
-    ErrorCode.INVALID_FETCH_SESSION_EPOCH: "The fetch session epoch is invalid.",
-    ErrorCode.LISTENER_NOT_FOUND: (
-        "There is no listener on the leader broker that matches the listener on which metadata "
-        "request was processed."
-    ),
-    ErrorCode.TOPIC_DELETION_DISABLED: "Topic deletion is disabled.",
-    ErrorCode.FENCED_LEADER_EPOCH: "The leader epoch in the request is older than the epoch on the broker.",
-    ErrorCode.UNKNOWN_LEADER_EPOCH: "The leader epoch in the request is newer than the epoch on the broker.",
-    ErrorCode.UNSUPPORTED_COMPRESSION_TYPE: (
-        "The requesting client does not support the compression type of given partition."
-    ),
-    ErrorCode.STALE_BROKER_EPOCH: "Broker epoch has changed.",
-    ErrorCode.OFFSET_NOT_AVAILABLE: (
-        "The leader high watermark has not caught up from a recent leader election so the offsets "
-        "cannot be guaranteed to be monotonically increasing."
-    ),
-    ErrorCode.MEMBER_ID_REQUIRED: (
-        "The group member needs to have a valid member id before actually entering a consumer group."
-    ),
-    ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE: "The preferred leader was not available.",
-    ErrorCode.GROUP_MAX_SIZE_REACHED: "The group has reached its maximum size.",
-    ErrorCode.FENCED_INSTANCE_ID: (
-        "The broker rejected this static consumer since another consumer with the same "
-        "group.instance.id has registered with a different member.id."
-    ),
-    ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE: "Eligible topic partition leaders are not available.",
-    ErrorCode.ELECTION_NOT_NEEDED: "Leader election not needed for topic partition.",
-    ErrorCode.NO_REASSIGNMENT_IN_PROGRESS: "No partition reassignment is in progress.",
-    ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC: (
-        "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it."
-    ),
-    ErrorCode.INVALID_RECORD: "This record has failed the validation on broker and hence will be rejected.",
-    ErrorCode.UNSTABLE_OFFSET_COMMIT: "There are unstable offsets that need to be cleared.",
-    ErrorCode.THROTTLING_QUOTA_EXCEEDED: "The throttling quota has been exceeded.",
-    ErrorCode.PRODUCER_FENCED: (
-        "There is a newer producer with the same transactionalId which fences the current one."
-    ),
-    ErrorCode.RESOURCE_NOT_FOUND: "A request illegally referred to a resource that does not exist.",
-    ErrorCode.DUPLICATE_RESOURCE: "A request illegally referred to the same resource twice.",
-    ErrorCode.UNACCEPTABLE_CREDENTIAL: "Requested credential would not meet criteria for acceptability.",
-    ErrorCode.INCONSISTENT_VOTER_SET: (
-        "Indicates that the either the sender or recipient of a voter-only request is not one of the "
-        "expected voters."
-    ),
-    ErrorCode.INVALID_UPDATE_VERSION: "The given update version was invalid.",
-    ErrorCode.FEATURE_UPDATE_FAILED: "Unable to update finalized features due to an unexpected server error.",
-    ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE: (
-        "Request principal deserialization failed during forwarding. This indicates an internal error "
-        "on the broker cluster security setup."
-    ),
-    ErrorCode.SNAPSHOT_NOT_FOUND: "Requested snapshot was not found.",
-    ErrorCode.POSITION_OUT_OF_RANGE: (
-        "Requested position is not greater than or equal to zero, and less than the size of the snapshot."
-    ),
-    ErrorCode.UNKNOWN_TOPIC_ID: "This server does not host this topic ID.",
-    ErrorCode.DUPLICATE_BROKER_REGISTRATION: "This broker ID is already in use.",
-    ErrorCode.BROKER_ID_NOT_REGISTERED: "The given broker ID was not registered.",
-    ErrorCode.INCONSISTENT_TOPIC_ID: "The log's topic ID did not match the topic ID in the request.",
-    ErrorCode.INCONSISTENT_CLUSTER_ID: (
-        "The clusterId in the request does not match that found on the server."
-    ),
-    ErrorCode.TRANSACTIONAL_ID_NOT_FOUND: "The transactionalId could not be found.",
-    ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR: "The fetch session encountered inconsistent topic ID usage.",
-    ErrorCode.INELIGIBLE_REPLICA: "The new ISR contains at least one ineligible replica.",
-    ErrorCode.NEW_LEADER_ELECTED: (
-        "The AlterPartition request successfully updated the partition state but the leader has changed."
-    ),
-    ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE: "The requested offset is moved to tiered storage.",
-    ErrorCode.FENCED_MEMBER_EPOCH: (
-        "The member epoch is fenced by the group coordinator. The member must abandon all its "
-        "partitions and rejoin."
-    ),
-    ErrorCode.UNRELEASED_INSTANCE_ID: (
-        "The instance ID is still used by another member in the consumer group. That member must leave first."
-    ),
-    ErrorCode.UNSUPPORTED_ASSIGNOR: (
-        "The assignor or its version range is not supported by the consumer group."
-    ),
-    ErrorCode.STALE_MEMBER_EPOCH: (
-        "The member epoch is stale. The member must retry after receiving its updated member epoch "
-        "via the ConsumerGroupHeartbeat API."
-    ),
-    ErrorCode.MISMATCHED_ENDPOINT_TYPE: "The request was sent to an endpoint of the wrong type.",
-    ErrorCode.UNSUPPORTED_ENDPOINT_TYPE: "This endpoint type is not supported yet.",
-    ErrorCode.UNKNOWN_CONTROLLER_ID: "This controller ID is not known.",
-    ErrorCode.UNKNOWN_SUBSCRIPTION_ID: (
-        "Client sent a push telemetry request with an invalid or outdated subscription ID."
-    ),
-    ErrorCode.TELEMETRY_TOO_LARGE: (
-        "Client sent a push telemetry request larger than the maximum size the broker will accept."
-    ),
-    ErrorCode.INVALID_REGISTRATION: "The controller has considered the broker registration to be invalid.",
-    ErrorCode.TRANSACTION_ABORTABLE: (
-        "The server encountered an error with the transaction. The client can abort the transaction "
-        "to continue using this transactional ID."
-    ),
-    ErrorCode.INVALID_RECORD_STATE: (
-        "The record state is invalid. The acknowledgement of delivery could not be completed."
-    ),
-    ErrorCode.SHARE_SESSION_NOT_FOUND: "The share session was not found.",
-    ErrorCode.INVALID_SHARE_SESSION_EPOCH: "The share session epoch is invalid.",
-    ErrorCode.FENCED_STATE_EPOCH: (
-        "The coordinator rejected the request because the state epoch did not match."
-    ),
-    ErrorCode.INVALID_VOTER_KEY: "The voter key doesn't match the receiving replica's key.",
-    ErrorCode.DUPLICATE_VOTER: "The voter is already part of the set of voters.",
-    ErrorCode.VOTER_NOT_FOUND: "The voter is not part of the set of voters.",
-    ErrorCode.INVALID_REGULAR_EXPRESSION: "The regular expression is not valid.",
-    ErrorCode.REBOOTSTRAP_REQUIRED: (
-        "Client metadata is stale. The client should rebootstrap to obtain new metadata."
-    ),
-    ErrorCode.STREAMS_INVALID_TOPOLOGY: "The supplied topology is invalid.",
-    ErrorCode.STREAMS_INVALID_TOPOLOGY_EPOCH: "The supplied topology epoch is invalid.",
-    ErrorCode.STREAMS_TOPOLOGY_FENCED: "The supplied topology epoch is outdated.",
-    ErrorCode.SHARE_SESSION_LIMIT_REACHED: "The limit of share sessions has been reached.",
-    ErrorCode.GROUP_DELETION_FAILED: (
-        "DeleteGroups could not complete; see the error message on the per-group result for details."
-    ),
-    ErrorCode.STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED: (
-        "The broker could not process the topology description update; see the error message for details."
-    ),
-    ErrorCode.CONTROLLER_ID_NOT_REGISTERED: "The given controller ID was not registered.",
-}
+
+_CLASSES: dict[object, type[ApiError]] = {}
+"""The subclass for each error code that has one."""
+
+
+class RequestTimedOut(ApiError, TimeoutError, codes="REQUEST_TIMED_OUT"):
+    """A record or a change was not confirmed in time. It may still have been written."""
+
+
+class ConnectionFailed(ApiError, codes="NETWORK_EXCEPTION"):
+    """No broker can be reached. The message says why."""
+
+
+class AuthenticationFailed(ApiError, codes="SASL_AUTHENTICATION_FAILED"):
+    """The client or the node refused the login or a certificate. The same settings would fail again."""
+
+
+class AuthorizationFailed(
+    ApiError,
+    codes="TOPIC_AUTHORIZATION_FAILED GROUP_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED "
+    "TRANSACTIONAL_ID_AUTHORIZATION_FAILED DELEGATION_TOKEN_AUTHORIZATION_FAILED",
+):
+    """The ACLs do not allow the request."""
+
+
+class TopicAlreadyExists(ApiError, codes="TOPIC_ALREADY_EXISTS"):
+    """A topic with this name exists."""
+
+
+class UnknownTopicOrPartition(ApiError, codes="UNKNOWN_TOPIC_OR_PARTITION UNKNOWN_TOPIC_ID"):
+    """The topic or the partition does not exist."""
+
+
+class InvalidTopic(ApiError, codes="INVALID_TOPIC_EXCEPTION"):
+    """The name of the topic is not allowed."""
+
+
+class InvalidConfiguration(
+    ApiError, codes="INVALID_CONFIG INVALID_PARTITIONS INVALID_REPLICATION_FACTOR INVALID_REPLICA_ASSIGNMENT"
+):
+    """The cluster refuses a configuration, a number of partitions or a choice of replicas."""
+
+
+class RecordTooLarge(ApiError, codes="MESSAGE_TOO_LARGE RECORD_LIST_TOO_LARGE"):
+    """A record exceeds `max_request_size` of the producer or `max.message.bytes` of the topic."""
+
+
+class RecordRefused(ApiError, codes="INVALID_RECORD INVALID_TIMESTAMP"):
+    """The topic does not accept the record, for example without a key in a compacted topic."""
+
+
+class NotEnoughReplicas(ApiError, codes="NOT_ENOUGH_REPLICAS NOT_ENOUGH_REPLICAS_AFTER_APPEND"):
+    """The partition has fewer in-sync replicas than `min.insync.replicas`."""
+
+
+class ProducerFenced(ApiError, codes="PRODUCER_FENCED"):
+    """A newer producer has the same `transactional_id`. Close this producer."""
+
+
+class TransactionAbortable(ApiError, codes="TRANSACTION_ABORTABLE"):
+    """The transaction can't be committed. Abort it, and begin the next one."""
+
+
+class InvalidTransactionState(ApiError, codes="INVALID_TXN_STATE"):
+    """The state of the transaction does not allow the call."""
+
+
+class CommitFailed(
+    ApiError,
+    codes="ILLEGAL_GENERATION UNKNOWN_MEMBER_ID REBALANCE_IN_PROGRESS FENCED_MEMBER_EPOCH STALE_MEMBER_EPOCH",
+):
+    """The group has rebalanced, so the partitions may belong to another consumer now."""
+
+
+class FencedInstanceId(ApiError, codes="FENCED_INSTANCE_ID UNRELEASED_INSTANCE_ID"):
+    """Another consumer has the same `group_instance_id`. Close this consumer."""
+
+
+class GroupNotFound(ApiError, codes="GROUP_ID_NOT_FOUND"):
+    """The group does not exist, or is of another type."""
+
+
+class GroupNotEmpty(ApiError, codes="NON_EMPTY_GROUP GROUP_SUBSCRIBED_TO_TOPIC"):
+    """The group has members, which must stop first."""
+
 
 _RETRIABLE = frozenset(
     {

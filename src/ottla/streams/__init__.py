@@ -1,6 +1,7 @@
 """Kafka Streams for Python: applications that transform topics, with state, exactly once."""
 
 from ottla.client.topic import Topic
+from ottla.metrics.sensors import MetricName
 from ottla.streams.app import App
 from ottla.streams.context import Context, ValuesContext
 from ottla.streams.dsl import (
@@ -27,7 +28,6 @@ from ottla.streams.processor_stores import (
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.views import StoreView
 from ottla.streams.restore_progress import RestoreProgress
-from ottla.streams.sensors import MetricName
 from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed, windowed
 from ottla.streams.topology import TopologyError

@@ -14,6 +14,7 @@ from ottla.client.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.topic import Key, Topic, Value
+from ottla.metrics.sensors import MetricName
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.failures import loggable
@@ -26,7 +27,6 @@ from ottla.streams.queries.positions import Bound, Position, bound_records
 from ottla.streams.queries.retries import retry
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runner import Runner
-from ottla.streams.sensors import MetricName
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.versions import Version

@@ -7,7 +7,6 @@ from contextlib import contextmanager
 from traceback import format_exception
 from types import TracebackType
 
-from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
 from ottla.streams.failures import BufferFull, WrongResult
@@ -16,7 +15,7 @@ from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.settings import UnusableSetting
 from ottla.streams.topology import TopologyError
 
-_EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull, RegistryError)
+_EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull)
 _EXTRAS = {"aiohttp": "streams", "rocksdict": "rocksdb"}
 """What to install for each missing package."""
 _HOW_TO_SKIP = "To skip such records, set errors_dead_letter_queue_topic_name."

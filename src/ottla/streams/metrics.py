@@ -9,12 +9,12 @@ from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.core.telemetry.metrics import ClientMetrics
 from ottla.client.ports import current_ports
+from ottla.metrics.collector import Collector
+from ottla.metrics.sensors import Latency, MetricName, Sensors
 from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.results import Change
-from ottla.streams.sensors import Latency, MetricName, Sensors
 from ottla.streams.task import Task
 from ottla.streams.timers import TimerCallback
 from ottla.streams.topology import Topology
@@ -34,7 +34,7 @@ class StreamsMetrics:
     """Measurements of a process, and of each task while it is assigned to the process."""
 
     def __init__(self, topology: Topology) -> None:
-        self.pushed = ClientMetrics()
+        self.pushed = Collector(current_ports().wall_s)
         """The metrics of client and thread since the last push to the brokers (KIP-1076)."""
         self._now_s, self._wall_s = asyncio.get_running_loop().time, current_ports().wall_s
         self._process_sensors = Sensors(self._now_s())

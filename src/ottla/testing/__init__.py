@@ -7,7 +7,7 @@ with broker() as kafka:
 """
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ottla.testing.brokers import broker, broker_process
@@ -16,8 +16,10 @@ if TYPE_CHECKING:
 __all__ = ["Kafka", "broker", "broker_process"]
 
 
-def __getattr__(name: str) -> Any:
-    """Import the broker lazily: pytest loads this package even if the broker's dependencies are missing."""
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module("ottla.testing.brokers"), name)
+if not TYPE_CHECKING:  # type checkers would accept any misspelt name
+
+    def __getattr__(name: str) -> object:
+        """Import the broker lazily: pytest loads this package even without the broker's dependencies."""
+        if name not in __all__:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module("ottla.testing.brokers"), name)

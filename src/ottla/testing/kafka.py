@@ -13,7 +13,7 @@ from ottla.client.core.admin.topics import create_topic
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
-from ottla.client.topic import Key, Topic, UndecodableRecord, Value
+from ottla.client.topic import Key, Topic, UndecodableRecord, Value, name_of
 from ottla.net.client_settings import ClientSettings
 from ottla.protocol.ids import TopicPartition
 from ottla.server.config.definitions import TOPIC
@@ -72,22 +72,22 @@ class Kafka:
         self._loop.run(self._produce(topic, values, key, partition))
 
     @overload
-    def read(self, topic: str, count: int | None = None, timeout_s: float = 10) -> list[RawRecord]: ...
+    def read(self, topic: str, count: int | None = None, timeout_ms: int = 10_000) -> list[RawRecord]: ...
 
     @overload
     def read(
-        self, topic: Topic[Key, Value], count: int | None = None, timeout_s: float = 10
+        self, topic: Topic[Key, Value], count: int | None = None, timeout_ms: int = 10_000
     ) -> list[ConsumerRecord[Key, Value]]: ...
 
     def read(
-        self, topic: str | Topic[Any, Any], count: int | None = None, timeout_s: float = 10
+        self, topic: str | Topic[Any, Any], count: int | None = None, timeout_ms: int = 10_000
     ) -> list[ConsumerRecord[Any, Any]]:
         """Return the first `count` records of the topic, or all that it has now. Each partition is in order.
 
-        Records of open and aborted transactions are left out. Waits up to `timeout_s` for the topic and for
+        Records of open and aborted transactions are left out. Waits up to `timeout_ms` for the topic and for
         the records. Raises TimeoutError.
         """
-        return self._loop.run(self._read(topic, count, timeout_s))
+        return self._loop.run(self._read(topic, count, timeout_ms / 1000))
 
     @contextmanager
     def running(self, service: Coroutine[Any, Any, object]) -> Iterator[None]:
@@ -118,7 +118,7 @@ class Kafka:
         records = [await _encoded(topic, value, key) for value in values]
         async with Producer(bootstrap_servers=self.bootstrap) as producer:
             for value, key in records:
-                await producer.enqueue(_name(topic), value, key=key, partition=partition)
+                await producer.enqueue(name_of(topic), value, key=key, partition=partition)
 
     async def _read(
         self, topic: str | Topic[Any, Any], count: int | None, timeout_s: float
@@ -134,15 +134,15 @@ class Kafka:
             try:
                 async with asyncio.timeout(timeout_s):
                     if count is None:
-                        await _read_to_end(consumer, _name(topic), records)
+                        await _read_to_end(consumer, name_of(topic), records)
                     else:
                         while len(records) < count:
                             records += await consumer.poll(count - len(records))
             except TimeoutError:
-                exists = consumer.cluster.view.partitions_of(_name(topic))
+                exists = consumer.cluster.view.partitions_of(name_of(topic))
                 wanted = "not all records" if count is None else f"{len(records)} of {count} records"
                 state = f"has {wanted}" if exists else "does not exist"
-                raise TimeoutError(f"Topic {_name(topic)} {state} after {timeout_s:g} s.") from None
+                raise TimeoutError(f"Topic {name_of(topic)} {state} after {timeout_s:g} s.") from None
         return records
 
     def _cluster(self) -> Cluster:
@@ -174,10 +174,6 @@ async def _stop(service: "asyncio.Task[object]") -> None:
     service.cancel()
     with suppress(asyncio.CancelledError):
         await service
-
-
-def _name(topic: str | Topic[Any, Any]) -> str:
-    return topic if isinstance(topic, str) else topic.name
 
 
 async def _encoded(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[bytes | None, bytes | None]:

@@ -11,12 +11,12 @@ from typing import NamedTuple
 from ottla.net.system_entropy import SystemEntropy
 from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.properties_file import parse_properties
 from ottla.server.node.config import node_config
 from ottla.server.node.config_files import environment_lines, file_properties, misspelt_variables
 from ottla.server.node.formatting import format_node
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
-from ottla.server.node.storage.properties_file import parse_properties
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 

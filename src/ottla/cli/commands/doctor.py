@@ -10,10 +10,10 @@ from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.shared.files import UnreadableFile
 from ottla.client.diagnosis import StepResult, check_group, check_topic, examine
 from ottla.net.client_settings import ClientSettings
+from ottla.net.sasl.jaas import parse_jaas
 from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.definitions import BROKER
-from ottla.server.config.jaas import parse_jaas
 from ottla.server.config.misspelt import similar
 
 HELP = """\

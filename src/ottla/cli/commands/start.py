@@ -160,7 +160,7 @@ def _start(given: StartArguments) -> None:
     on_started = welcome if on_terminal else _print_address if given.port == 0 else _log_ready
     environment = environment_properties(os.environ) if given.environment else {}
     if given.properties_file is not None:
-        from ottla.server.node.jaas_file import with_jaas_file
+        from ottla.net.jaas_file import with_jaas_file
 
         properties = with_jaas_file(file_properties(given.properties_file) | environment, os.environ)
         config = node_config(with_overrides(properties, given.overrides))

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from ottla.cli.shared.files import read_bytes
-from ottla.cli.shared.security_properties import security_arguments
 from ottla.net.client_settings import ClientSettings
+from ottla.net.security_properties import security_arguments
 from ottla.server.config.definitions import ConfigKey
 
 _ANY_INT = ("range", 0, None)
@@ -65,7 +65,7 @@ class ClientProperties:
 
 def read_properties(path: str) -> dict[str, str]:
     """Read a properties file. Raises UnreadableFile."""
-    from ottla.server.node.storage.properties_file import parse_properties
+    from ottla.protocol.properties_file import parse_properties
 
     return parse_properties(read_bytes(path))
 

@@ -6,15 +6,10 @@ from typing import Any, Final
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.java.time import duration_ms
 from ottla.cli.shared.client_properties import ClientProperties, Definition
+from ottla.client.core.consumer.assignors import JAVA_NAMES
 from ottla.protocol.config_exception import ConfigException, invalid
 
 _ANY = ("range", 0, None)
-_ASSIGNORS = {
-    "org.apache.kafka.clients.consumer.RangeAssignor": "range",
-    "org.apache.kafka.clients.consumer.RoundRobinAssignor": "roundrobin",
-    "org.apache.kafka.clients.consumer.StickyAssignor": "sticky",
-    "org.apache.kafka.clients.consumer.CooperativeStickyAssignor": "cooperative-sticky",
-}
 _DEFINITIONS: dict[str, Definition] = {
     "allow.auto.create.topics": ("BOOLEAN", "true", None),
     "auto.commit.interval.ms": ("INT", "5000", _ANY),
@@ -32,7 +27,7 @@ _DEFINITIONS: dict[str, Definition] = {
     "isolation.level": ("STRING", "read_uncommitted", ("one of", ("read_committed", "read_uncommitted"))),
     "max.partition.fetch.bytes": ("INT", "1048576", _ANY),
     "max.poll.interval.ms": ("INT", "300000", ("range", 1, None)),
-    "partition.assignment.strategy": ("LIST", ",".join([*_ASSIGNORS][::3]), None),
+    "partition.assignment.strategy": ("LIST", ",".join([*JAVA_NAMES][::3]), None),
     "session.timeout.ms": ("INT", "45000", None),
 }
 _UNSUPPORTED = {
@@ -111,7 +106,7 @@ def _reset_to(policy: str) -> str | timedelta:
 
 
 def _assignor(class_name: str) -> str:
-    name = _ASSIGNORS.get(class_name)
+    name = JAVA_NAMES.get(class_name)
     if name is None:
         text = f"{class_name} ClassNotFoundException exception occurred"
         cause = Failure(class_name, "java.lang.ClassNotFoundException")

@@ -5,7 +5,7 @@ One background thread serves all connections of a process.
 """
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ottla.client.blocking.callbacks import RebalanceListener
 from ottla.client.blocking.consumer import Consumer
@@ -21,7 +21,9 @@ _MODULES = {"Admin": "admin", "ShareConsumer": "share_consumer"}
 """Clients that few applications need. Each is imported when it is first used."""
 
 
-def __getattr__(name: str) -> Any:
-    if name not in _MODULES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)
+if not TYPE_CHECKING:  # type checkers would accept any misspelt name
+
+    def __getattr__(name: str) -> object:
+        if name not in _MODULES:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)

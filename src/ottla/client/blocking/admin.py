@@ -3,7 +3,7 @@
 from typing import Self
 
 from ottla.client import admin
-from ottla.client.blocking.calling import BlockingClient, waiting
+from ottla.client.blocking.calling import BlockingClient, plain, waiting
 from ottla.client.configured_by import configured_by
 from ottla.net.client_settings import ClientSettings
 
@@ -17,6 +17,7 @@ class Admin(BlockingClient[admin.Admin]):
 
     start = waiting(admin.Admin.start)
     close = waiting(admin.Admin.close)
+    metrics = plain(admin.Admin.metrics)
 
     def __enter__(self) -> Self:
         self.start()

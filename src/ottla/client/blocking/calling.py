@@ -11,13 +11,14 @@ Client = TypeVar("Client")
 Client_co = TypeVar("Client_co", covariant=True)
 P = ParamSpec("P")
 Result = TypeVar("Result")
+_THREAD_NAME = "ottla.client"
 
 
 @cache
 def background_loop() -> asyncio.AbstractEventLoop:
     """Return the event loop of all blocking clients. Its thread ends with the process."""
     created = asyncio.new_event_loop()
-    threading.Thread(target=created.run_forever, name="ottla.client", daemon=True).start()
+    threading.Thread(target=created.run_forever, name=_THREAD_NAME, daemon=True).start()
     return created
 
 
@@ -43,6 +44,8 @@ class Caller:
     def run(self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Run `work` in the background thread and return its result. Raises RuntimeError after a fork."""
         self.check_process()
+        if threading.current_thread().name == _THREAD_NAME:  # it would wait for itself
+            raise RuntimeError("A blocking client can't be called from the clients' background thread.")
 
         async def run() -> Result:
             return await work()

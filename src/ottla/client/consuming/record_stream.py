@@ -11,7 +11,7 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.telemetry.metrics import ClientMetrics
+from ottla.metrics.collector import Collector
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import (
@@ -30,7 +30,7 @@ IN_LISTENER: Final = "A rebalance listener can't read from its consumer, or clos
 class RecordStream:
     """The event loop's side of a `RecordQueue`. Both APIs pop records from the queue, and wait here."""
 
-    def __init__(self, fetcher: Fetcher, on_progress: Callable[[], None], metrics: ClientMetrics) -> None:
+    def __init__(self, fetcher: Fetcher, on_progress: Callable[[], None], metrics: Collector) -> None:
         """`on_progress` is called when more records can be fetched."""
         self._fetcher, self._on_progress, self._metrics = fetcher, on_progress, metrics
         self.queue = RecordQueue()

@@ -2,15 +2,17 @@
 
 import asyncio
 from collections import Counter
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 
 from ottla.client.core.producer.batch import Batch, record_size
-from ottla.client.core.producer.partition_queue import PartitionQueue
+from ottla.client.core.producer.partition_queue import NO_BATCH, PartitionQueue
+from ottla.client.core.producer.partitioner import Partitioner
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import Transactions
 from ottla.client.ports import current_ports
 from ottla.client.producing.deliveries import Deliveries
+from ottla.client.producing.inbox import Inbox
 from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.sender import Sender
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -21,7 +23,20 @@ _RECORD_OVERHEAD = 34
 """Upper bound for a record's fields besides its content, with the sizes of key, value and headers."""
 _BYTES_PER_ITERATION = 65_536
 """Bytes to append before other tasks may run, so that they never wait for more than a few milliseconds."""
+_HEADERS_EXPECTED = "headers is a list of names and bytes, as in [('source', b'ward')]."
+_INBOX_BYTES_MAX = 262_144
 _TIMESTAMP_MAX = 2**63 - 1
+_Checked = tuple[
+    Partitioner[PartitionQueue],
+    int | None,
+    bytes | None,
+    bytes | None,
+    Sequence[Header],
+    int | None,
+    int,
+    Hashable | None,
+]
+"""An accepted record: partitioner, partition, key, value, headers, timestamp, size, ticket."""
 
 
 class RecordBuffer:
@@ -30,6 +45,7 @@ class RecordBuffer:
     `append` is a plain method, because a coroutine for each record would take longer. It uses an allowance
     of bytes that lasts for one event-loop iteration. Without one, `wait_and_append` waits for all that the
     record needs, and renews the allowance. The records of a topic are appended in the order of the calls.
+    `offer` is `append` for other threads.
     """
 
     def __init__(
@@ -58,6 +74,8 @@ class RecordBuffer:
         """Monotonic and wall-clock time of this event-loop iteration."""
         self._allocating = asyncio.Lock()
         """FIFO lock for callers that wait for buffer space."""
+        self._inbox = Inbox[_Checked](self._append_all)
+        self._is_closed = False
 
     def append(
         self,
@@ -96,6 +114,29 @@ class RecordBuffer:
         batch.append(timestamp_ms, key, value, headers, size)
         return batch
 
+    def offer(
+        self,
+        topic: str,
+        value: bytes | None,
+        key: bytes | None,
+        headers: Sequence[Header],
+        partition: int | None,
+        timestamp_ms: int | None,
+        ticket: Hashable | None,
+    ) -> bool:
+        """Accept a record from another thread. Returns False if it needs `wait_and_append`."""
+        check_record(topic, headers, partition, timestamp_ms)
+        partitioner = self._partitioners.get(topic)
+        if partitioner is None or self._deliveries.has_failure:
+            return False
+        if partition is not None and not 0 <= partition < len(partitioner.partitions):
+            return False
+        headers = [(each[0], each[1]) for each in headers] if headers else ()  # the caller may change them
+        size = _buffered_size(key, value, headers)
+        return self._inbox.put(
+            (partitioner, partition, key, value, headers, timestamp_ms, size, ticket), size
+        )
+
     async def wait_and_append(
         self,
         topic: str,
@@ -110,6 +151,7 @@ class RecordBuffer:
         transaction = self.check_open()
         self._deliveries.raise_failure()
         check_record(topic, headers, partition, timestamp_ms)
+        headers = [(each[0], each[1]) for each in headers or ()]  # the caller may change them meanwhile
         size = _buffered_size(key, value, headers)
         try:
             self._check_size(record_size(key, value, headers))
@@ -118,14 +160,11 @@ class RecordBuffer:
             if self._transactions is not None and transaction is not None:
                 self._transactions.prevent_commit(transaction, error)
             raise
-        self.check_open(transaction)
-        must_yield = self._renew_allowance(free, size)
-        partitioner = self._partitioners[topic]
-        queue = partitioner.partition(key, size) if partition is None else partitioner.partitions[partition]
-        batch = queue.open if size <= queue.open.room else self._add_batch(queue)
-        batch.append(self._wall_ms if timestamp_ms is None else timestamp_ms, key, value, headers, size)
-        if ticket is not None:
-            batch.tickets.append((batch.count - 1, ticket))
+        self._check_still_open(transaction)
+        batch = self._append_all(
+            [(self._partitioners[topic], partition, key, value, headers, timestamp_ms, size, ticket)]
+        )
+        must_yield = not self._is_closed and self._renew_allowance(free, size)
         if must_yield:
             await asyncio.sleep(0)  # after appending, so that no later record overtakes this one
         return batch
@@ -135,12 +174,50 @@ class RecordBuffer:
 
         After any wait, call it again with this number.
         """
+        self.check_not_closed()
+        return self._check_still_open(transaction)
+
+    def check_not_closed(self) -> None:
+        if self._is_closed:
+            raise RuntimeError("The producer is closed. Create another one.")
+
+    def revoke_allowance(self) -> None:
+        """Make the next record use `wait_and_append`, because `append` and `offer` do not check the state."""
+        self._bytes_left = 0
+        self._inbox.close()
+
+    def drain_inbox(self) -> None:
+        """Append the records that `offer` has accepted."""
+        self._inbox.drain()
+
+    async def close(self) -> None:
+        """Refuse new records, and wait for the calls that have begun to append one."""
+        self._is_closed = True
+        self.revoke_allowance()
+        for lock in list(self._in_order.values()):
+            async with lock:
+                pass
+
+    def _check_still_open(self, transaction: int | None) -> int | None:
         self._sender.check_open()
         return None if self._transactions is None else self._transactions.check_open(transaction)
 
-    def revoke_allowance(self) -> None:
-        """Called when a transaction stops accepting records, because `append` does not check that."""
-        self._bytes_left = 0
+    def _append_all(self, records: Iterable[_Checked]) -> Batch:
+        """Append records. Returns the batch of the last one."""
+        self._now_ms, self._wall_ms = (
+            int(asyncio.get_running_loop().time() * 1000),
+            int(self._wall_s() * 1000),
+        )
+        batch = NO_BATCH
+        for partitioner, partition, key, value, headers, timestamp_ms, size, ticket in records:
+            queue = (
+                partitioner.partition(key, size) if partition is None else partitioner.partitions[partition]
+            )
+            batch = queue.open if size <= queue.open.room else self._add_batch(queue)
+            batch.append(self._wall_ms if timestamp_ms is None else timestamp_ms, key, value, headers, size)
+            if ticket is not None:
+                batch.tickets.append((batch.count - 1, ticket))
+        return batch
 
     def _add_batch(self, queue: PartitionQueue) -> Batch:
         self._sender.wake()
@@ -167,12 +244,11 @@ class RecordBuffer:
                 del self._waiting[topic], self._in_order[topic]
 
     def _renew_allowance(self, free: int, size: int) -> bool:
-        """Called before a record of `size` bytes is appended. Returns whether other tasks should run."""
-        loop = asyncio.get_running_loop()
-        self._now_ms, self._wall_ms = int(loop.time() * 1000), int(self._wall_s() * 1000)
+        """Called after a record of `size` bytes was appended. Returns whether other tasks should run."""
+        self._inbox.open(min(free - size, self._allowance_max, _INBOX_BYTES_MAX))
         if self._iteration_bytes_left is None:
             self._iteration_bytes_left = _BYTES_PER_ITERATION
-            loop.call_soon(self._end_iteration)
+            asyncio.get_running_loop().call_soon(self._end_iteration)
         left = self._iteration_bytes_left + self._bytes_left - size
         self._bytes_left = max(0, min(free - size, left, self._allowance_max))
         self._iteration_bytes_left = left - self._bytes_left
@@ -222,23 +298,26 @@ def check_record(
     if timestamp_ms is not None:
         _check_timestamp(timestamp_ms)
     if headers:
-        _check_headers(headers)
+        check_headers(headers)
 
 
 def _buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
     """Return the bytes that a record occupies in the buffer: a quick upper bound of `record_size`."""
     if headers:
-        _check_headers(headers)
+        check_headers(headers)
         return record_size(key, value, headers)
     return _RECORD_OVERHEAD + len(key or b"") + len(value or b"")
 
 
-def _check_headers(headers: Sequence[Header]) -> None:
+def check_headers(headers: Sequence[Header]) -> None:
+    """Raise TypeError unless the headers are pairs of a name and bytes."""
+    if not isinstance(headers, list | tuple):  # an iterator would be empty after the check
+        raise TypeError(_HEADERS_EXPECTED)
     for header in headers:
         match header:
             case (str(), bytes() | None):
                 continue
-        raise TypeError(f"headers is a list of names and bytes, as in [('source', b'ward')], not {header!r}.")
+        raise TypeError(_HEADERS_EXPECTED)
 
 
 def _check_timestamp(timestamp_ms: int) -> None:

@@ -3,9 +3,11 @@
 import asyncio
 import logging
 from collections.abc import Callable
+from inspect import iscoroutinefunction
 from typing import Any, NamedTuple
 
 from ottla.client.core.producer.producer import Failed, Outcome
+from ottla.client.invalid_data import describe_error
 from ottla.protocol.errors import ApiError
 
 _log = logging.getLogger("ottla.client")
@@ -21,7 +23,10 @@ class RecordMetadata(NamedTuple):
 
 
 class EarlierRecordFailed(ApiError):
-    """A record that was enqueued before could not be written. The record of this call was not enqueued."""
+    """A record that was enqueued before could not be written. The record of this call was not enqueued.
+
+    `__cause__` is the error of the earlier record, such as RecordTooLarge.
+    """
 
 
 DeliveryCallback = Callable[[RecordMetadata | ApiError], None]
@@ -34,6 +39,7 @@ class Deliveries:
         self._remembers_failures = remembers_failures
         self._failure: EarlierRecordFailed | None = None
         self._completed = asyncio.Event()
+        self.written_records = self.failed_records = 0
 
     @property
     def has_failure(self) -> bool:
@@ -45,12 +51,16 @@ class Deliveries:
         for outcome in outcomes:
             batch = outcome.batch
             if isinstance(outcome, Failed):
+                self.failed_records += batch.count
                 if len(batch.tickets) < batch.count and self._remembers_failures:
                     text = f"A record for {batch.partition} could not be written: {outcome.error}"
-                    self._failure = self._failure or EarlierRecordFailed(outcome.error.code, text)
+                    if self._failure is None:
+                        self._failure = EarlierRecordFailed(outcome.error.code, text)
+                        self._failure.__cause__ = outcome.error
                 for _, ticket in batch.tickets:
                     _notify(ticket, outcome.error)
                 continue
+            self.written_records += batch.count
             (topic, partition), base = batch.partition, outcome.base_offset
             for index, ticket in batch.tickets:
                 _notify(ticket, RecordMetadata(topic, partition, base + index if base >= 0 else -1))
@@ -78,9 +88,29 @@ def settle(future: "asyncio.Future[RecordMetadata]", result: RecordMetadata | Ap
         future.set_result(result)
 
 
-def _notify(ticket: Any, result: RecordMetadata | ApiError) -> None:
-    """Call `on_delivery`. Its errors must not keep other records from being completed."""
+def check_callback(on_delivery: object) -> None:
+    """Raise TypeError unless `on_delivery` is a plain function."""
+    if not callable(on_delivery) or iscoroutinefunction(on_delivery):
+        raise TypeError(
+            "on_delivery must be a plain function. In a coroutine, use `await producer.send(...)`."
+        )
+
+
+def notify(ticket: Any, result: RecordMetadata | ApiError) -> None:
+    """Call `on_delivery`, and log its error. Raises only SystemExit and KeyboardInterrupt."""
     try:
         ticket(result)
-    except Exception:  # noqa: BLE001  # whatever the application raises
-        _log.exception("The function on_delivery failed for %r", result)
+    except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # must not stop the client
+        _log.error("The function on_delivery failed for %r: %s", result, describe_error(error))
+
+
+def _notify(ticket: Any, result: RecordMetadata | ApiError) -> None:
+    """Like `notify`, but exit in a callback of its own, after all records of the batch are complete."""
+    try:
+        notify(ticket, result)
+    except (SystemExit, KeyboardInterrupt) as error:
+        asyncio.get_running_loop().call_soon(_raise, error)
+
+
+def _raise(error: BaseException) -> None:
+    raise error

@@ -5,7 +5,6 @@ import logging
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.producer.partition_queue import PartitionQueue
@@ -57,7 +56,7 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
                 self._update(topic)
                 if partition is not None:
                     await self._refresh_until_added(topic, partition)
-        except (TimeoutError, CallTimedOut):
+        except TimeoutError:
             raise ApiError(
                 ErrorCode.REQUEST_TIMED_OUT, f"Topic {topic} not present in metadata after {within_ms} ms."
             ) from None

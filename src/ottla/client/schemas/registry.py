@@ -13,10 +13,10 @@ class SchemaRegistry:
     """
 
     def __init__(
-        self, url: str, *, username: str | None = None, password: str | None = None, timeout_s: float = 10
+        self, url: str, *, username: str | None = None, password: str | None = None, timeout_ms: int = 10_000
     ) -> None:
         is_mock = url.startswith("mock://")
-        self._backend = MockClient(url) if is_mock else RestClient(url, username, password, timeout_s)
+        self._backend = MockClient(url) if is_mock else RestClient(url, username, password, timeout_ms / 1000)
         self._schemas: dict[int, Schema] = {}
         self._ids: dict[tuple[str, Schema], int] = {}
 

@@ -1,5 +1,7 @@
 """The configuration of one listener (`AbstractConfig.valuesWithPrefixOverride`)."""
 
+from ottla.net.sasl.jaas import LoginModule, parse_jaas
+from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.synonyms import OF_OAUTHBEARER
 
@@ -15,3 +17,12 @@ def listener_values(values: BrokerValues, listener: str) -> BrokerValues:
 def mechanism_text(values: BrokerValues, mechanism: str, name: str) -> str | None:
     """Return a value that is set for one SASL mechanism, such as `scram-sha-256.sasl.jaas.config`."""
     return values.given.get(f"{mechanism.lower()}.{name}")
+
+
+def login_module(mechanism: str, listener: str, values: BrokerValues) -> LoginModule:
+    """Return the login module of a listener and mechanism. Raises ConfigException."""
+    text = mechanism_text(values, mechanism, "sasl.jaas.config")
+    if text is None:
+        key = f"listener.name.{listener.lower()}.{mechanism.lower()}.sasl.jaas.config"
+        raise ConfigException(f"{key} is missing.")
+    return parse_jaas(text)

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from typing import Final
 
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.properties_file import parse_properties
 from ottla.server.config.misspelt import unknown_names
-from ottla.server.node.storage.properties_file import parse_properties
 
 _NOT_PROPERTIES: Final = frozenset(
     {

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.config.jaas import login_module
-from ottla.server.config.listener_values import mechanism_text
+from ottla.server.config.listener_values import login_module, mechanism_text
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.security.sasl.login import EnabledMechanism
 from ottla.server.core.security.sasl.mechanism import SaslServer

@@ -8,7 +8,7 @@ from ottla.net.sasl.with_password import login_with_password
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.ports import Entropy
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.config.jaas import login_module
+from ottla.server.config.listener_values import login_module
 
 
 def peer_login(

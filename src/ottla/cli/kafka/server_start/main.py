@@ -50,9 +50,9 @@ def _overrides(words: list[str]) -> list[str]:
 
 
 def _start(path: str, overrides: list[str]) -> None:
+    from ottla.net.jaas_file import with_jaas_file
     from ottla.server.node.config import node_config, with_overrides
     from ottla.server.node.config_files import file_properties
-    from ottla.server.node.jaas_file import with_jaas_file
     from ottla.server.node.logging import configure_logging
     from ottla.server.node.process import run_node
 

@@ -39,7 +39,7 @@ class CommittedOffset(NamedTuple):
 
 def fetch_offsets(
     group: str,
-    partitions: Sequence[TopicPartition] | None,
+    partitions: Sequence[TopicPartition] | None = None,
     *,
     require_stable: bool = False,
     topic_ids: Mapping[str, bytes] | None = None,

@@ -48,7 +48,7 @@ def _described(response: ApiVersionsResponse) -> Features:
 
 
 def update_features(
-    levels: Mapping[str, int], direction: Direction, *, validate_only: bool
+    levels: Mapping[str, int], direction: Direction, *, validate_only: bool = False
 ) -> Call[dict[str, ApiError | None]]:
     """Set feature levels. Returns each feature's error, or None."""
     request = UpdateFeaturesRequest(

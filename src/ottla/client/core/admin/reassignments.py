@@ -38,7 +38,7 @@ class Reassignment(NamedTuple):
 
 
 def list_reassignments(
-    partitions: Sequence[TopicPartition] | None,
+    partitions: Sequence[TopicPartition] | None = None,
 ) -> Call[dict[TopicPartition, Reassignment]]:
     """List current reassignments of `partitions`, or of all partitions."""
     topics = None

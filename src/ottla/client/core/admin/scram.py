@@ -47,7 +47,7 @@ def salted_credential(mechanism: str, password: str, random: bytes, iterations: 
     return Credential(mechanism, iterations, salt, salted_password)
 
 
-def describe_credentials(users: Sequence[str]) -> Call[dict[str, dict[str, int] | ErrorCode]]:
+def describe_credentials(users: Sequence[str] = ()) -> Call[dict[str, dict[str, int] | ErrorCode]]:
     """Get the iterations of each user's mechanisms, or the user's error. No `users` means all."""
     request = DescribeUserScramCredentialsRequest(users=[UserName(name=user) for user in users])
     return Call("describeUserScramCredentials", ANYONE, request, _described)

@@ -1,6 +1,7 @@
 """Settings of a consumer in a share group."""
 
 from dataclasses import dataclass
+from typing import Literal
 
 from ottla.net.client_settings import ClientSettings
 
@@ -13,7 +14,7 @@ class ShareConsumerSettings(ClientSettings):
     """Name of the share group. Its consumers share all records of their topics, even of one partition."""
     max_poll_records: int = 500
     """How many records to fetch at once. Until they are acknowledged, other consumers can't get them."""
-    share_acquire_mode: str = "batch_optimized"
+    share_acquire_mode: Literal["batch_optimized", "record_limit"] = "batch_optimized"
     """With `record_limit`, a fetch never returns more than `max_poll_records`, not even a whole batch."""
     fetch_min_bytes: int = 1
     """How many bytes the broker waits for, up to `fetch_max_wait_ms`."""

@@ -6,7 +6,7 @@ from typing import Final
 from ottla.client.core.producer.batch import Batch
 from ottla.protocol.ids import TopicPartition
 
-_CLOSED: Final = Batch(TopicPartition("", -1), 0, 0)
+NO_BATCH: Final = Batch(TopicPartition("", -1), 0, 0)
 """Stands for no open batch. It has no room for any record."""
 
 
@@ -18,7 +18,7 @@ class PartitionQueue:
     def __init__(self, partition: TopicPartition) -> None:
         self.partition = partition
         self.batches: deque[Batch] = deque()
-        self.open = _CLOSED
+        self.open = NO_BATCH
         """The batch to which records are appended. If it has no room, a new one is needed."""
         self.in_flight = False
 
@@ -34,12 +34,12 @@ class PartitionQueue:
         self.in_flight = True
         self.batches[0].attempts += 1
         if self.open is self.batches[0]:
-            self.open = _CLOSED
+            self.open = NO_BATCH
 
     def remove(self, batch: Batch) -> None:
         self.batches.remove(batch)
         if self.open is batch:
-            self.open = _CLOSED
+            self.open = NO_BATCH
 
     def split_first(self) -> None:
         """Replace the first batch by two halves."""

@@ -58,6 +58,8 @@ class ProducerSettings(ClientSettings):
     When a producer starts, it fences older ones with the same name, and aborts their open transaction."""
     transaction_timeout_ms: int = 60_000
     """The coordinator aborts transactions that stay open for longer than this."""
+    enable_tracing: bool = False
+    """Create an OpenTelemetry span for each record, and put its context into the record's headers."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

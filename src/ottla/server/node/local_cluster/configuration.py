@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from ottla.net.system_entropy import SystemEntropy
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.properties_file import properties_text
 from ottla.protocol.uuid import uuid_text
 from ottla.server.node.config import node_config, with_overrides
 from ottla.server.node.config_files import file_properties
@@ -13,7 +14,6 @@ from ottla.server.node.formatting import format_node
 from ottla.server.node.ports import free_port, is_free
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import load_log_directories
-from ottla.server.node.storage.properties_file import properties_text
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 

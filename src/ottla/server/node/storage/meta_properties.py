@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
+from ottla.protocol.properties_file import parse_properties, properties_text
 from ottla.protocol.uuid import Uuid, parse_uuid, uuid_text
-from ottla.server.node.storage.properties_file import parse_properties, properties_text
 
 META_PROPERTIES_FILE = "meta.properties"
 VERSION_0, VERSION_1 = 0, 1

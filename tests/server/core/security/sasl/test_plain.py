@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.server.config.jaas import parse_jaas
+from ottla.net.sasl.jaas import parse_jaas
 from ottla.server.core.security.sasl.mechanism import Identity, LoginFailed
 from ottla.server.core.security.sasl.plain import PlainServer, users_of
 

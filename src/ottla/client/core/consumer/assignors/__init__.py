@@ -18,3 +18,10 @@ ASSIGNORS: Final[dict[str, Assignor]] = {
 }
 COOPERATIVE: Final = frozenset({"cooperative-sticky"})
 """Assignors with which members keep reading during a rebalance, except for revoked partitions (KIP-429)."""
+JAVA_NAMES: Final = {
+    "org.apache.kafka.clients.consumer.RangeAssignor": "range",
+    "org.apache.kafka.clients.consumer.RoundRobinAssignor": "roundrobin",
+    "org.apache.kafka.clients.consumer.StickyAssignor": "sticky",
+    "org.apache.kafka.clients.consumer.CooperativeStickyAssignor": "cooperative-sticky",
+}
+"""The name of each assignor, by its class in Java."""

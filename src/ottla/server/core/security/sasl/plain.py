@@ -3,7 +3,7 @@
 import hmac
 from collections.abc import Mapping
 
-from ottla.server.config.jaas import LoginModule
+from ottla.net.sasl.jaas import LoginModule
 from ottla.server.core.security.sasl.mechanism import Identity, LoginFailed
 
 _USER = "user_"

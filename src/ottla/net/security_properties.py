@@ -5,8 +5,9 @@ from collections.abc import Mapping
 from typing import Any, Final, get_args
 
 from ottla.net.client_settings import SaslMechanism, SecurityProtocol
+from ottla.net.jaas_file import client_login_module
+from ottla.net.sasl.jaas import parse_jaas
 from ottla.protocol.config_exception import ConfigException
-from ottla.server.config.jaas import parse_jaas
 
 _SAME_MEANING: Final = (
     "ssl.truststore.location",
@@ -33,16 +34,21 @@ def security_arguments(given: Mapping[str, str]) -> dict[str, Any]:
     if protocol.endswith("SSL"):
         arguments |= _tls(given)
     if protocol.startswith("SASL"):
-        try:
-            arguments |= _sasl(given)
-        except ConfigException as error:
-            if "sasl.mechanism" in given:
-                raise
-            raise ConfigException(
-                f"{error}. sasl.mechanism is not set, so GSSAPI (Kerberos) is used. Set it, for example to "
-                "SCRAM-SHA-512."
-            ) from None
+        arguments |= sasl_arguments(given)
     return arguments
+
+
+def sasl_arguments(given: Mapping[str, str]) -> dict[str, Any]:
+    """Return the arguments for the login that `sasl.jaas.config` describes. Raises ConfigException."""
+    try:
+        return _sasl(given)
+    except ConfigException as error:
+        if "sasl.mechanism" in given:
+            raise
+        raise ConfigException(
+            f"{error}. sasl.mechanism is not set, so GSSAPI (Kerberos) is used. Set it, for example to "
+            "SCRAM-SHA-512."
+        ) from None
 
 
 def _tls(given: Mapping[str, str]) -> dict[str, str]:
@@ -59,8 +65,6 @@ def _tls(given: Mapping[str, str]) -> dict[str, str]:
 
 
 def _sasl(given: Mapping[str, str]) -> dict[str, Any]:
-    from ottla.server.node.jaas_file import client_login_module
-
     mechanism = given.get("sasl.mechanism", "GSSAPI")
     jaas = given.get("sasl.jaas.config") or client_login_module(os.environ)
     if mechanism not in get_args(SaslMechanism):

@@ -1,6 +1,14 @@
-"""Metrics of one client. Their names are those of Kafka's Java client, without the prefix (KIP-714)."""
+"""Collects the metrics of one component. Their names are those of KIP-714, without the prefix."""
 
-from typing import NamedTuple
+from collections import Counter
+from collections.abc import Callable
+from functools import cache
+from typing import Final, NamedTuple
+
+from ottla.metrics.sensors import Latency, MetricName, Sensors
+
+_GROUPS: Final = ("coordinator.", "fetch.manager.", "node.")
+"""Beginnings of names that are a part of the group in Java's `metrics()`."""
 
 
 class Metric(NamedTuple):
@@ -23,10 +31,13 @@ class _Measured:
         self.count, self.total, self.largest = 0, 0.0, 0.0
 
 
-class ClientMetrics:
-    """Measurements of one client. `report` returns them and starts the next period."""
+class Collector:
+    """Measurements of one component, for two independent readers: `report` and `values`."""
 
-    def __init__(self) -> None:
+    def __init__(self, now_s: Callable[[], float]) -> None:
+        self._now_s, self._sensors = now_s, Sensors(now_s())
+        self._watched_totals: dict[str, Callable[[], int]] = {}
+        self._watched_gauges: dict[str, Callable[[], float]] = {}
         self._measured: dict[tuple[str, int | None], _Measured] = {}
         self._counted: dict[str, int] = {}
         self._reported: dict[str, int] = {}
@@ -44,6 +55,15 @@ class ClientMetrics:
         measured.total += value
         if value > measured.largest:
             measured.largest = value
+        self._sensors.measure(_java_name(name, node), Latency(1, value, value, value))
+
+    def watch_total(self, name: str, read: Callable[[], int]) -> None:
+        """Read `name.total` from a counter whenever the metrics are read."""
+        self._watched_totals[name] = read
+
+    def watch_gauge(self, name: str, read: Callable[[], float]) -> None:
+        """Call `read` for the value of `name` whenever the metrics are read."""
+        self._watched_gauges[name] = read
 
     def count(self, name: str, more: int = 1) -> None:
         """Add to `name.total`. `name.rate` is its increase per second."""
@@ -55,6 +75,7 @@ class ClientMetrics:
 
     def report(self, period_s: float, *, deltas: bool) -> list[Metric]:
         """Return the metrics of this period. With `deltas`, totals are those of this period too."""
+        self._read_watched()
         period_s = max(period_s, 0.001)
         found = [Metric(name, value) for name, value in self.gauges.items()]
         for (name, node), measured in self._measured.items():
@@ -68,3 +89,29 @@ class ClientMetrics:
         self._measured, self._reported = {}, dict(self._counted)
         self._shares = dict.fromkeys(self._shares, 0.0)
         return found
+
+    def values(self, kind: str) -> dict[MetricName, float]:
+        """Return the metrics with the names of Java's `metrics()`. Groups begin with `kind`.
+
+        Rates and latencies cover the last 30 to 60 seconds if this method is called regularly.
+        """
+        self._read_watched()
+        self._sensors.totals = Counter({_java_name(name): total for name, total in self._counted.items()})
+        self._sensors.gauges = {_java_name(name): value for name, value in self.gauges.items()}
+        self._sensors.advance(self._now_s())
+        found = self._sensors.values(self._now_s()).items()
+        return {name._replace(group=f"{kind}-{name.group}"): value for name, value in found}
+
+    def _read_watched(self) -> None:
+        self._counted |= {name: read() for name, read in self._watched_totals.items()}
+        self.gauges |= {name: read() for name, read in self._watched_gauges.items()}
+
+
+@cache
+def _java_name(name: str, node: int | None = None) -> MetricName:
+    group = next(filter(name.startswith, _GROUPS), "")
+    return MetricName(
+        name.removeprefix(group).replace(".", "-"),
+        f"{group}metrics".replace(".", "-"),
+        subject=None if node is None else f"node-{node}",
+    )

@@ -2,8 +2,8 @@
 
 import pytest
 
+from ottla.net.sasl.jaas import parse_jaas
 from ottla.protocol.config_exception import ConfigException
-from ottla.server.config.jaas import parse_jaas
 
 
 def test_a_module_has_a_class_and_options() -> None:

@@ -1,10 +1,10 @@
 """A client measures itself and reports the values of each period."""
 
-from ottla.client.core.telemetry.metrics import ClientMetrics, Metric
+from ottla.metrics.collector import Collector, Metric
 
 
 def test_average_and_maximum_are_those_of_one_period() -> None:
-    metrics = ClientMetrics()
+    metrics = Collector(float)
     for latency_ms in (1, 2, 6):
         metrics.measure("node.request.latency", latency_ms, node=1)
     assert metrics.report(1, deltas=True) == [
@@ -15,7 +15,7 @@ def test_average_and_maximum_are_those_of_one_period() -> None:
 
 
 def test_totals_grow_or_are_those_of_one_period() -> None:
-    metrics = ClientMetrics()
+    metrics = Collector(float)
     metrics.count("connection.creation", 4)
     assert metrics.report(2, deltas=False)[0] == Metric("connection.creation.rate", 2)
     metrics.count("connection.creation")
@@ -25,7 +25,7 @@ def test_totals_grow_or_are_those_of_one_period() -> None:
 
 
 def test_a_share_is_the_part_of_the_period() -> None:
-    metrics = ClientMetrics()
+    metrics = Collector(float)
     metrics.spend("poll.idle.ratio.avg", 0.5)
     assert metrics.report(2, deltas=True) == [Metric("poll.idle.ratio.avg", 0.25)]
     assert metrics.report(2, deltas=True) == [Metric("poll.idle.ratio.avg", 0)]

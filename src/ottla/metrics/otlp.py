@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from struct import Struct
 
-from ottla.client.core.telemetry.metrics import Metric
+from ottla.metrics.collector import Metric
 from ottla.protocol.wire.primitives import put_unsigned_varint
 
 _FIXED64 = Struct("<Q")

@@ -5,8 +5,6 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from ottla.protocol.config_exception import ConfigException
-from ottla.server.config.broker_values import BrokerValues
-from ottla.server.config.listener_values import mechanism_text
 
 _TOKEN = re.compile(
     r"""(?P<space>\s+|//[^\n]*|/\*.*?\*/)|"(?P<double>(?:\\.|[^"\\])*)"|'(?P<single>(?:\\.|[^'\\])*)'"""
@@ -35,15 +33,6 @@ class LoginModule(NamedTuple):
 
     def __repr__(self) -> str:
         return f"LoginModule({self.name}, [hidden])"
-
-
-def login_module(mechanism: str, listener: str, values: BrokerValues) -> LoginModule:
-    """Return the login module of a listener and mechanism. Raises ConfigException."""
-    text = mechanism_text(values, mechanism, "sasl.jaas.config")
-    if text is None:
-        key = f"listener.name.{listener.lower()}.{mechanism.lower()}.sasl.jaas.config"
-        raise ConfigException(f"{key} is missing.")
-    return parse_jaas(text)
 
 
 def parse_jaas(text: str) -> LoginModule:

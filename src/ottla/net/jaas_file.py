@@ -4,8 +4,8 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+from ottla.net.sasl.jaas import LoginModule, parse_jaas_file
 from ottla.protocol.config_exception import ConfigException
-from ottla.server.config.jaas import LoginModule, parse_jaas_file
 
 _OPTION: Final = re.compile(r"-Djava\.security\.auth\.login\.config=(\"[^\"]*\"|'[^']*'|\S+)")
 _MECHANISMS: Final = {

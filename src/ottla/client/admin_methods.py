@@ -1,0 +1,67 @@
+"""Converts functions about a cluster into methods of `Admin`, with checked arguments and real signatures."""
+
+from collections.abc import Awaitable, Callable, Coroutine
+from inspect import Parameter, Signature, isfunction, signature
+from types import NoneType
+from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar, get_args
+
+from ottla.client.arguments import check_argument
+from ottla.client.cluster import Cluster
+from ottla.client.core.call import Call
+
+P = ParamSpec("P")
+Result = TypeVar("Result")
+Class = TypeVar("Class", bound=type)
+
+
+class HasCluster(Protocol):
+    """A client."""
+
+    cluster: Cluster
+
+
+Method = Callable[Concatenate[HasCluster, P], Coroutine[Any, Any, Result]]
+
+
+def from_call(create_call: Callable[P, Call[Result]]) -> Method[P, Result]:
+    """Return a method that makes the call from `create_call`, and returns its result."""
+    original = signature(create_call)
+    (result,) = get_args(original.return_annotation)
+    return _method(
+        lambda cluster, /, *args, **kwargs: cluster.call(create_call(*args, **kwargs)),
+        original.replace(return_annotation=None if result is NoneType else result),
+        create_call.__doc__,
+    )
+
+
+def from_function(function: Callable[Concatenate[Cluster, P], Awaitable[Result]]) -> Method[P, Result]:
+    """Return a method that calls `function` with the client's cluster."""
+    original = signature(function)
+    return _method(
+        function, original.replace(parameters=[*original.parameters.values()][1:]), function.__doc__
+    )
+
+
+def with_named_methods(class_: Class) -> Class:
+    """Give each method the name that it has in the class, for `help()` and tracebacks."""
+    for name, member in vars(class_).items():
+        if isfunction(member):
+            member.__name__, member.__qualname__ = name, f"{class_.__name__}.{name}"
+    return class_
+
+
+def _method(
+    function: Callable[..., Awaitable[Any]], public: Signature, docstring: str | None
+) -> Method[..., Any]:
+    async def method(self: HasCluster, /, *args: Any, **kwargs: Any) -> Any:
+        for name, value in public.bind(*args, **kwargs).arguments.items():
+            check_argument(name, value, public.parameters[name].annotation)
+        return await function(self.cluster, *args, **kwargs)
+
+    parameters = list(public.parameters.values())
+    self = Parameter("self", Parameter.POSITIONAL_ONLY)
+    vars(method)["__signature__"] = public.replace(parameters=[self, *parameters])
+    method.__annotations__ = {each.name: each.annotation for each in parameters}
+    method.__annotations__["return"] = public.return_annotation
+    method.__doc__ = docstring
+    return method

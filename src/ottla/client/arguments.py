@@ -1,0 +1,54 @@
+"""Checks the arguments of the public API against its annotations, so that a mistake has a clear error."""
+
+import re
+from collections.abc import Collection, Iterable, Mapping
+from types import UnionType
+from typing import Any, Literal, TypeVar, Union, get_args, get_origin
+
+from ottla.net.client_settings import check_choice
+
+
+def check_argument(name: str, value: object, annotation: Any) -> None:
+    """Raise TypeError or ValueError unless `value` has the annotated type.
+
+    The TypeError does not quote the value, which may be a password.
+    """
+    if get_origin(annotation) is Literal:
+        check_choice(name, value, get_args(annotation))
+    elif (found := _mismatch(value, annotation)) is not None:
+        expected = annotation.__name__ if isinstance(annotation, type) else repr(annotation)
+        expected = re.sub(r"\b(\w+\.)+|~", "", expected)  # without modules and the sign of type variables
+        raise TypeError(f"{name} must be {expected}, not {found}.")
+
+
+def _mismatch(value: object, annotation: Any) -> str | None:
+    """Describe the type of `value` if it differs from the annotation, as in "a list with int"."""
+    if isinstance(annotation, TypeVar):
+        annotation = annotation.__bound__ or Any
+    class_, parts = get_origin(annotation) or annotation, get_args(annotation)
+    found = "None" if value is None else type(value).__name__
+    if class_ in (Union, UnionType):
+        mismatches = [_mismatch(value, part) for part in parts]
+        return None if None in mismatches else max(filter(None, mismatches), key=len)
+    if class_ is Literal:
+        return None if isinstance(value, type(parts[0])) else found
+    if class_ is Any or not isinstance(class_, type):
+        return None
+    if class_ is float:
+        return None if isinstance(value, int | float) else found
+    if parts and issubclass(class_, Iterable) and not issubclass(class_, tuple):
+        return _mismatch_of_container(value, class_, parts, found)
+    return None if isinstance(value, class_) else found
+
+
+def _mismatch_of_container(value: object, class_: type, parts: tuple[Any, ...], found: str) -> str | None:
+    if issubclass(class_, Mapping):
+        if not isinstance(value, Mapping):
+            return found
+        items = [pair for item in value.items() for pair in zip(item, parts, strict=True)]
+    elif isinstance(value, Collection) and not isinstance(value, str | bytes):  # "ab" is not ["a", "b"]
+        items = [(each, parts[0]) for each in value]
+    else:
+        return None if class_ is Iterable and hasattr(value, "__next__") else found
+    inner = next(filter(None, (_mismatch(*item) for item in items)), None)
+    return inner and f"{found} with {inner}"

@@ -1,0 +1,67 @@
+"""Describes and changes the configurations of topics, brokers and groups."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, TypeVar
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin import configs as calls
+from ottla.client.core.admin.configs import ConfigEntry
+from ottla.client.topic import Topic, name_of
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+
+ConfigValue = str | int | float | bool
+Resource = TypeVar("Resource", bound=ConfigResource | Topic[Any, Any] | str)
+
+
+async def describe_configs(
+    cluster: Cluster, resources: Sequence[Resource], *, synonyms: bool = False
+) -> dict[Resource, list[ConfigEntry]]:
+    """Describe the configurations of topics, brokers and other resources.
+
+    Args:
+        resources: Resources of any type. A text is the name of a topic.
+        synonyms: Include the more general configurations that each value comes from.
+    """
+    wanted = {each: _resource(each) for each in resources}
+    by_node = dict[object, list[ConfigResource]]()
+    for resource in dict.fromkeys(wanted.values()):
+        by_node.setdefault(calls.node_of(resource), []).append(resource)
+    parts = await cluster.call_all(
+        calls.describe_configs(each, synonyms=synonyms) for each in by_node.values()
+    )
+    found = {resource: entries for part in parts for resource, entries in part.items()}
+    return {given: found[resource] for given, resource in wanted.items()}
+
+
+async def alter_configs(
+    cluster: Cluster,
+    resource: ConfigResource | Topic[Any, Any] | str,
+    added: Mapping[str, ConfigValue] | None = None,
+    deleted: Sequence[str] = (),
+) -> None:
+    """Set and delete single configurations of a resource. Its other configurations stay (KIP-339).
+
+    Raises:
+        InvalidConfiguration: The cluster refuses a name or a value.
+
+    Example:
+        ```
+        await admin.alter_configs("vitals", {"retention.ms": 3_600_000}, deleted=["segment.ms"])
+        ```
+    """
+    await cluster.call(calls.alter_configs(_resource(resource), config_texts(added or {}), deleted))
+
+
+def config_texts(configs: Mapping[str, ConfigValue]) -> dict[str, str]:
+    """Return the values as brokers expect them, such as `true` for True."""
+    return {
+        name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in configs.items()
+    }
+
+
+def _resource(given: ConfigResource | Topic[Any, Any] | str) -> ConfigResource:
+    return (
+        given
+        if isinstance(given, ConfigResource)
+        else ConfigResource(ConfigResourceType.TOPIC, name_of(given))
+    )

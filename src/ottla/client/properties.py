@@ -1,0 +1,95 @@
+"""Converts Kafka's client properties, from a file or the environment, to settings."""
+
+import logging
+import os
+from collections.abc import Mapping
+from dataclasses import fields
+from datetime import timedelta
+from pathlib import Path
+from types import UnionType
+from typing import Any, Final, Literal, Union, get_args, get_origin
+
+from ottla.client.core.consumer.assignors import JAVA_NAMES
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.client.core.producer.settings import ProducerSettings
+from ottla.net.client_settings import Properties
+from ottla.net.security_properties import sasl_arguments
+from ottla.protocol.durations import duration_ms
+from ottla.protocol.properties_file import parse_properties
+
+_NAMES: Final = {
+    field.name.replace("_", ".")
+    for class_ in (ProducerSettings, ConsumerSettings, ShareConsumerSettings)
+    for field in fields(class_)
+}
+_ALSO_KNOWN: Final = ("sasl.jaas.config", "sasl.oauthbearer.", "ssl.keystore.type", "ssl.truststore.type")
+"""Beginnings of properties that have no setting of their own. The type of a store is detected."""
+_log = logging.getLogger("ottla.client")
+
+
+def environment_properties(prefix: str = "KAFKA_") -> dict[str, str]:
+    """Return the client properties in environment variables: `KAFKA_LINGER_MS` is `linger.ms`.
+
+    Example:
+        ```
+        producer = Producer(properties=environment_properties())
+        ```
+    """
+    found = {
+        name.removeprefix(prefix).lower().replace("_", "."): value
+        for name, value in os.environ.items()
+        if name.startswith(prefix)
+    }
+    return {key: value for key, value in found.items() if _is_known(key)}
+
+
+def with_properties(
+    given: dict[str, Any], properties: Properties, types: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the settings `given`, and those of the properties that are in `types`.
+
+    Raises:
+        OSError: The file can't be read.
+        ValueError: A property has an invalid value.
+    """
+    if isinstance(properties, Mapping):
+        texts = {key: str(value) for key, value in properties.items()}
+    else:
+        texts = parse_properties(Path(properties).read_bytes())
+    settings, unknown = dict[str, Any](), list[str]()
+    for key, text in texts.items():
+        if (name := key.replace(".", "_")) in types and name != "properties":
+            settings[name] = _parse(key, text, types[name])
+        elif not _is_known(key):
+            unknown.append(key)
+    if unknown:
+        _log.warning("These properties have no effect: %s", ", ".join(unknown))
+    settings |= given
+    has_login = "sasl_username" in settings or "sasl_oauth_token" in settings
+    if "SASL" in str(settings.get("security_protocol")) and not has_login:
+        mechanism = {"sasl.mechanism": given["sasl_mechanism"]} if "sasl_mechanism" in given else {}
+        return sasl_arguments(texts | mechanism) | settings
+    return settings
+
+
+def _is_known(key: str) -> bool:
+    return key in _NAMES or key.startswith(_ALSO_KNOWN)
+
+
+def _parse(key: str, text: str, annotation: Any) -> object:
+    """Return the value of a property. An invalid choice stays a text, which the settings then refuse."""
+    word = text.strip()
+    kinds = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
+    choices = [each for kind in kinds if get_origin(kind) is Literal for each in get_args(kind)]
+    for choice in [*choices, *([True, False] if bool in kinds else [])]:
+        if word.lower() == str(choice).lower():
+            return choice
+    if key == "partition.assignment.strategy":
+        return [JAVA_NAMES.get(each.strip(), each.strip()) for each in word.split(",")]
+    try:
+        if timedelta in kinds and word.startswith("by_duration:"):  # KIP-1106
+            return timedelta(milliseconds=duration_ms(word.removeprefix("by_duration:")))
+        return int(word) if int in kinds else word
+    except ValueError:
+        raise ValueError(f"Invalid value {word} for configuration {key}") from None

@@ -1,0 +1,97 @@
+"""Creates, changes and describes topics, given by name or as a `Topic`."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, TypeVar
+
+from ottla.client.cluster import Cluster
+from ottla.client.configs import ConfigValue, config_texts
+from ottla.client.core.admin import topics as calls
+from ottla.client.core.admin.topics import CLUSTER_DEFAULT, DescribedTopic
+from ottla.client.topic import Topic, name_of
+from ottla.client.topic_descriptions import described_topics
+from ottla.protocol.errors import TopicAlreadyExists
+
+TopicOrName = TypeVar("TopicOrName", bound=str | Topic[Any, Any])
+
+
+async def create_topic(
+    cluster: Cluster,
+    topic: str | Topic[Any, Any],
+    partitions: int = CLUSTER_DEFAULT,
+    replication_factor: int = CLUSTER_DEFAULT,
+    *,
+    assignment: Mapping[int, Sequence[int]] | None = None,
+    configs: Mapping[str, ConfigValue] | None = None,
+    exist_ok: bool = False,
+) -> None:
+    """Create a topic.
+
+    Args:
+        topic: The topic, or its name.
+        partitions: Number of partitions. -1: the default of the cluster.
+        replication_factor: Number of replicas of each partition. -1: the default of the cluster.
+        assignment: The broker ids for each partition, instead of these two numbers.
+        configs: Configuration of the topic, with Kafka's names.
+        exist_ok: Leave an existing topic unchanged, instead of raising an error.
+
+    Raises:
+        TopicAlreadyExists: The topic exists, and `exist_ok` is false.
+        InvalidConfiguration: The cluster refuses a number or a configuration.
+
+    Example:
+        ```
+        await admin.create_topic("vitals", 6, configs={"retention.ms": 86_400_000}, exist_ok=True)
+        ```
+    """
+    if assignment and (partitions, replication_factor) != (CLUSTER_DEFAULT, CLUSTER_DEFAULT):
+        raise ValueError("With an assignment, leave out partitions and replication_factor.")
+    texts = config_texts(configs or {})
+    try:
+        await cluster.call(
+            calls.create_topic(name_of(topic), partitions, replication_factor, assignment, texts)
+        )
+    except TopicAlreadyExists:
+        if not exist_ok:
+            raise
+
+
+async def delete_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, Any]]) -> None:
+    """Delete topics with all their records.
+
+    Raises:
+        UnknownTopicOrPartition: One of the topics does not exist. The other topics are deleted.
+    """
+    await cluster.call(calls.delete_topics(_names(topics)))
+
+
+async def create_partitions(
+    cluster: Cluster,
+    counts: Mapping[TopicOrName, int],
+    replicas: Mapping[TopicOrName, Sequence[Sequence[int]]] | None = None,
+) -> None:
+    """Increase the number of partitions of topics. Keys can then belong to other partitions than before.
+
+    Args:
+        counts: The new number of partitions of each topic.
+        replicas: The broker ids for each new partition, by topic. The first id is the preferred leader.
+    """
+    await cluster.call(
+        calls.create_partitions(
+            {name_of(topic): count for topic, count in counts.items()},
+            {name_of(topic): ids for topic, ids in (replicas or {}).items()},
+        )
+    )
+
+
+async def describe_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, Any]]) -> list[DescribedTopic]:
+    """Describe topics with all their partitions, in the order of `topics`.
+
+    Raises:
+        UnknownTopicOrPartition: One of the topics does not exist.
+    """
+    found = {topic.name: topic for topic in await described_topics(cluster, _names(topics))}
+    return [found[name_of(topic)] for topic in topics]
+
+
+def _names(topics: Sequence[str | Topic[Any, Any]]) -> list[str]:
+    return list(dict.fromkeys(map(name_of, topics)))

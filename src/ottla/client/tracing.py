@@ -1,0 +1,101 @@
+"""Tracing with OpenTelemetry. The headers of a record carry the context from producer to consumer.
+
+Spans follow OpenTelemetry's conventions for messaging. They contain no keys, values or texts of errors.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from functools import wraps
+from inspect import iscoroutinefunction
+from typing import Any, TypeVar, cast
+
+from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.producing.buffer import check_headers
+from ottla.protocol.records.records import Header
+
+try:
+    from opentelemetry import propagate, trace
+    from opentelemetry.context import Context
+except ModuleNotFoundError as error:
+    error.add_note("Install it with: pip install 'path/to/ottla[tracing]'")
+    raise
+
+__all__ = ["processing", "traced"]
+
+Handler = TypeVar("Handler", bound=Callable[[Any], Any])
+_tracer = trace.get_tracer("ottla.client")
+
+
+def processing(record: ConsumerRecord[Any, Any]) -> AbstractContextManager[object]:
+    """Return a span for processing a record. It continues the trace of the record's producer.
+
+    Example:
+        ```
+        async for record in consumer:
+            with processing(record):
+                await admit(record.value)
+        ```
+    """
+    carrier = {name: value.decode(errors="replace") for name, value in record.headers if value is not None}
+    place = {
+        "messaging.destination.partition.id": str(record.partition),
+        "messaging.kafka.offset": record.offset,
+    }
+    return _span("process", record.topic, trace.SpanKind.CONSUMER, propagate.extract(carrier), place)
+
+
+def traced(handler: Handler) -> Handler:
+    """Decorate a handler of records, plain or `async`, so that each call runs in the span of `processing`.
+
+    Example:
+        ```
+        await consumer.process(traced(admit))
+        ```
+    """
+
+    async def await_in_span(record: ConsumerRecord[Any, Any]) -> Any:
+        with processing(record):
+            return await handler(record)
+
+    def call_in_span(record: ConsumerRecord[Any, Any]) -> Any:
+        with processing(record):
+            return handler(record)
+
+    return cast(Handler, wraps(handler)(await_in_span if iscoroutinefunction(handler) else call_in_span))
+
+
+@contextmanager
+def producing(operation: str, topic: str, headers: Sequence[Header]) -> Iterator[Sequence[Header]]:
+    """Open a span for `send` or `create`. Yields the headers with its context, instead of an older one."""
+    check_headers(headers)
+    with _span(operation, topic, trace.SpanKind.PRODUCER, None, {}):
+        carrier = dict[str, str]()
+        propagate.inject(carrier)
+        kept = [header for header in headers if header[0] not in carrier]
+        yield [*kept, *((name, value.encode()) for name, value in carrier.items())]
+
+
+@contextmanager
+def _span(
+    operation: str, topic: str, kind: trace.SpanKind, parent: Context | None, more: dict[str, Any]
+) -> Iterator[trace.Span]:
+    attributes = {
+        "messaging.system": "kafka",
+        "messaging.operation.name": operation,
+        "messaging.operation.type": operation,
+        "messaging.destination.name": topic,
+    }
+    with _tracer.start_as_current_span(
+        f"{operation} {topic}",
+        parent,
+        kind,
+        attributes | more,
+        record_exception=False,
+        set_status_on_exception=False,
+    ) as span:
+        try:
+            yield span
+        except Exception as error:
+            span.set_attribute("error.type", type(error).__name__)
+            span.set_status(trace.StatusCode.ERROR)
+            raise

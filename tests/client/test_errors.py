@@ -1,0 +1,53 @@
+"""The errors of the client form one tree, and survive pickling."""
+
+import pickle
+
+import pytest
+
+import ottla.client
+from ottla.client import (
+    ApiError,
+    CallTimedOut,
+    ConsumerRecord,
+    ErrorCode,
+    KafkaError,
+    TopicAlreadyExists,
+    UndecodableRecord,
+)
+
+EXPORTED = [getattr(ottla.client, name) for name in dir(ottla.client)]
+CLASSES = [each for each in EXPORTED if isinstance(each, type) and issubclass(each, BaseException)]
+
+
+def an_error(class_: type[BaseException]) -> BaseException:
+    if issubclass(class_, ApiError):
+        return class_(ErrorCode.REQUEST_TIMED_OUT, "the reason")
+    if issubclass(class_, UndecodableRecord):
+        return class_(ConsumerRecord("vitals", 0, 7, 0, None, b"72"), "the reason")
+    return class_("the reason")
+
+
+@pytest.mark.parametrize("class_", CLASSES)
+def test_every_error_is_a_kafka_error(class_: type[BaseException]) -> None:
+    assert issubclass(class_, KafkaError)
+
+
+@pytest.mark.parametrize("class_", CLASSES)
+def test_every_error_can_be_pickled(class_: type[BaseException]) -> None:
+    error = an_error(class_)
+    copy = pickle.loads(pickle.dumps(error))
+    assert (type(copy), str(copy), vars(copy)) == (type(error), str(error), vars(error))
+    assert str(copy).endswith("the reason")
+
+
+def test_the_code_selects_the_class() -> None:
+    assert type(ApiError(ErrorCode.TOPIC_ALREADY_EXISTS)) is TopicAlreadyExists
+
+
+def test_the_class_of_every_code_is_exported() -> None:
+    assert {type(ApiError(code)) for code in ErrorCode} <= set(CLASSES)
+
+
+@pytest.mark.parametrize("error", [CallTimedOut("late"), ApiError(ErrorCode.REQUEST_TIMED_OUT)])
+def test_timeouts_are_timeout_errors(error: Exception) -> None:
+    assert isinstance(error, TimeoutError)

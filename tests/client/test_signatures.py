@@ -1,0 +1,56 @@
+"""`inspect`, editors and mocks see the real parameters of the public API."""
+
+import inspect
+import re
+from collections.abc import Iterator
+from typing import Any
+from unittest.mock import create_autospec
+
+import pytest
+
+from ottla import client, streams, testing
+from ottla.client import Admin, Consumer, Producer, ShareConsumer, blocking, schemas
+
+CLIENTS = [Producer, Consumer, ShareConsumer, Admin, *(getattr(blocking, name) for name in blocking.__all__)]
+
+
+def public_functions() -> Iterator[tuple[str, Any]]:
+    for module in (client, blocking, schemas, streams, testing):
+        for name in vars(module)["__all__"]:
+            found = getattr(module, name)
+            members = inspect.getmembers(found) if isinstance(found, type) else [("", found)]
+            for member_name, member in members:
+                if inspect.isfunction(member) and (member_name == "__init__" or member_name[:1] != "_"):
+                    yield f"{name}.{member_name}", member
+
+
+@pytest.mark.parametrize("class_", [*CLIENTS, streams.App])
+def test_the_signature_of_a_client_has_its_settings(class_: type) -> None:
+    parameters = inspect.signature(class_).parameters
+    assert "settings" not in parameters
+    assert parameters["request_timeout_ms"].default == 30_000
+
+
+@pytest.mark.parametrize("class_", [Admin, blocking.Admin])
+def test_methods_of_admin_show_their_name_and_result(class_: Any) -> None:
+    assert inspect.signature(class_.create_topic).return_annotation is None
+    assert class_.remove_group_members.__name__ == "remove_group_members"
+    assert "cluster" not in inspect.signature(class_.list_groups).parameters
+
+
+def test_a_mock_accepts_valid_calls_and_refuses_others() -> None:
+    admin = create_autospec(blocking.Admin)(bootstrap_servers="localhost:9092")
+    admin.delete_topics(["vitals"])
+    create_autospec(blocking.Producer)(linger_ms=1).enqueue("vitals", "72", key="ana")
+    with pytest.raises(TypeError):
+        admin.delete_topics()
+
+
+def test_a_duration_as_a_number_is_in_milliseconds_and_says_so() -> None:
+    is_time = re.compile(r"_s$|seconds|timeout|interval|delay|duration|period").search
+    assert not [
+        f"{function}({name})"
+        for function, member in public_functions()
+        for name, parameter in inspect.signature(member).parameters.items()
+        if is_time(name) and not name.endswith("_ms") and "timedelta" not in str(parameter.annotation)
+    ]
