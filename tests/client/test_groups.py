@@ -170,3 +170,15 @@ def test_an_unknown_remote_assignor_is_refused(bootstrap: str, topic: str) -> No
     with pytest.raises(ApiError) as refused:
         run(work)
     assert refused.value.code is ErrorCode.UNSUPPORTED_ASSIGNOR
+
+
+def test_a_static_member_replaces_its_killed_process_at_once(groups: GroupBroker, topic: str) -> None:
+    async def work() -> None:
+        async with Producer(bootstrap_servers=groups.bootstrap) as producer:
+            await producer.send(topic, "72")
+        for _ in range(2):
+            async with group_member(groups, topic, group_instance_id="one") as consumer:
+                assert await consumer.poll(timeout_ms=30_000)
+                await consumer.close(leave=False)
+
+    run(work)

@@ -11,7 +11,13 @@ import pytest
 from ottla import client, streams, testing
 from ottla.client import Admin, Consumer, Producer, ShareConsumer, blocking, schemas
 
-CLIENTS = [Producer, Consumer, ShareConsumer, Admin, *(getattr(blocking, name) for name in blocking.__all__)]
+CLIENTS = [
+    Producer,
+    Consumer,
+    ShareConsumer,
+    Admin,
+    *(getattr(blocking, each.__name__) for each in (Producer, Consumer, ShareConsumer, Admin)),
+]
 
 
 def public_functions() -> Iterator[tuple[str, Any]]:

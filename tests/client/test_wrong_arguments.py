@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from ottla.client import Producer
+from ottla.client import Consumer, Producer
 from tests.client.running import run
 
 
@@ -44,3 +44,13 @@ def test_headers_of_wrong_types_are_refused(ottla_servers: str, topic: str, head
                 await producer.send(topic, "72", headers=headers)
 
     run(work)
+
+
+def test_a_consumer_refuses_wrong_topics_and_partitions() -> None:
+    create: Any = Consumer
+    with pytest.raises(TypeError, match=r"topics must be .*, not list with bytes"):
+        create([b"vitals"])
+    with pytest.raises(
+        TypeError, match=r"partitions must be Iterable\[TopicPartition\], not list with tuple"
+    ):
+        create(()).assign([("vitals", 0)])

@@ -5,7 +5,7 @@ from inspect import Parameter, Signature, isfunction, signature
 from types import NoneType
 from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar, get_args
 
-from ottla.client.arguments import check_argument
+from ottla.client.arguments import checked
 from ottla.client.cluster import Cluster
 from ottla.client.core.call import Call
 
@@ -54,8 +54,6 @@ def _method(
     function: Callable[..., Awaitable[Any]], public: Signature, docstring: str | None
 ) -> Method[..., Any]:
     async def method(self: HasCluster, /, *args: Any, **kwargs: Any) -> Any:
-        for name, value in public.bind(*args, **kwargs).arguments.items():
-            check_argument(name, value, public.parameters[name].annotation)
         return await function(self.cluster, *args, **kwargs)
 
     parameters = list(public.parameters.values())
@@ -64,4 +62,4 @@ def _method(
     method.__annotations__ = {each.name: each.annotation for each in parameters}
     method.__annotations__["return"] = public.return_annotation
     method.__doc__ = docstring
-    return method
+    return checked(method)

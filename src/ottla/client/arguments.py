@@ -1,11 +1,34 @@
 """Checks the arguments of the public API against its annotations, so that a mistake has a clear error."""
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import cache, partial, wraps
+from inspect import Parameter, iscoroutinefunction, signature
 from types import UnionType
-from typing import Any, Literal, TypeVar, Union, get_args, get_origin
+from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin
 
 from ottla.net.client_settings import check_choice
+
+Method = TypeVar("Method", bound=Callable[..., Any])
+
+
+def checked(method: Method) -> Method:
+    """Decorate a method, so that `check_argument` checks all its arguments."""
+    public = cache(partial(signature, method))
+
+    def check(*args: Any, **kwargs: Any) -> None:
+        for name, value in public().bind(*args, **kwargs).arguments.items():
+            if (annotation := public().parameters[name].annotation) is not Parameter.empty:
+                check_argument(name, value, annotation)
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        check(*args, **kwargs)
+        return method(*args, **kwargs)
+
+    async def call_and_await(*args: Any, **kwargs: Any) -> Any:
+        return await call(*args, **kwargs)
+
+    return cast(Method, wraps(method)(call_and_await if iscoroutinefunction(method) else call))
 
 
 def check_argument(name: str, value: object, annotation: Any) -> None:

@@ -66,7 +66,7 @@ class Cluster:
         self._channels: dict[tuple[str, int], Channel] = {}
         self._opening: dict[tuple[str, int], asyncio.Lock] = {}
         self._failures: dict[int, int] = {}
-        self._is_closed = False
+        self.is_closed = False
         self._coordinators: dict[Coordinator, NodeAddress] = {}
 
     @property
@@ -163,12 +163,12 @@ class Cluster:
 
     def check_open(self) -> None:
         """Raise RuntimeError after `close`."""
-        if self._is_closed:
+        if self.is_closed:
             raise RuntimeError("The client is closed. Create another one.")
 
     async def close(self) -> None:
         """Disconnect permanently. Running and later calls raise RuntimeError."""
-        self._is_closed = True
+        self.is_closed = True
         await self.disconnect()
 
     async def disconnect(self) -> None:
@@ -272,7 +272,7 @@ class Cluster:
             channel.on_response = partial(self.metrics.measure, "node.request.latency", node=node.id)
             self.check_open()
             await self._connect(channel, node)
-            if self._is_closed:  # while it was connecting
+            if self.is_closed:  # while it was connecting
                 channel.abort()
             self.check_open()
             self.metrics.count("connection.creation")

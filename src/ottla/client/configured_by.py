@@ -44,6 +44,8 @@ def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Call
             raise TypeError(
                 f"Settings are passed by name, as in bootstrap_servers={args[len(positional)]!r}."
             )
+        for parameter, value in zip(positional[1:], args[1:], strict=True):
+            check_argument(parameter.name, value, parameter.annotation)
         initialize(*args, _create(settings_class, given))
 
     keywords = [

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Generic, Self
 
+from ottla.client.arguments import checked
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
@@ -29,6 +30,7 @@ from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Key, Topic, Value
+from ottla.metrics.sensors import MetricName
 from ottla.protocol.ids import TopicPartition
 
 Topics = str | Topic[Key, Value] | Sequence[str | Topic[Key, Value]] | re.Pattern[str]
@@ -70,6 +72,13 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._telemetry = Telemetry(self.cluster, "consumer", self._member_id)
         self._starting, self._is_started = asyncio.Lock(), False
         self._stopped = asyncio.Event()
+        self.cluster.metrics.watch_total(
+            "fetch.manager.records.consumed", lambda: self._stream.loaded_records
+        )
+        self.cluster.metrics.watch_gauge(
+            "fetch.manager.records.lag.max",
+            lambda: max((self.current_lag(each) or 0 for each in self.assignment), default=0),
+        )
 
     async def start(self, *, wait: bool = True) -> None:
         """Connect, and start reading.
@@ -78,9 +87,10 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             wait: With False, return immediately and connect in the background, for as long as it takes.
 
         Raises:
-            ApiError: There is no connection within `socket_connection_setup_timeout_ms`. The text says why.
+            ConnectionFailed: There is no connection within `socket_connection_setup_timeout_ms`.
         """
         async with self._starting:
+            self.cluster.check_open()
             if not self._is_started:
                 await self._start(wait=wait)
 
@@ -112,6 +122,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             leave: With False, just disconnect. The group waits for the consumer until its session times out.
         """
         self._stream.check_not_in_listener()
+        async with self._starting:  # a second call waits for the first one
+            if not self.cluster.is_closed:
+                await self._close(leave=leave)
+
+    async def _close(self, *, leave: bool) -> None:
         self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
         self._reader.close()
         await self._background.stop()
@@ -142,6 +157,10 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     def is_connected(self) -> bool:
         """Whether a broker is connected, for health checks. If not, the consumer tries again and again."""
         return self.cluster.is_connected
+
+    def metrics(self) -> dict[MetricName, float]:
+        """Return the current metrics, with the names and groups of Java's client."""
+        return self.cluster.metrics.values("consumer")
 
     async def poll(
         self, max_records: int | None = None, timeout_ms: int | None = None
@@ -188,6 +207,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     # --- services --------------------------------------------------------------------------------
 
+    @checked
     async def process(
         self,
         handler: Handler[Key, Value],
@@ -228,6 +248,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                     stopped=self._stopped,
                 ).run()
 
+    @checked
     async def process_in_transactions(
         self,
         handler: Handler[Key, Value],
@@ -306,6 +327,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     # --- offsets of the group --------------------------------------------------------------------
 
+    @checked
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
         """Commit offsets for the group.
 
@@ -329,6 +351,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._stream.queue.mark_handled(positions)  # or the next automatic commit would go back
         await membership.commit(positions)
 
+    @checked
     async def committed(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
         """Return the group's committed offsets. Partitions without one are left out."""
         group_id = self._settings.group_id

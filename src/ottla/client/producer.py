@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from functools import partial
 from typing import Any, Self, overload
 
+from ottla.client.arguments import checked
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import configured_by
@@ -30,7 +31,7 @@ from ottla.client.producing.sender import Sender
 from ottla.client.producing.transactions import TransactionCalls
 from ottla.client.serde import RawBytes
 from ottla.client.telemetry import Telemetry
-from ottla.client.topic import Key, Topic, Value
+from ottla.client.topic import Key, Topic, Value, name_of
 from ottla.metrics.sensors import MetricName
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -300,10 +301,11 @@ class Producer:
         await self._sender.flush()
         self._deliveries.raise_failure()
 
-    async def partitions_for(self, topic: str) -> list[int]:
+    @checked
+    async def partitions_for(self, topic: str | Topic[Any, Any]) -> list[int]:
         """Return the partitions of a topic, which is created if the cluster allows it. Raises ApiError."""
-        await self._partitioners.find(topic)
-        return self.cluster.view.partitions_of(topic)
+        await self._partitioners.find(name_of(topic))
+        return self.cluster.view.partitions_of(name_of(topic))
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""
@@ -390,6 +392,7 @@ class Producer:
         await self.flush()
         await calls.end(number, commit=False)
 
+    @checked
     async def send_offsets(
         self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
     ) -> None:

@@ -2,9 +2,10 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, AsyncExitStack
 from typing import Any, Generic, Self
 
+from ottla.client.arguments import checked
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
@@ -15,9 +16,7 @@ from ottla.client.consuming.record_reader import by_name, decode
 from ottla.client.consuming.share_deliveries import (
     AcknowledgedOffsets as AcknowledgedOffsets,
 )
-from ottla.client.consuming.share_deliveries import (
-    ShareDeliveries,
-)
+from ottla.client.consuming.share_deliveries import ShareDeliveries
 from ottla.client.consuming.share_membership import ShareMembership
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.consuming.user_code import raising_exits
@@ -26,6 +25,7 @@ from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.telemetry import Telemetry
 from ottla.client.topic import Key, Topic, Value
+from ottla.metrics.sensors import MetricName
 from ottla.protocol.ids import TopicPartition
 
 Topics = str | Topic[Key, Value] | Sequence[str]
@@ -58,16 +58,24 @@ class ShareConsumer(Generic[Key, Value]):
         self._deliveries = ShareDeliveries(self.cluster, settings, self._membership)
         self._stopped = asyncio.Event()
         self._telemetry = Telemetry(self.cluster, "consumer", lambda: self._membership.member_id)
+        self._starting, self._is_started = asyncio.Lock(), False
+        self.cluster.metrics.watch_total(
+            "fetch.manager.records.consumed", lambda: self._deliveries.delivered_records
+        )
 
     async def start(self) -> None:
         """Connect, and join the group.
 
         Raises:
-            ApiError: There is no connection within `socket_connection_setup_timeout_ms`. The text says why.
+            ConnectionFailed: There is no connection within `socket_connection_setup_timeout_ms`.
         """
-        await connect(self.cluster)
-        self._deliveries.start()
-        self._telemetry.start()
+        async with self._starting:
+            self.cluster.check_open()
+            if not self._is_started:
+                await connect(self.cluster)
+                self._is_started = True
+                self._deliveries.start()
+                self._telemetry.start()
 
     async def close(self) -> None:
         """Send the acknowledgements, and leave the group.
@@ -75,11 +83,11 @@ class ShareConsumer(Generic[Key, Value]):
         The last record or list that you got is delivered again, because its processing may have failed. Call
         `acknowledge` or `commit` first if it has succeeded. The end of `async with` calls this method.
         """
-        try:
-            await self._deliveries.close()
-            await self._telemetry.close()
-        finally:
-            await self.cluster.close()
+        async with self._starting, AsyncExitStack() as closing:  # a second call waits for the first one
+            if not self.cluster.is_closed:
+                closing.push_async_callback(self.cluster.close)
+                closing.push_async_callback(self._telemetry.close)
+                await self._deliveries.close()
 
     async def __aenter__(self) -> Self:
         await self.start()
@@ -112,6 +120,10 @@ class ShareConsumer(Generic[Key, Value]):
     @on_acknowledged.setter
     def on_acknowledged(self, callback: AcknowledgementCallback | None) -> None:
         self._deliveries.on_acknowledged = callback
+
+    def metrics(self) -> dict[MetricName, float]:
+        """Return the current metrics, with the names and groups of Java's client."""
+        return self.cluster.metrics.values("consumer")
 
     async def poll(
         self, max_records: int = 500, timeout_ms: int | None = None
@@ -170,6 +182,7 @@ class ShareConsumer(Generic[Key, Value]):
         self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
         await self._deliveries.send_acknowledgements()
 
+    @checked
     async def process(
         self,
         handler: Handler[Key, Value],

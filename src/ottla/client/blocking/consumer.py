@@ -44,6 +44,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         self._max_poll_records = settings.max_poll_records
 
     start = waiting(consumer.Consumer.start)
+    metrics = plain(consumer.Consumer.metrics)
     assign = plain(consumer.Consumer.assign)
     committed = waiting(consumer.Consumer.committed)
     stop = plain(consumer.Consumer.stop)
@@ -157,16 +158,9 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         What `handler` writes with `producer` becomes visible together with the offsets of the records.
         `ottla.client.Consumer.process_in_transactions` explains the arguments.
         """
-
-        def call_handler(record: ConsumerRecord[Key, Value]) -> None:
-            try:
-                handler(record)
-            finally:
-                producer.finish_enqueuing()
-
         self._callbacks.run(
             lambda: self._client.process_in_transactions(
-                call_handler,
+                handler,
                 producer.client,
                 max_records=max_records,
                 retry_delays_ms=retry_delays_ms,

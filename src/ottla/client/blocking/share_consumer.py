@@ -41,6 +41,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
 
     start = waiting(share_consumer.ShareConsumer.start)
     acknowledge = plain(share_consumer.ShareConsumer.acknowledge)
+    metrics = plain(share_consumer.ShareConsumer.metrics)
     stop = plain(share_consumer.ShareConsumer.stop)
 
     def __enter__(self) -> Self:

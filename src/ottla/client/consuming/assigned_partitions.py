@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
+from ottla.client.arguments import checked
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.record_stream import RecordStream
@@ -28,6 +29,7 @@ class AssignedPartitions:
         """The partitions that this consumer reads."""
         return self._fetcher.partitions
 
+    @checked
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
         """Read these partitions, without joining a group. Create the consumer with `topics=()` for this.
 
@@ -49,6 +51,7 @@ class AssignedPartitions:
         self._fetch_sender.add_at_committed(wanted - set(self._fetcher.partitions))
         self._fetch_sender.metadata_is_stale.set()
 
+    @checked
     def seek(self, partition: TopicPartition, offset: int) -> None:
         """Continue with the record at `offset`.
 
@@ -60,6 +63,7 @@ class AssignedPartitions:
         self._stream.queue.set_position(partition, CommittedOffset(offset))
         self._fetch_sender.wake()
 
+    @checked
     def seek_to_time(self, partition: TopicPartition, timestamp_ms: int) -> None:
         """Continue with the first record that has this timestamp or a later one.
 
@@ -91,11 +95,13 @@ class AssignedPartitions:
         """
         self.seek_to_time(partition, LATEST)
 
+    @checked
     def position(self, partition: TopicPartition) -> int | None:
         """Return the offset of the next record to read, or None if it is not known yet."""
         known = self._stream.queue.returned().get(partition)
         return self._fetcher.next_offset(partition) if known is None else known.offset
 
+    @checked
     def pause(self, partitions: Iterable[TopicPartition]) -> None:
         """Return no more records of these partitions until `resume`. The consumer keeps them.
 
@@ -107,6 +113,7 @@ class AssignedPartitions:
             self._fetcher.pause(partition, is_paused=True)
             self._stream.drop_queued(partition)
 
+    @checked
     def resume(self, partitions: Iterable[TopicPartition]) -> None:
         """Continue with partitions that were paused.
 
@@ -122,11 +129,13 @@ class AssignedPartitions:
         """Return the partitions that are paused."""
         return {partition for partition in self.assignment if self._fetcher.is_paused(partition)}
 
+    @checked
     def current_lag(self, partition: TopicPartition) -> int | None:
         """Return how many offsets this consumer is behind the end of `partition`, or None if unknown."""
         end, position = self._fetcher.end_offset(partition), self.position(partition)
         return None if end is None or position is None else max(0, end - position)
 
+    @checked
     async def beginning_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
         """Return the offset of the first record of each partition.
 
@@ -136,6 +145,7 @@ class AssignedPartitions:
         """
         return await self._find_offsets(dict.fromkeys(partitions, EARLIEST))
 
+    @checked
     async def end_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
         """Return the offset of the next new record of each partition.
 
@@ -145,6 +155,7 @@ class AssignedPartitions:
         """
         return await self._find_offsets(dict.fromkeys(partitions, LATEST))
 
+    @checked
     async def offsets_for_times(
         self, timestamps_ms: Mapping[TopicPartition, int]
     ) -> dict[TopicPartition, int | None]:

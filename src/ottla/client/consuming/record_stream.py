@@ -34,6 +34,7 @@ class RecordStream:
         """`on_progress` is called when more records can be fetched."""
         self._fetcher, self._on_progress, self._metrics = fetcher, on_progress, metrics
         self.queue = RecordQueue()
+        self.loaded_records = 0
         self._fetched: deque[FetchedPartition] = deque()
         self.failure: BaseException | None = RuntimeError(
             "The consumer is not started. Use `async with Consumer(...) as consumer:`"
@@ -217,6 +218,7 @@ class RecordStream:
                 fetched.partition, records, CommittedOffset(fetched.position, fetched.leader_epoch)
             )
             queued += len(records)
+            self.loaded_records += len(records)
             if not records or fetched.is_decoded:  # no records are left, or the last call has failed
                 self._fetched.popleft()
                 self._fetcher.mark_decoded(fetched)

@@ -63,6 +63,7 @@ class ShareDeliveries:
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
         self._arrived: deque[_Delivery] = deque()
+        self.delivered_records = 0
         self._delivered: dict[TopicPartition, dict[int, _Delivery]] = {}
         """Records that the application has, but has not acknowledged yet, by offset."""
         self._renewed: dict[tuple[TopicIdPartition, int], _Delivery] = {}
@@ -288,6 +289,7 @@ class ShareDeliveries:
 
     def _deliver(self) -> RawRecord:
         delivery = self._arrived.popleft()
+        self.delivered_records += 1
         self._delivered.setdefault(partition_of(delivery.record), {})[delivery.record.offset] = delivery
         return delivery.record
 

@@ -17,6 +17,7 @@ from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages import consumer_group_heartbeat_request as requests
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
 from ottla.protocol.wire.messages.consumer_group_heartbeat_response import ConsumerGroupHeartbeatResponse
+from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
 
 _JOIN, _LEAVE, _LEAVE_STATIC = 0, -1, -2
 """Special member epochs of a heartbeat. The group keeps the partitions of a static member for a while."""
@@ -56,6 +57,9 @@ class ConsumerMember:
         self._confirms = False
         """Whether the next heartbeat contains the owned partitions, because they have changed."""
         self._heartbeat_ms = self._not_before_ms = 0
+        self._is_starting = True
+        """Until its first join, a static member may replace a process with the same instance id, once."""
+        self._replacement: LeaveGroupRequest | None = None
 
     def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
         """Set the topics. Called after each metadata refresh, because new topics may have been assigned."""
@@ -76,6 +80,8 @@ class ConsumerMember:
         is_due = self._sends_all or self._confirms or now_ms >= self._heartbeat_ms
         if not self._topics or not is_due or now_ms < self._not_before_ms:
             return None
+        if self._replacement is not None:
+            return self._replacement
         request = self.heartbeat()
         if self._sends_all:
             request.instance_id = self._settings.group_instance_id
@@ -108,8 +114,14 @@ class ConsumerMember:
     ) -> list[MemberEvent]:
         """Handle a response. Raises ApiError for fatal errors."""
         code = error_code(response.error_code)
+        if request is self._replacement:
+            if code in _COORDINATOR_LOST:
+                return self.handle_disconnect(now_ms)
+            self._replacement = None  # if it has failed, the next heartbeat gets the fatal error
+            return []
         if code is not ErrorCode.NONE:
             return self._handle_error(code, response.error_message, now_ms)
+        self._is_starting = False
         assert isinstance(request, ConsumerGroupHeartbeatRequest), "there are no other requests"
         self._sends_all = self._sends_all and request.subscribed_topic_names is None
         self._confirms = self._confirms and request.topic_partitions is None
@@ -162,6 +174,12 @@ class ConsumerMember:
     def _handle_error(self, code: ErrorCode, message: str | None, now_ms: int) -> list[MemberEvent]:
         if code in _COORDINATOR_LOST:
             return self.handle_disconnect(now_ms)
+        if code is ErrorCode.UNRELEASED_INSTANCE_ID and self._is_starting:
+            # The previous process was probably killed. Replace it, as a classic group does.
+            previous = MemberIdentity(group_instance_id=self._settings.group_instance_id, reason="replaced")
+            self._replacement = LeaveGroupRequest(group_id=self.group_id, members=[previous])
+            self._is_starting = False
+            return []
         if code not in _MEMBERSHIP_LOST:
             raise ApiError(code, message)
         lost, self.owned = self.owned, ()

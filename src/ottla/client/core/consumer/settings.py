@@ -25,7 +25,8 @@ class ConsumerSettings(ClientSettings):
     group_instance_id: str | None = None
     """Makes this consumer a static member, with a name that is unique in the group.
 
-    If it restarts within the session timeout, it gets its partitions back without a rebalance.
+    If it restarts within the session timeout, it gets its partitions back without a rebalance. A
+    consumer that starts replaces a running one with the same name, also with `group_protocol="consumer"`.
     """
     auto_offset_reset: Literal["earliest", "latest", "none"] | timedelta = "latest"
     """Where to start reading a partition without a valid committed offset.
