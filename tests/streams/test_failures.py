@@ -112,7 +112,7 @@ def test_without_dead_letters_a_skipped_record_is_logged_and_undone(caplog: pyte
 
 
 def test_a_handler_must_be_a_function_that_decides() -> None:
-    with pytest.raises(TypeError, match="must be a function"):
+    with pytest.raises(TypeError, match="error_handler must be Callable"):
         app_with_dead_letters(error_handler="continue")
     app = app_with_dead_letters(error_handler=print)
     app.stream(NUMBERS)
@@ -161,7 +161,7 @@ def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() ->
 
 @pytest.mark.parametrize("name", [FAILED, "bad name"])
 def test_the_dead_letter_topic_must_be_a_valid_name(name: Any) -> None:
-    with pytest.raises(ValueError, match="must be the name of a topic"):
+    with pytest.raises((TypeError, ValueError), match="errors_dead_letter_queue_topic_name .*must be"):
         App("app", errors_dead_letter_queue_topic_name=name)
 
 

@@ -64,13 +64,11 @@ class StreamsSettings(ClientSettings):
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no folder. Leave out state_dir or state_store.")
         topic = self.errors_dead_letter_queue_topic_name
-        if topic is not None and not (isinstance(topic, str) and VALID_NAME.fullmatch(topic)):
+        if topic is not None and not VALID_NAME.fullmatch(topic):
             raise ValueError(
                 f"errors_dead_letter_queue_topic_name is {topic!r}, but must be the name of a topic: a text "
                 "of letters, digits, '.', '_' and '-'."
             )
-        if self.error_handler is not None and not callable(self.error_handler):
-            raise TypeError("error_handler must be a function, such as ottla.streams.log_and_continue.")
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
         if self.replication_factor < 1 and self.replication_factor != -1:
