@@ -55,8 +55,8 @@ def test_young_records_are_not_cleanable() -> None:
 
 def test_a_log_is_cleaned_when_records_are_dirty_for_too_long() -> None:
     log = of_segments(4, max_compaction_lag_ms=5_000, min_cleanable_dirty_ratio=0.9)
-    assert not look(log, since=3, ms=8_000).is_due
-    assert look(log, since=3, ms=8_001).is_due
+    assert not look(log, since=3, ms=7_000).is_due  # the last segment was created at 2 s
+    assert look(log, since=3, ms=7_001).is_due
     assert not look(log, since=4, ms=99_000).is_due
 
 

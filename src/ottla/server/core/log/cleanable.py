@@ -64,8 +64,20 @@ def cleanable(log: PartitionLog, checkpoint: int | None, high_watermark: Offset,
 
 
 def filthiest(candidates: Iterable[Cleanable]) -> Cleanable | None:
-    """Return the log with the largest dirty ratio among those that need compaction."""
-    return max((one for one in candidates if one.is_due), key=lambda one: one.ratio, default=None)
+    """Return the log with the largest dirty ratio among those that need compaction, overdue ones first."""
+    due = (one for one in candidates if one.is_due)
+    return max(due, key=lambda one: (one.must_clean, one.ratio), default=None)
+
+
+def must_roll(log: PartitionLog, now: Now) -> bool:
+    """Return whether records have waited for `max.compaction.lag.ms` in the active segment.
+
+    The active segment is never cleaned, and no append rolls it if the partition is idle.
+    """
+    active = log.segments.active
+    if not log.config.has_compaction_deadline or not active.size:
+        return False
+    return now.wall_ms - active.in_use_since_ms > log.config.max_compaction_lag_ms
 
 
 def _inactive_from(log: PartitionLog, offset: int) -> Iterator[Segment]:
@@ -90,7 +102,8 @@ def _first_young(log: PartitionLog, first_dirty: int, now_ms: int) -> int:
 
 
 def _waited_too_long(log: PartitionLog, first_dirty: int, now_ms: int) -> bool:
-    oldest = min(
-        (s.first_timestamp for s in _inactive_from(log, first_dirty) if s.first_timestamp > 0), default=None
+    limit_ms = now_ms - max(log.config.max_compaction_lag_ms, 0)
+    return any(
+        0 < segment.first_timestamp < limit_ms or segment.in_use_since_ms < limit_ms
+        for segment in _inactive_from(log, first_dirty)
     )
-    return oldest is not None and oldest < now_ms - max(log.config.max_compaction_lag_ms, 0)

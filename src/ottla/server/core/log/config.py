@@ -78,6 +78,11 @@ class LogConfig:
             object.__setattr__(self, name, value)
 
     @property
+    def has_compaction_deadline(self) -> bool:
+        """Whether superseded records must leave the disk within `max.compaction.lag.ms`."""
+        return self.compacts and self.max_compaction_lag_ms != FOREVER
+
+    @property
     def compression_level(self) -> int | None:
         """The level for `codec`, or None if that has no levels."""
         levels: dict[Codec | None, int] = {

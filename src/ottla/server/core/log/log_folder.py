@@ -78,6 +78,11 @@ class LogFolder:
             self._to_remove = [entry for entry in self._to_remove if entry[0] > now.mono_ms]
             self.disk.remove_later(due)
 
+    def remove_soon(self) -> None:
+        """Remove the files of all deleted segments in the background, without their delay."""
+        self.disk.remove_later([path for _, path in self._to_remove])
+        self._to_remove = []
+
     def rename_for_deletion(self, partition: TopicPartition) -> None:
         """Rename the folder, so that no start loads it."""
         assert not self.is_deleted, "a log is deleted once"

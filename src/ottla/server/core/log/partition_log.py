@@ -457,6 +457,8 @@ class PartitionLog(ReadableLog):
             if segment is not old[0]:
                 self._producers.snapshots.remove(segment.base_offset)
         self.segments.add(cleaned)
+        if self.config.has_compaction_deadline:
+            self._folder.remove_soon()
 
     # Durability
 

@@ -57,6 +57,7 @@ class Segment:
         "_bytes_since_index",
         "_disk",
         "_first_timestamp",
+        "_is_new",
         "_largest",
         "_positions",
         "base_offset",
@@ -107,6 +108,7 @@ class Segment:
         self.created_ms, self.jitter_ms = now_ms, jitter_ms
         self.index_room = self.time_index.max_entries - 1
         """Number of entries that still fit into the indexes. At 0 the log rolls a new segment."""
+        self._is_new = new
         self._bytes_since_index = 0
         self._largest: TimestampOffset | None = self.time_index.last if is_empty else None
         self._first_timestamp: int | None = None
@@ -180,6 +182,13 @@ class Segment:
             assert not self._bytes_since_index, "after an append, the first timestamp is known"
             self._first_timestamp = read_header(self.file.read(0, HEADER_SIZE)).max_timestamp
         return self._first_timestamp
+
+    @property
+    def in_use_since_ms(self) -> int:
+        """When the segment was created. If that was before the node started, its first timestamp."""
+        if self._is_new or self.first_timestamp < 0:
+            return self.created_ms
+        return min(self.first_timestamp, self.created_ms)
 
     def waited_ms(self, now_ms: int, timestamp: int) -> int:
         """Return how long the segment has been active, by the timestamps of its records if they have any."""

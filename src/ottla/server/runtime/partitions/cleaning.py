@@ -4,11 +4,13 @@ import asyncio
 import logging
 from collections.abc import Iterator, Sequence
 
+from ottla.protocol.now import Now
 from ottla.protocol.ports import Disk, File
 from ottla.protocol.records.work import Job
-from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest
+from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest, must_roll
 from ottla.server.core.log.cleaner import Cleaned, CleaningAborted, clean
 from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.log_directories import LogDirectories
@@ -37,10 +39,29 @@ class Cleaner:
 
     async def run(self) -> None:
         """Clean while a log needs it, then wait `log.cleaner.backoff.ms`."""
+        next_roll_ms = 0
         while True:
+            if self._clock.mono_ms() >= next_roll_ms:
+                next_roll_ms = self._clock.mono_ms() + self.backoff_ms // 2
+                await self._roll_overdue_segments()
             found = filthiest(self._candidates())
             if found is None or not await self._clean(found):
                 await asyncio.sleep(self.backoff_ms / 1000)
+
+    async def _roll_overdue_segments(self) -> None:
+        """Make the records cleanable that have waited too long in active segments."""
+        now, flushes = self._clock.now(), list[asyncio.Event]()
+        for partition in [each for each in self._partitions if each.log.config.has_compaction_deadline]:
+            if self._partitions.find(*partition.topic_partition) is not partition or partition.is_offline:
+                continue
+            try:
+                if must_roll(partition.log, now):
+                    flushes.append(_roll_and_flush(partition.log, now))
+                    await asyncio.sleep(0)
+            except OSError as error:
+                partition.disk_failed("rolling a segment for", error)
+        for flushed in flushes:
+            await flushed.wait()
 
     def _candidates(self) -> Iterator[Cleanable]:
         now = self._clock.now()
@@ -118,3 +139,11 @@ class Cleaner:
 
         self._disk.sync_later(files, on_synced)
         await done
+
+
+def _roll_and_flush(log: PartitionLog, now: Now) -> asyncio.Event:
+    """Roll the active segment. Return an event that is set when its flush has ended."""
+    flushed = asyncio.Event()
+    log.roll(now)
+    log.sync_later(lambda _: flushed.set())  # the log itself reports a failure
+    return flushed
