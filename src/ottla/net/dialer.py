@@ -22,13 +22,15 @@ class Dialer:
         """`securities`: how to connect to each listener, by name."""
         self._securities = securities
         self._unreachable: set[tuple[str, int]] = set()
+        self._channels: dict[Channel, None] = {}
+        """Channels that are open, oldest first."""
 
     async def connect(
         self, listener: str, host: str, port: int, client_id: str, *, timeout_s: float = 30.0
     ) -> Channel:
         """Return an open channel to a node's `listener`. Raises Disconnected."""
         security = self._securities[listener.upper()]
-        channel = await self._open(Channel(host, port, client_id, security=security), timeout_s)
+        channel = await self._open(self._create(host, port, client_id, security), timeout_s)
         if channel.valid_until_s < math.inf:
             # The callers open a new connection, which authenticates again, when this one is closed.
             asyncio.get_running_loop().call_at(channel.valid_until_s, channel.retire)
@@ -44,7 +46,36 @@ class Dialer:
         on_close: Callable[[], None] | None = None,
     ) -> Channel:
         """Return an open channel over TCP alone, which never authenticates. Raises Disconnected."""
-        return await self._open(Channel(host, port, client_id, on_close, PLAINTEXT), timeout_s)
+        return await self._open(self._create(host, port, client_id, PLAINTEXT, on_close), timeout_s)
+
+    async def close(self) -> None:
+        """Close all channels, and wait until their sockets are closed."""
+        for channel in list(self._channels):
+            channel.close()
+        await asyncio.sleep(0)  # what can be sent without waiting for a peer is sent
+        for channel in list(self._channels):
+            channel.abort()
+            await channel.wait_closed()
+
+    def drop(self) -> None:
+        """Simulate the end of the process: forget all channels."""
+        self._channels.clear()
+
+    def _create(
+        self,
+        host: str,
+        port: int,
+        client_id: str,
+        security: Security,
+        on_close: Callable[[], None] | None = None,
+    ) -> Channel:
+        def forget() -> None:
+            self._channels.pop(channel, None)
+            if on_close is not None:
+                on_close()
+
+        channel = Channel(host, port, client_id, forget, security)
+        return channel
 
     async def _open(self, channel: Channel, timeout_s: float) -> Channel:
         address = channel.host, channel.port
@@ -60,6 +91,8 @@ class Dialer:
             if isinstance(error, Disconnected):
                 raise
             raise Unreachable(str(error)) from error
+        if not channel.closed:
+            self._channels[channel] = None
         if address in self._unreachable:
             self._unreachable.remove(address)
             _log.info("Connection to %s:%d is established again.", *address)

@@ -1,6 +1,8 @@
 """The size of the audit log is bounded, and values of secret configurations are hidden."""
 
 import json
+import stat
+from pathlib import Path
 from typing import Any
 
 from ottla.protocol.authorization import ANONYMOUS, Operation, Principal, Resource, ResourceType, Session
@@ -8,6 +10,7 @@ from ottla.protocol.wire.messages.config_record import ConfigRecord
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.loader import MetadataLoader
 from ottla.server.core.security.authorizer import Decision
+from ottla.server.node.audit_file import append_line
 from ottla.server.requests.audit_log import AuditLog
 from ottla.server.requests.audited_changes import changes
 from ottla.server.runtime.loop.clock import Clock
@@ -74,3 +77,25 @@ def test_only_values_that_are_known_to_be_public_are_written() -> None:
     assert delta is not None
     (change,) = changes(delta)
     assert change.after == dict.fromkeys(values, "[hidden]") | {"log.cleaner.threads": "2"}
+
+
+def test_a_client_that_is_refused_for_an_hour_writes_less_than_a_megabyte() -> None:
+    written, longest = Written(), Resource(ResourceType.TOPIC, "a" * 32_767)
+    session = Session(Principal("User", "eve"), "10.0.0.1")
+    for second in range(0, 3_600, 10):
+        written.now_s = second
+        for _ in range(25):
+            written.log.decision(Decision(False, "DefaultDeny"), session, Operation.READ, longest, "Fetch")
+    assert len(json.dumps(written.lines)) < 1_000_000
+
+
+def test_a_client_that_is_refused_all_the_time_still_has_its_logins_written() -> None:
+    written = Written()
+    written.deny("eve", times=2_000)
+    written.log.login(Session(Principal("User", "eve"), "10.0.0.1"), "SECURE", "PLAIN")
+    assert written.lines[-1]["event"] == "login"
+
+
+def test_other_users_of_the_machine_cannot_read_the_file(tmp_path: Path) -> None:
+    append_line(str(tmp_path / "audit.log"), "")
+    assert not (tmp_path / "audit.log").stat().st_mode & stat.S_IRWXO

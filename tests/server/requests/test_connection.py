@@ -13,6 +13,9 @@ from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.loop_batch import LoopBatch
 from ottla.server.requests.receive_buffers import ReceiveBuffers
 from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.response_memory import ResponseMemory
+from tests.support.waiting import wait_until_async
 
 PRODUCE, OTHER = 0, 3
 
@@ -61,6 +64,7 @@ class Script:
         self.begun: list[bytes] = []
         self.deferreds: dict[bytes, Deferred[ResponseFrame]] = {}
         self.refusals: list[str] = []
+        self.now_s = 0.0
 
     def open_session(self, connection: Connection) -> None:
         pass
@@ -77,6 +81,8 @@ class Script:
             raise ProtocolError("bad")
         if body.endswith(b"settling"):
             self.deferreds[self.begun[-2]].settle(b"<settled>")
+        if body.endswith(b"slow"):
+            self.now_s += 1
         if body.endswith(b"much"):
             return bytes(100_000)
         if body.endswith(b"ready"):
@@ -108,11 +114,13 @@ def a_connection(
     script: Script, frame_bytes_max: int = 1_000_000, batch: LoopBatch[Connection] | None = None
 ) -> tuple[Connection, Wire]:
     """A connection that is alone, unless it shares a `batch`."""
-    wire, own = Wire(), a_batch()
+    wire, own, clock = Wire(), a_batch(), Clock(lambda: script.now_s)
     connection = Connection(
         script,
         ReceiveBuffers(),
         batch or own,
+        clock=clock,
+        response_memory=ResponseMemory(clock, Deadlines(clock)),
         identity=1,
         frame_bytes_max=frame_bytes_max,
         on_close=lambda gone: None,
@@ -374,3 +382,13 @@ def test_a_paused_connection_resumes_when_no_reason_is_left() -> None:
 
     asyncio.run(run())
     assert wire.sent == b"<one>"
+
+
+def test_requests_beyond_the_slice_of_time_wait_for_later_iterations() -> None:
+    async def run() -> None:
+        connection, wire = a_connection(Script())
+        feed(connection, a_frame(b"quick") + a_frame(b"slow") * 2)
+        assert wire.sent == b"<quick><slow>"
+        await wait_until_async(lambda: wire.sent == b"<quick><slow><slow>" and wire.reading)
+
+    asyncio.run(run())

@@ -5,6 +5,9 @@ from typing import Any
 from ottla.server.requests.connection import Connection
 from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.receive_buffers import ReceiveBuffers
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.response_memory import ResponseMemory
 
 BUFFERS = ReceiveBuffers()
 
@@ -12,7 +15,14 @@ BUFFERS = ReceiveBuffers()
 def from_address(address: str) -> Connection:
     unused: Any = None
     connection = Connection(
-        unused, BUFFERS, unused, identity=1, frame_bytes_max=100, on_close=lambda closed: None
+        unused,
+        BUFFERS,
+        unused,
+        clock=Clock(),
+        response_memory=ResponseMemory(Clock(), Deadlines(Clock())),
+        identity=1,
+        frame_bytes_max=100,
+        on_close=lambda closed: None,
     )
     connection.client_host = address
     return connection

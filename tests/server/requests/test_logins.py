@@ -56,7 +56,7 @@ def test_a_client_without_a_login_is_disconnected_after_30_seconds_even_if_it_se
         while not channel.closed:
             with suppress(Disconnected):
                 await channel.request(ApiVersionsRequest())
-            await asyncio.sleep(1)
+            await asyncio.sleep(5)
         assert 29 < asyncio.get_running_loop().time() - opened_s < 32
 
     run(story)

@@ -2,11 +2,15 @@
 
 import argparse
 import sys
+import tempfile
 import time
+from pathlib import Path
 
 from tests.system.fuzz.handshakes import HANDSHAKES
 from tests.system.fuzz.run import Report, run
 from tests.system.fuzz.series import Series, all_series
+from tests.system.fuzz.siege import CLIENTS, besieged
+from tests.system.fuzz.sweep import sweep
 
 
 def main() -> int:
@@ -23,7 +27,10 @@ def main() -> int:
     parser.add_argument(
         "--frame", type=int, help="send only this frame and the previous one, as errors may be logged late"
     )
+    parser.add_argument("--extremes", help="send only the extreme requests with this part of a name")
     options = parser.parse_args()
+    if options.extremes is not None:
+        return int(_send_extremes(options.extremes))
     selected = [series for series in (*all_series(), HANDSHAKES) if options.only in f"{series}:"]
     numbers = (
         range(options.frames)
@@ -36,7 +43,23 @@ def main() -> int:
         failed |= _print_report(report, seed)
         seed += 1
         if time.monotonic() >= ends:
-            return int(failed)
+            break
+    if not options.only:
+        failed |= _send_extremes("")
+    return int(failed)
+
+
+def _send_extremes(only: str) -> bool:
+    """Send the extreme requests of each kind of client. Returns whether there are findings."""
+    failed = False
+    for client in CLIENTS:
+        with tempfile.TemporaryDirectory(prefix="fuzz-") as directory, besieged(Path(directory)) as siege:
+            findings = list(sweep(siege, client, only=only))
+        sys.stdout.write("".join(f"{finding}\n\n" for finding in findings))
+        sys.stdout.write(f"extremes, {client.name}: {len(findings)} findings\n")
+        sys.stdout.flush()
+        failed |= bool(findings)
+    return failed
 
 
 def _show_progress(series: Series, report: Report) -> None:

@@ -29,7 +29,7 @@ USERS: Final = {WITHOUT_PERMISSIONS: "eve", FEW_PERMISSIONS: "ana", CONTROLLER_W
 
 MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER")
 _MODULES: Final = {
-    "PLAIN": 'plain.PlainLoginModule required user_eve="secret" user_ana="secret"',
+    "PLAIN": 'plain.PlainLoginModule required user_eve="secret" user_ana="secret" user_bob="secret"',
     "SCRAM-SHA-256": "scram.ScramLoginModule required",
     "SCRAM-SHA-512": "scram.ScramLoginModule required",
     "OAUTHBEARER": "oauthbearer.OAuthBearerLoginModule required",

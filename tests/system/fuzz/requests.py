@@ -65,7 +65,7 @@ def frame_of(resources: Resources, api: str, version: int, random: Random) -> by
 
 def request_of(resources: Resources, api: str, version: int, random: Random) -> Message:
     request = invented(request_class(REQUESTS[api].key), version, random.randrange(1, 2**32))
-    _fill(request, carried(api, version), _known_values(resources, api, random), random)
+    fill(request, carried(api, version), known_values(resources, api, random), random)
     if api in _HEARTBEATS and random.random() < 0.5:
         _join(request)
     return request
@@ -82,24 +82,25 @@ def _join(request: Any) -> None:
         subtopology.source_topic_regex = []  # Kafka does not support it yet
 
 
-def _fill(
+def fill(
     message: Message,
     present: Mapping[type, Mapping[str, object]],
     values: Mapping[str, Sequence[Any]],
     random: Random,
+    share: float = _KNOWN_SHARE,
 ) -> None:
-    """Put known values into the fields of this version."""
+    """Put known values into this share of the fields of this version."""
     for name in message.__slots__:
         value = getattr(message, name)
         known = values.get(f"{type(message).__name__}.{name}") or values.get(name)
         if isinstance(value, Message):
-            _fill(value, present, values, random)
+            fill(value, present, values, random, share)
         elif isinstance(value, list) and value and isinstance(value[0], Message):
             for each in value:
-                _fill(each, present, values, random)
+                fill(each, present, values, random, share)
         elif isinstance(value, list):
             setattr(message, name, [random.choice(known) if known else each for each in value])
-        elif known and name in present.get(type(message), {}) and _gets_known_value(name, random):
+        elif known and name in present.get(type(message), {}) and _gets_known_value(name, random, share):
             known_value = random.choice(known)
             setattr(
                 message,
@@ -108,11 +109,11 @@ def _fill(
             )
 
 
-def _gets_known_value(name: str, random: Random) -> bool:
-    return name in _ALWAYS_KNOWN or random.random() < _KNOWN_SHARE
+def _gets_known_value(name: str, random: Random, share: float) -> bool:
+    return name in _ALWAYS_KNOWN or random.random() < share
 
 
-def _known_values(resources: Resources, api: str, random: Random) -> Mapping[str, Sequence[Any]]:
+def known_values(resources: Resources, api: str, random: Random) -> Mapping[str, Sequence[Any]]:
     """Return known values by field name. A key such as `Feature.name` takes precedence over `name`."""
     topics, partitions, offsets = [*TOPICS, "absent"], [0, 0, 1, 9], [0, 1, 3, 4, 5, -1]
     producers, epochs = (

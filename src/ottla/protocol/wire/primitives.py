@@ -38,12 +38,18 @@ ZERO_UUID = bytes(16)
 ELEMENTS_MAX = 200_000
 _UNKNOWN_TAG = 20
 """Weight of an unknown tagged field in the limit for elements. Normal messages have few or none."""
+_SHORT_STRING_MAX = 100
+"""A longer string counts as one element for each this many bytes."""
 STRING_MAX = 0x7FFF
 """The longest string in bytes, in every version."""
 
 
 class ProtocolError(Exception):
     """The received data is not a valid message. The connection must be closed."""
+
+
+class TooManyElements(ProtocolError):
+    """A frame has more elements than its reader allows."""
 
 
 class UnsupportedVersion(KafkaError):
@@ -60,8 +66,8 @@ class StringTooLong(ValueError):
 class Reader:
     """Decodes a frame from start to end. All methods raise ProtocolError for invalid data.
 
-    `elements_max` limits the array elements and tagged fields of the whole frame, because a small frame could
-    otherwise use much memory.
+    `elements_max` limits the array elements, tagged fields and long strings of the whole frame, because these
+    determine the memory and the time that it takes.
     """
 
     __slots__ = ("at", "elements_left", "frame")
@@ -319,8 +325,10 @@ class Reader:
 
     def _text(self, start: int, size: int) -> str:
         end = start + size
-        if end > len(self.frame) or size > STRING_MAX:
-            raise self._short(size)
+        if end > len(self.frame) or size > _SHORT_STRING_MAX:
+            if end > len(self.frame) or size > STRING_MAX:
+                raise self._short(size)
+            self._spend(size // _SHORT_STRING_MAX)
         self.at = end
         try:
             return str(self.frame[start:end], "utf-8")
@@ -345,7 +353,7 @@ class Reader:
     def _spend(self, count: int) -> None:
         self.elements_left -= count
         if self.elements_left < 0:
-            raise ProtocolError("one frame has too many elements")
+            raise TooManyElements("one frame has too many elements")
 
     def _long_varint(self, bytes_max: int, value_max: int) -> int:
         value = 0

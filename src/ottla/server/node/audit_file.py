@@ -13,6 +13,8 @@ from ottla.server.runtime.loop.clock import Clock
 _log = logging.getLogger("ottla.server")
 BYTES_MAX: Final = 100 * 1024 * 1024
 _OLDER_FILES_MAX: Final = 9
+_MODE: Final = 0o640
+"""The group may read the file, for example to send it to a central log."""
 
 
 def open_audit_log(values: BrokerValues, clock: Clock) -> AuditLog:
@@ -36,7 +38,7 @@ def _append_or_report(path: str, line: str) -> None:
 
 def append_line(path: str, line: str) -> None:
     """Append to the file. It is opened for each line, so that other programs can rename it."""
-    with open(path, "a", encoding="utf-8") as file:
+    with open(path, "a", encoding="utf-8", opener=partial(os.open, mode=_MODE)) as file:
         file.write(line)
         is_full = file.tell() >= BYTES_MAX
     if is_full:

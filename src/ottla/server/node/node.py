@@ -31,6 +31,7 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.publishers.node_configs import update_node_configs
+from ottla.server.runtime.response_memory import ResponseMemory
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
 _HANDOVER_TIMEOUT_MS = 5_000
@@ -63,11 +64,13 @@ class Node:
         self.controller: ControllerServer | None = None
         self.broker: BrokerServer | None = None
         self.services: Services | None = None
+        self.response_memory = ResponseMemory(platform.clock, self.deadlines)
         self.acceptor = Acceptor(
             platform.clock,
             self.deadlines,
             self.tasks,
             quota_windows(config.values),
+            response_memory=self.response_memory,
             idle_max_ms=config.values.number("connections.max.idle.ms"),
             frame_bytes_max=config.values.number("socket.request.max.bytes"),
             sockets_max=platform.sockets_max,
@@ -97,6 +100,8 @@ class Node:
             deadlines=self.deadlines,
             entropy=platform.entropy,
             throttler=Throttler(client_quotas(config.values), platform.clock, self.deadlines),
+            tasks=self.tasks,
+            response_memory=self.response_memory,
         )
         services.configs = self.configs
         services.configs.follow(self._follow)
@@ -152,6 +157,7 @@ class Node:
             await self.replica.stop(_HANDOVER_TIMEOUT_MS if has_quorum else 0)
         await self.acceptor.close()
         await self.tasks.cancel()
+        await self.dialer.close()
         self.deadlines.close()
         _log.info("[KafkaRaftServer nodeId=%d] shut down completed", self.config.node_id)
 
@@ -160,5 +166,6 @@ class Node:
         self.deadlines.close()
         self.tasks.drop()
         self.acceptor.drop()
+        self.dialer.drop()
         if self.replica is not None:
             self.replica.driver.drop()

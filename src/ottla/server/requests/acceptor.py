@@ -8,7 +8,8 @@ from functools import partial
 
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.requests.admission import Admission
-from ottla.server.requests.connection import Connection, PauseReason, Pipeline
+from ottla.server.requests.connection import Connection, PauseReason
+from ottla.server.requests.connection_handlers import Pipeline
 from ottla.server.requests.connection_limits import ConnectionLimits, log_refusal
 from ottla.server.requests.connection_rates import ConnectionRates
 from ottla.server.requests.fast.gathered_produce import start_together
@@ -20,6 +21,7 @@ from ottla.server.requests.tls_listener import TlsListener
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.response_memory import ResponseMemory
 
 
 class Acceptor:
@@ -32,6 +34,7 @@ class Acceptor:
         tasks: Tasks,
         windows: Windows,
         *,
+        response_memory: ResponseMemory,
         idle_max_ms: int,
         frame_bytes_max: int,
         sockets_max: int,
@@ -41,6 +44,7 @@ class Acceptor:
         self._idle_max_ms, self._frame_bytes_max = idle_max_ms, frame_bytes_max
         # The event loop may accept a whole backlog before the first of these sockets is refused.
         self._backlog = min(backlog, max(1, sockets_max // 16))
+        self._response_memory = response_memory
         self._sockets = SocketLimit(sockets_max, clock)
         self.limits = ConnectionLimits()
         """Limits for clients. Connections to controller listeners are not limited."""
@@ -51,6 +55,7 @@ class Acceptor:
         self._servers: dict[asyncio.AbstractServer | TlsListener, Listener] = {}
         self._accepted = 0
         self._closed = False
+        self._all_closed = asyncio.Event()
         self._sweep: Deadline | None = None
 
     def __len__(self) -> int:
@@ -103,16 +108,18 @@ class Acceptor:
             connection.transport.close()
 
     async def close(self) -> None:
+        """Close the listeners and all connections, and wait until their sockets are closed."""
         self._closed = True
         await _close(list(self._servers))
         for connection in list(self._connections.values()):
             connection.transport.close()
         if self._sweep is not None:
             self._sweep.cancel()
-        if any(isinstance(server, asyncio.Server) for server in self._servers):
-            # In tests the loop ends after the node. Before that, both ends of each connection within this
-            # process must close: the node's own connections to its controller only notice their end.
-            await _iterate_loop(6)
+        await asyncio.sleep(0)  # what can be sent without waiting for a peer is sent
+        for connection in list(self._connections.values()):
+            connection.transport.abort()
+        if self._connections:
+            await self._all_closed.wait()
 
     def drop(self) -> None:
         """Simulate the end of the process: forget all connections without notifying the peers."""
@@ -127,6 +134,8 @@ class Acceptor:
             pipeline,
             self._buffers,
             self._batch,
+            clock=self._clock,
+            response_memory=self._response_memory,
             identity=self._accepted,
             frame_bytes_max=self._frame_bytes_max,
             on_open=on_open,
@@ -137,7 +146,8 @@ class Acceptor:
         connection.last_active_ms = self._clock.mono_ms()
         self._connections[connection.identity] = connection
         if self._closed:
-            connection.transport.close()
+            connection.transport.abort()
+            return
         is_for_controller = listener.kind == "controller"
         if not self._sockets.add(
             connection, partial(_evict, connection), is_for_controller=is_for_controller
@@ -169,6 +179,8 @@ class Acceptor:
         self._clients.pop(connection, None)
         self.limits.remove(connection)
         self._sockets.remove(connection)
+        if self._closed and not self._connections:
+            self._all_closed.set()
 
     def _close_idle(self) -> None:
         """Close connections without requests or pending responses for `connections.max.idle.ms`."""
@@ -177,7 +189,7 @@ class Acceptor:
             if connection.check_activity():
                 connection.last_active_ms = now_ms
             elif now_ms - connection.last_active_ms >= self._idle_max_ms:
-                connection.transport.close()
+                connection.transport.abort()  # `close` would wait until the peer has read all responses
         self._sweep = self._deadlines.after(max(1_000, self._idle_max_ms // 4), self._close_idle)
 
 
@@ -196,10 +208,6 @@ async def _close(servers: list[asyncio.AbstractServer | TlsListener]) -> None:
             # the socket if its server closes before that.
             for bound in server.sockets:
                 server.get_loop().remove_reader(bound.fileno())
-            await _iterate_loop(2)
+            await asyncio.sleep(0)
+            await asyncio.sleep(0)
         server.close()
-
-
-async def _iterate_loop(times: int) -> None:
-    for _ in range(times):
-        await asyncio.sleep(0)

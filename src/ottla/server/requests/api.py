@@ -7,6 +7,7 @@ import pkgutil
 from collections.abc import Callable, Mapping
 from functools import cached_property
 from importlib import import_module
+from inspect import isgeneratorfunction
 from types import ModuleType
 from typing import Any, Literal
 
@@ -29,6 +30,11 @@ class Api:
         """The function with the name of the file."""
         handler: Callable[[Any, Any], Any] = getattr(import_module(self.module), self.name)
         return handler
+
+    @cached_property
+    def is_in_steps(self) -> bool:
+        """Whether the handler is a generator (`steps.py`)."""
+        return isgeneratorfunction(self.handle)
 
     @cached_property
     def remember(self) -> Callable[[memoryview, Any, Any], Any] | None:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ottla.protocol.authorization import Operation, Resource, Session
 from ottla.server.requests.audited_changes import changes
+from ottla.server.requests.limited_log import shortened
 from ottla.server.requests.permission_log import rule_text
 from ottla.server.runtime.loop.clock import Clock
 
@@ -15,10 +16,38 @@ if TYPE_CHECKING:
     from ottla.server.core.metadata.delta import MetadataDelta
     from ottla.server.core.security.authorizer import Decision
 
-_LINES_PER_SECOND_MAX: Final = 20
-"""Refusals per client and second that are written. Others are only counted."""
+_REFUSALS_PER_SECOND_MAX: Final = 20
+_LINES_PER_HOUR_MAX: Final = 1_000
+"""For each client and kind of event, so that one client needs months to push the history out of the files."""
 _CHANGING: Final = (Operation.CREATE, Operation.DELETE, Operation.ALTER, Operation.ALTER_CONFIGS)
 """Operations that are also written if they are allowed."""
+_REFUSALS: Final = ("denied", "failed login")
+_Key = tuple[str, str]
+"""A client and a kind of event."""
+
+
+class _Allowance:
+    """Counts the events of each key in one period, and reports those above a maximum when it ends."""
+
+    def __init__(self, events_max: int, period_ms: int, report: Callable[[_Key, int], None]) -> None:
+        self._events_max, self._period_ms, self._report = events_max, period_ms, report
+        self._period = 0
+        self._counts = Counter[_Key]()
+
+    def advance(self, now_ms: int) -> None:
+        if now_ms // self._period_ms != self._period:
+            counts, self._counts = self._counts, Counter()
+            self._period = now_ms // self._period_ms
+            for key, count in counts.items():
+                if count > self._events_max:
+                    self._report(key, count - self._events_max)
+
+    def is_used_up(self, key: _Key) -> bool:
+        return self._counts[key] >= self._events_max
+
+    def admits(self, key: _Key) -> bool:
+        self._counts[key] += 1
+        return self._counts[key] <= self._events_max
 
 
 class AuditLog:
@@ -27,21 +56,21 @@ class AuditLog:
     def __init__(self, write: Callable[[str], None], clock: Clock) -> None:
         """`write` appends a line."""
         self._write_line, self._clock = write, clock
-        self._second = 0
-        self._refusals = Counter[str]()
-        """Refusals in this second, by client."""
+        self._per_second = _Allowance(_REFUSALS_PER_SECOND_MAX, 1_000, self._write_omitted)
+        self._per_hour = _Allowance(_LINES_PER_HOUR_MAX, 3_600_000, self._write_omitted)
 
     def login(self, session: Session, listener: str, mechanism: str) -> None:
         """Record that a client logged in, for example with the mechanism `SCRAM-SHA-256`."""
-        self._write("login", _client(session) | {"listener": listener, "mechanism": mechanism})
+        if self._admits(_name(session), "login"):
+            self._write("login", _client(session) | {"listener": listener, "mechanism": mechanism})
 
     def failed_login(
         self, host: str, listener: str, mechanism: str, reason: str, user: str | None = None
     ) -> None:
         """Record that a login failed. `reason` must not contain a secret. `user` is the name tried."""
-        if self._admits(host):
+        if self._admits(host, "failed login"):
             client = {"host": host, "listener": listener, "mechanism": mechanism}
-            claimed = {} if user is None else {"user": user}
+            claimed = {} if user is None else {"user": shortened(user)}
             self._write("failed login", {**claimed, **client, "reason": reason})
 
     def decision(
@@ -49,14 +78,14 @@ class AuditLog:
     ) -> None:
         """Record a permission check if it was denied, or if it allows a change."""
         if decision.is_allowed:
-            event, is_written = "allowed", operation in _CHANGING
+            event, is_written = "allowed", operation in _CHANGING and self._admits(_name(session), "allowed")
         else:
-            event, is_written = "denied", self._admits(f"{session.principal} at {session.client_host}")
+            event, is_written = "denied", self._admits(_name(session), "denied")
         if is_written:
             question = {
                 "request": request,
                 "operation": operation.name,
-                "resource": f"{resource.type.title}:{resource.name}",
+                "resource": f"{resource.type.title}:{shortened(resource.name)}",
             }
             self._write(event, {**_client(session), **question, "rule": rule_text(decision)})
 
@@ -65,16 +94,17 @@ class AuditLog:
         for change in changes(delta):
             self._write("changed", _client(session) | {"request": request, **change._asdict()})
 
-    def _admits(self, client: str) -> bool:
-        """Return whether another refusal of this client may be written in this second."""
-        second = self._clock.mono_ms() // 1_000
-        if second != self._second:
-            before, self._second, self._refusals = self._refusals, second, Counter()
-            for other, count in before.items():
-                if count > _LINES_PER_SECOND_MAX:
-                    self._write("omitted", {"client": other, "count": count - _LINES_PER_SECOND_MAX})
-        self._refusals[client] += 1
-        return self._refusals[client] <= _LINES_PER_SECOND_MAX
+    def _admits(self, client: str, event: str) -> bool:
+        """Count an event of a client, and return whether it may be written."""
+        now_ms, key = self._clock.mono_ms(), (client, event)
+        self._per_second.advance(now_ms)
+        self._per_hour.advance(now_ms)
+        if event in _REFUSALS and not self._per_hour.is_used_up(key) and not self._per_second.admits(key):
+            return False
+        return self._per_hour.admits(key)
+
+    def _write_omitted(self, key: _Key, count: int) -> None:
+        self._write("omitted", {"client": key[0], "kind": key[1], "count": count})
 
     def _write(self, event: str, details: dict[str, object]) -> None:
         time = datetime.fromtimestamp(self._clock.now().wall_ms / 1_000, UTC)
@@ -82,5 +112,9 @@ class AuditLog:
         self._write_line(json.dumps({"time": shown, "event": event, **details}, ensure_ascii=False))
 
 
+def _name(session: Session) -> str:
+    return f"{shortened(str(session.principal))} at {session.client_host}"
+
+
 def _client(session: Session) -> dict[str, object]:
-    return {"principal": str(session.principal), "host": session.client_host}
+    return {"principal": shortened(str(session.principal)), "host": session.client_host}

@@ -3,7 +3,8 @@
 There are no tasks. All complete frames of one read are handled in place in the receive buffer, and their
 responses leave with one write. A request starts when all earlier ones have responses (Kafka mutes the channel
 for this), except that produce requests may overlap. While a response is pending the connection reads up to
-one more frame, so that it notices when the peer disconnects.
+one more frame, so that it notices when the peer disconnects. Requests that do not fit into the connection's
+slice of time wait for the next iteration of the event loop.
 """
 
 import asyncio
@@ -12,16 +13,19 @@ from collections.abc import Callable
 from enum import Enum
 from functools import partial
 from struct import Struct
-from typing import Protocol, cast
+from typing import cast
 
 from ottla.protocol.authorization import ANONYMOUS, Session
 from ottla.protocol.ip_addresses import java_text
 from ottla.protocol.wire.primitives import Bytes, ProtocolError, UnsupportedVersion
 from ottla.server.core.security.sasl.login import SaslLogin
 from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.requests.connection_handlers import Pipeline, Repeated
 from ottla.server.requests.loop_batch import LoopBatch
 from ottla.server.requests.receive_buffers import SIZE_BYTES, ReceiveBuffers
+from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline
+from ottla.server.runtime.response_memory import ResponseMemory
 
 _SIZE = Struct(">i").unpack_from
 _API_KEY = Struct(">h").unpack_from
@@ -30,6 +34,8 @@ _GATHERED_BYTES_MAX = 4 * 1024
 """Requests that are gathered are copied. Larger ones gain little from that."""
 _UNSENT_BYTES_MAX = 64 * 1024
 """Larger responses are written before the next request starts, so that a slow reader is noticed."""
+SLICE_S = 0.002
+"""Time in one event-loop iteration after which a connection starts no more requests."""
 _PENDING_MAX = 1_000
 """Pending responses to produce requests. Repeats that are appended together share one."""
 
@@ -45,43 +51,9 @@ class PauseReason(Enum):
     SLOW_READER = "the peer does not read its responses"
     QUOTA = "the client has used up its quota (KIP-219)"
     WORKER = "a worker thread reads the records of the current request"
+    TIME_SLICE = "the connection has used up its time in this iteration of the event loop"
+    LARGE_REQUEST = "a large request is not handled yet"
     ENDING = "the connection closes after its last response"
-
-
-class Pipeline(Protocol):
-    """Handles the requests of one listener."""
-
-    def open_session(self, connection: "Connection") -> None:
-        """Called once, before the first request. Sets the session, or requires a login."""
-
-    def log_failed_handshake(self, client_host: str, reason: str) -> None:
-        """Called if a client does not complete its TLS handshake."""
-
-    def accept(self, frame: memoryview, connection: "Connection") -> ResponseFrame | Deferred[ResponseFrame]:
-        """Start one request. `frame` (without its size) is valid only during the call.
-
-        Raises ProtocolError and UnsupportedVersion, upon which the peer is disconnected.
-        """
-
-    def log_protocol_error(self, connection: "Connection", reason: str) -> None:
-        """Called before a peer is disconnected because it broke the protocol."""
-
-    def log_fault(self, connection: "Connection", fault: Exception) -> None:
-        """Called before a peer is disconnected because of a bug in this node."""
-
-
-class Repeated(Protocol):
-    """The last request of a connection, kept to serve equal requests faster (`fast/`)."""
-
-    gathers: bool
-    """Whether repeats are cheaper when they are handled together with those of other connections."""
-
-    def handle(self, data: memoryview, start: int) -> tuple[int, ResponseFrame | Deferred[ResponseFrame]]:
-        """Handle the repeats in `data` from `start` on.
-
-        Return the position of the next request, and the response. Return `start` and do nothing if there is
-        no complete repeat, or if it must take the general path.
-        """
 
 
 class Connection(asyncio.BufferedProtocol):
@@ -92,14 +64,17 @@ class Connection(asyncio.BufferedProtocol):
         "_batch",
         "_buffers",
         "_disconnect_callbacks",
+        "_holds_response",
         "_is_starting",
         "_kept",
         "_kept_bytes",
+        "_mono_s",
         "_on_close",
         "_on_open",
         "_paused_reading",
         "_pending",
         "_pipeline",
+        "_response_memory",
         "_session_end",
         "_unsent",
         "_unsent_bytes",
@@ -124,6 +99,8 @@ class Connection(asyncio.BufferedProtocol):
         buffers: ReceiveBuffers,
         batch: "LoopBatch[Connection]",
         *,
+        clock: Clock,
+        response_memory: ResponseMemory,
         identity: int,
         frame_bytes_max: int,
         on_close: "Callable[[Connection], None]",
@@ -131,6 +108,9 @@ class Connection(asyncio.BufferedProtocol):
     ) -> None:
         self._pipeline = pipeline
         self._buffers, self._batch = buffers, batch
+        self._mono_s, self._response_memory = clock.mono_s, response_memory
+        self._holds_response = False
+        """Whether `_response_memory` counts a large response of this connection."""
         self.frame_bytes_max = frame_bytes_max
         self._on_close, self._on_open = on_close, on_open
         self._pending: deque[_PendingResponse] = deque()
@@ -218,6 +198,7 @@ class Connection(asyncio.BufferedProtocol):
         for disconnected in disconnect_callbacks:
             disconnected()
         self._kept = self.repeated = self.gathered = None
+        self._response_memory.release(self.transport)
         self.limit_session(None)
         self._on_close(self)
 
@@ -286,8 +267,11 @@ class Connection(asyncio.BufferedProtocol):
 
     def _start_requests(self, data: memoryview) -> None:
         """Start the requests in `data` that are complete and may start. Keep the other bytes."""
-        start, end = 0, len(data)
+        start, end, ends_s = 0, len(data), self._mono_s() + SLICE_S
         while end - start >= SIZE_BYTES:
+            if start and self._mono_s() > ends_s:
+                self.pause(PauseReason.TIME_SLICE)
+                asyncio.get_running_loop().call_soon(self.resume, PauseReason.TIME_SLICE)
             if (self._pending or self.pause_reasons) and not self._may_start(data, start):
                 break
             next_start = self._start_request(data, start)
@@ -358,6 +342,7 @@ class Connection(asyncio.BufferedProtocol):
             self._unsent.append(response)
             self._unsent_bytes += len(response)
             if self._unsent_bytes > _UNSENT_BYTES_MAX:
+                self._hold_response(self._unsent_bytes)
                 self.flush()
         return next_start
 
@@ -378,10 +363,16 @@ class Connection(asyncio.BufferedProtocol):
 
     def _on_settled(self, response: "_PendingResponse", frame: ResponseFrame) -> None:
         response.ready, response.frame = True, frame
+        if frame is not None and len(frame) > _UNSENT_BYTES_MAX:
+            self._hold_response(len(frame))
         if not self._is_starting and response is self._pending[0]:
             # Not written immediately: a commit completes many requests, whose responses are sent together.
             self._batch.add(self)
             self._start_waiting_soon()
+
+    def _hold_response(self, size: int) -> None:
+        self._holds_response = True
+        self._response_memory.hold(self.transport, size)
 
     def _collect_ready(self) -> None:
         responses = self._pending
@@ -406,6 +397,9 @@ class Connection(asyncio.BufferedProtocol):
                 self.transport.write(b"".join(out))
             else:
                 self.transport.writelines(out)
+        if self._holds_response and PauseReason.SLOW_READER not in self.pause_reasons:
+            self._holds_response = False
+            self._response_memory.release(self.transport)
         if self.pause_reasons and PauseReason.ENDING in self.pause_reasons and not self._pending:
             self.transport.close()
 

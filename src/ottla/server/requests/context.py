@@ -16,6 +16,8 @@ from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.request_metrics import RequestMetrics
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.response_memory import ResponseMemory
 
 if TYPE_CHECKING:
     from ottla.protocol.wire.headers import RequestHeader
@@ -53,6 +55,8 @@ class Services:
         deadlines: Deadlines,
         entropy: Entropy,
         throttler: "Throttler",
+        tasks: Tasks,
+        response_memory: ResponseMemory,
     ) -> None:
         self.node_id, self.cluster_id = node_id, cluster_id
         self.clock, self.deadlines, self.entropy = clock, deadlines, entropy
@@ -64,7 +68,8 @@ class Services:
         """Set before the listeners open, and never replaced. None if all operations are allowed."""
         self.audit_log: AuditLog | None = None
         self.request_metrics = RequestMetrics(clock)
-        self.throttler = throttler
+        self.throttler, self.tasks, self.response_memory = throttler, tasks, response_memory
+        self.denials = permission_log.limit_denials()
 
     def image(self) -> "MetadataImage":
         """Return the latest metadata that this node has applied."""
@@ -138,7 +143,9 @@ class RequestContext:
             return True
         decision = authorizer.decide(self.session, operation, resource)
         level = if_allowed if decision.is_allowed else if_denied
-        if permission_log.LOG.isEnabledFor(level):
+        if permission_log.LOG.isEnabledFor(level) and (
+            level < logging.INFO or self._services.denials.admits(self._services.clock.mono_ms())
+        ):
             permission_log.log_decision(
                 level, decision, self.session, operation, resource, self.title, references
             )
@@ -275,6 +282,10 @@ class RequestContext:
     def frame_memory(self) -> FrameMemory:
         """Memory for large responses."""
         return self._services.frame_memory
+
+    @property
+    def response_memory(self) -> ResponseMemory:
+        return self._services.response_memory
 
     @property
     def deadlines(self) -> Deadlines:

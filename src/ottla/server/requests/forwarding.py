@@ -6,6 +6,7 @@ An API file declares this with the constant FORWARDED_BY. The `pipeline` forward
 
 from copy import copy
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final, NoReturn
 
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -46,7 +47,7 @@ def forward(frame: bytes, context: RequestContext) -> Deferred[Any]:
     If there is none within `controller.socket.timeout.ms`, return a response with REQUEST_TIMED_OUT. Return
     None if the client was disconnected.
     """
-    return context.broker.forward(frame, context.session).then(lambda found: _response(found, frame, context))
+    return context.broker.forward(frame, context.session).and_then(partial(_response, frame, context))
 
 
 def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
@@ -57,38 +58,35 @@ def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
     return forward(bytes(frame), context)
 
 
-def _response(found: Bytes | ApiError, frame: bytes, context: RequestContext) -> Message | None:
+def _response(frame: bytes, context: RequestContext, found: Bytes | ApiError) -> Deferred[Any]:
     if not isinstance(found, ApiError):
         try:
-            return _read_response(found, context)
+            return settled(_read_response(context, found))
         except (ProtocolError, UnsupportedVersion):
             found = ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
     if found.code is ErrorCode.UNSUPPORTED_VERSION:
         # The client reconnects and requests the supported versions again, because the controller has changed.
         context.connection.close_for("the active controller does not support this version of the request")
-        return None
+        return settled(None)
     is_timeout = found.code is ErrorCode.REQUEST_TIMED_OUT
     error = found if is_timeout else ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
-    return _read_response(_refuse(frame, context, error), context)
+    return _refuse(frame, context, error).then(partial(_read_response, context))
 
 
-def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Bytes:
+def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Deferred[ResponseFrame]:
     """Return the response frame of a controller that refuses the request with `error`."""
-    pipeline, frames = context.pipeline, list[ResponseFrame]()
+    pipeline = context.pipeline
     services = copy(pipeline.services)
     services.authorizer, services.audit_log = _ALLOWING, None
     services.controller, services.request_metrics = _RefusingController(error), RequestMetrics(services.clock)
     controller = type(pipeline)(pipeline.apis, replace(pipeline.listener, kind="controller"), services)
     response = controller.handle_embedded(frame, context.session, context.connection)
-    if isinstance(response, Deferred):
-        response.read(frames.append)
-    else:
-        frames.append(response)
-    assert frames[0] is not None, "forwarded requests have responses"
-    return frames[0]
+    return response if isinstance(response, Deferred) else settled(response)
 
 
-def _read_response(frame: Bytes, context: RequestContext) -> Message:
+def _read_response(context: RequestContext, frame: ResponseFrame) -> Message | None:
+    if frame is None:
+        return None  # the client has disconnected
     body, key, version = memoryview(frame)[_SIZE_BYTES:], context.header.key, context.version
     _, body_at = read_response_header(body, response_header_version(key, version))
     return response_class(key).read(Reader(body, body_at, elements_max=len(body)), version)

@@ -20,6 +20,8 @@ _log = logging.getLogger("org.apache.kafka.common.network.Selector")
 _HANDSHAKE, _API_VERSIONS, _AUTHENTICATE = 17, 18, 36
 _LOGIN_MS_MAX: Final = 30_000
 """Clients wait no longer for a response by default (`request.timeout.ms`)."""
+_EARLY_REQUESTS_MAX: Final = 10
+"""Clients need up to six: two for the versions, the handshake, and three messages of Kerberos."""
 _TEXT_CHARACTERS_MAX: Final = 500
 """Longer names and reasons are cut, because clients can invent them."""
 Response = TypeVar("Response")
@@ -86,6 +88,10 @@ class Logins:
 
     def check_request(self, key: int, login: SaslLogin) -> None:
         """Raise ProtocolError if a client that is not logged in may not send this request."""
+        if login.identity is None:
+            login.early_requests += 1
+            if login.early_requests > _EARLY_REQUESTS_MAX:
+                raise ProtocolError(f"no login within {_EARLY_REQUESTS_MAX} requests")
         allowed = (_AUTHENTICATE,) if login.is_started else (_HANDSHAKE, _API_VERSIONS)
         if key in allowed:
             return

@@ -11,6 +11,7 @@ from ottla.protocol.acls import (
     Acl,
 )
 from ottla.protocol.authorization import Operation, Resource, Session
+from ottla.server.requests.limited_log import LimitedLog, shortened
 
 if TYPE_CHECKING:
     from ottla.server.core.security.authorizer import Decision
@@ -18,6 +19,11 @@ if TYPE_CHECKING:
 LOG: Final = logging.getLogger("kafka.authorizer.logger")
 TRACE: Final = 5
 """The level of denied checks that are followed by others, so that the request may still succeed."""
+
+
+def limit_denials() -> LimitedLog:
+    """Return the limit for the denials that one node logs by default."""
+    return LimitedLog(LOG, "%s more operations were denied", lines_max=500, period_ms=60_000)
 
 
 def log_decision(
@@ -38,7 +44,7 @@ def log_decision(
         "Allowed" if decision.is_allowed else "Denied",
         operation.name,
         session.client_host,
-        f"{resource.type.title}:LITERAL:{resource.name}",
+        f"{resource.type.title}:LITERAL:{shortened(resource.name)}",
         request,
         references,
         rule_text(decision),

@@ -3,29 +3,39 @@
     frame -> header -> session -> handler (authorizes) or forwarding -> response -> metrics
 
 Repeated produce, fetch and heartbeat requests skip the stages in between (`fast/`). The same metrics count
-them.
+them. Large requests pass the same stages, but not at once (`large_requests.py`).
 """
 
 import logging
 from collections.abc import Mapping
 from functools import partial
 from struct import Struct
+from types import GeneratorType
+from typing import Any
 
 from ottla.protocol.authorization import Session
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.headers import RequestHeader, read_header
 from ottla.protocol.wire.message import Message
-from ottla.protocol.wire.primitives import ProtocolError, Reader, StringTooLong, UnsupportedVersion
+from ottla.protocol.wire.primitives import (
+    ProtocolError,
+    Reader,
+    StringTooLong,
+    TooManyElements,
+    UnsupportedVersion,
+)
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.api import Api
-from ottla.server.requests.connection import Connection, ResponseFrame
+from ottla.server.requests.connection import SLICE_S, Connection, ResponseFrame
 from ottla.server.requests.context import RequestContext, Services
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
 from ottla.server.requests.error_texts import cut_error_texts
+from ottla.server.requests.large_requests import LargeRequests
 from ottla.server.requests.limited_log import LimitedLog
 from ottla.server.requests.listener import Listener
 from ottla.server.requests.listener_security import OPEN, ListenerSecurity
 from ottla.server.requests.logins import Logins
+from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
 from ottla.server.requests.throttler import Used
 
@@ -33,6 +43,8 @@ _log = logging.getLogger("ottla.server")
 _PRODUCE, _FETCH, _API_VERSIONS, _ENVELOPE = 0, 1, 18, 58
 _WITHOUT_QUOTA = frozenset({"FetchFollower", "WriteTxnMarkers", "Envelope"})
 """Requests of brokers, which are never throttled."""
+_STEPS_AT_ONCE = range(100)
+"""A handler with more steps may have a large response, even if the steps are quick."""
 _HEAD = Struct(">ii")
 _SIZE = Struct(">i")
 Response = Message | FileBackedResponse | None
@@ -52,7 +64,7 @@ class RequestPipeline:
         self.listener = listener
         self.services = services
         self.logins = Logins(listener.name, security, services)
-        self._clock = services.clock
+        self._clock, self._large = services.clock, LargeRequests(services.tasks)
         self._errors = LimitedLog(_log, "Closed %s more connections that broke the protocol")
         self._faults = LimitedLog(_log, "%s more requests failed", lines_max=20, period_ms=60_000)
 
@@ -111,36 +123,20 @@ class RequestPipeline:
     def _handle(
         self, api: Api, frame: memoryview, context: RequestContext
     ) -> ResponseFrame | Deferred[ResponseFrame]:
-        header, size, metrics = context.header, len(frame), self.services.request_metrics
-        remember = api.remember
+        header, size = context.header, len(frame)
         try:
-            request = api.request.read(Reader(frame, header.body_at), header.version)
-            if api.forwarded_by == "pipeline" and self.listener.kind == "broker":
-                from ottla.server.requests.forwarding import forward  # imports modules of the controller
-
-                response = forward(bytes(frame), context)
-            else:
-                response = api.handle(request, context)
-        except ApiError as error:
-            response, remember = api.error_response(error), None
-        except Exception as error:
-            is_invalid = isinstance(error, ProtocolError | UnsupportedVersion)
-            counts = metrics[api.title, header.version]
-            counts.errors[ErrorCode.INVALID_REQUEST if is_invalid else ErrorCode.UNKNOWN_SERVER_ERROR] += 1
-            counts.record(None, size, context.started_s)
+            try:
+                source = Reader(frame, header.body_at, elements_max=SMALL_ELEMENTS_MAX)
+                request = api.request.read(source, header.version)
+            except TooManyElements:
+                return self._large.start(api, frame, context)
+            response = self.call_handler(api, request, frame, context)
+        except Exception as fault:
+            self.count_failure(api, fault, size, context)
             raise
-        name = fetch_name(request) if header.key == _FETCH else api.title
-        counts = metrics[name, header.version]
-        if header.key == _ENVELOPE and not getattr(response, "error_code", ErrorCode.NONE):
-            counts = RequestCounts(self._clock)  # Like Apache Kafka, count only the request in the Envelope.
-        quotas = context.quotas if name not in _WITHOUT_QUOTA else None
-        if quotas is not None:
-            used = Used(size if header.key == _PRODUCE else 0, self._clock.mono_s() - context.started_s)
-            connection = None if context.is_forwarded else context.connection
-            charge = partial(self.services.throttler.charge, quotas, used, connection)
-            response = response.then(charge) if isinstance(response, Deferred) else charge(response)
-        if remember is not None and (quotas is None or not quotas.measures_requests):
-            context.connection.repeated = remember(frame, request, context)
+        if type(response) is GeneratorType:
+            return self._large.resume(api, request, response, size, context)
+        response, counts = self.account(api, request, response, size, context)
         if isinstance(response, Deferred):
             frames = response.then(lambda response: self.encode(api, header, response, counts))
             return counts.record_pending(frames, size, context.started_s)
@@ -148,8 +144,63 @@ class RequestPipeline:
         counts.record(encoded, size, context.started_s)
         return encoded
 
+    def call_handler(self, api: Api, request: Message, frame: memoryview, context: RequestContext) -> Any:
+        """Return the response, which may be deferred, or the remaining steps of the handler."""
+        try:
+            if api.forwarded_by == "pipeline" and self.listener.kind == "broker":
+                from ottla.server.requests.forwarding import forward  # imports modules of the controller
+
+                return forward(bytes(frame), context)
+            response = api.handle(request, context)
+            if type(response) is GeneratorType:
+                mono_s, ends_s = self._clock.mono_s, context.started_s + SLICE_S
+                try:
+                    for _ in _STEPS_AT_ONCE:
+                        next(response)
+                        if mono_s() > ends_s:
+                            break
+                except StopIteration as end:
+                    return end.value
+        except ApiError as error:
+            return api.error_response(error)
+        if api.remember is not None and not (self.services.throttler.is_used and _is_measured(context)):
+            context.connection.repeated = api.remember(frame, request, context)
+        return response
+
+    def account(
+        self, api: Api, request: Message, response: Any, size: int, context: RequestContext
+    ) -> tuple[Any, RequestCounts]:
+        """Charge a request of `size` bytes to the client's quotas. Return its response, and its metrics."""
+        key = context.header.key
+        name = fetch_name(request) if key == _FETCH else api.title
+        counts = self.services.request_metrics[name, context.header.version]
+        if key == _ENVELOPE and not getattr(response, "error_code", ErrorCode.NONE):
+            counts = RequestCounts(self._clock)  # Like Apache Kafka, count only the request in the Envelope.
+        if (
+            self.services.throttler.is_used
+            and name not in _WITHOUT_QUOTA
+            and (quotas := context.quotas) is not None
+        ):
+            used = Used(size if key == _PRODUCE else 0, self._clock.mono_s() - context.started_s)
+            connection = None if context.is_forwarded else context.connection
+            charge = partial(self.services.throttler.charge, quotas, used, connection)
+            response = response.then(charge) if isinstance(response, Deferred) else charge(response)
+        return response, counts
+
+    def count_failure(self, api: Api, fault: Exception, size: int, context: RequestContext) -> None:
+        """Count a request of `size` bytes that has no response because of `fault`."""
+        is_invalid = isinstance(fault, ProtocolError | UnsupportedVersion)
+        counts = self.services.request_metrics[api.title, context.version]
+        counts.errors[ErrorCode.INVALID_REQUEST if is_invalid else ErrorCode.UNKNOWN_SERVER_ERROR] += 1
+        counts.record(None, size, context.started_s)
+
     def encode(
-        self, api: Api, header: RequestHeader, response: Response, counts: RequestCounts
+        self,
+        api: Api,
+        header: RequestHeader,
+        response: Response,
+        counts: RequestCounts,
+        frame_class: type[bytearray] = bytearray,
     ) -> ResponseFrame:
         """Return the response frame, or None if the request has no response (produce with acks=0)."""
         if response is None:
@@ -159,7 +210,7 @@ class RequestPipeline:
                 counts.errors[error] += 1
             return response.encode(header)
         count_errors(response, counts.errors)
-        out = bytearray(_HEAD.pack(0, header.correlation_id))
+        out = frame_class(_HEAD.pack(0, header.correlation_id))
         if header.version >= api.entry.flexible_from and header.key != _API_VERSIONS:
             out.append(0)
         body_at = len(out)
@@ -171,6 +222,12 @@ class RequestPipeline:
             response.write(out, header.version)
         _SIZE.pack_into(out, 0, len(out) - 4)
         return out
+
+
+def _is_measured(context: RequestContext) -> bool:
+    """Return whether a quota needs the size or time of each request, which fast paths do not measure."""
+    quotas = context.quotas
+    return quotas is not None and quotas.measures_requests
 
 
 def _unsupported_version(api: Api) -> Message:

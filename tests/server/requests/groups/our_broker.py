@@ -6,6 +6,8 @@ from struct import Struct
 from types import SimpleNamespace
 from typing import Any, cast
 
+import pytest
+
 from ottla.net.system_entropy import SystemEntropy
 from ottla.protocol.authorization import ANONYMOUS, Session
 from ottla.protocol.security_protocol import SecurityProtocol
@@ -31,6 +33,8 @@ from ottla.server.requests.context import Services
 from ottla.server.requests.listener import Listener
 from ottla.server.requests.pipeline import RequestPipeline
 from ottla.server.requests.throttler import Throttler
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.response_memory import ResponseMemory
 from ottla.sim.loop import SimLoop
 from tests.server.core.groups.offsets_partition import CoordinatorHost
 from tests.support.waiting import wait_until_async
@@ -60,6 +64,8 @@ class OurBroker:
             deadlines=deadlines,
             entropy=SystemEntropy(),
             throttler=Throttler(QuotaManager(Windows(11, 1_000), Windows(11, 1_000)), clock, deadlines),
+            tasks=Tasks(lambda error: pytest.fail(repr(error))),
+            response_memory=ResponseMemory(clock, deadlines),
         )
         services.broker = cast("Any", self)
         listener = Listener("PLAINTEXT", "broker", "127.0.0.1", PORT, SecurityProtocol.PLAINTEXT)

@@ -48,6 +48,9 @@ class TopicsImage(NamedTuple):
         topic = self.by_name(name)
         return None if topic is None else topic.partitions.get(index)
 
+    def count_partitions(self) -> int:
+        return sum([len(topic.partitions) for _, topic in self.topics.sorted_items()])
+
     def sorted_by_name(self) -> list[Topic]:
         return [self.topics[topic_id] for _, topic_id in self.ids.sorted_items()]
 

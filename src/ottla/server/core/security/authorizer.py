@@ -138,6 +138,13 @@ class StandardAuthorizer:
             pattern not in denied and denied.isdisjoint(_prefixes(pattern)) for pattern in allowed
         )
 
+    def allows_anything(self, session: Session) -> bool:
+        """Return whether the principal may have a permission for any operation on any resource."""
+        if self._without_acls.is_allowed or str(session.principal) in self._super_users:
+            return True
+        acls = _of_client(self._by_principal, str(session.principal), session.client_host)
+        return any(acl.permission_type == _ALLOW for acl in acls)
+
     def _patterns(self, resource: Resource) -> Iterator[_Pattern]:
         """Yield the patterns that match a resource and may have ACLs, in the order of `_log_order`."""
         type_, name = resource

@@ -1,17 +1,12 @@
 """DescribeTransactions and ListTransactions: the state of transactional ids (KIP-664, KIP-994, KIP-1152)."""
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.regular_expressions import Pattern
 from ottla.server.core.transactions.context import TransactionsContext
 from ottla.server.core.transactions.transaction_metadata import NOT_STARTED, Status, TransactionMetadata
-
-
-class Pattern(Protocol):
-    """A compiled regular expression."""
-
-    def fullmatch(self, text: str) -> Any: ...
 
 
 class DescribeTransaction(NamedTuple):

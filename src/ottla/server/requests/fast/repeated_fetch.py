@@ -49,6 +49,7 @@ class RepeatedFetch:
         "_counts",
         "_flexible",
         "_least_bytes",
+        "_memory",
         "_most_bytes",
         "_named",
         "_params",
@@ -69,7 +70,7 @@ class RepeatedFetch:
     ) -> None:
         self.partition, self._context, self._clock = partition, context, context.clock
         self._counts = context.request_metrics["FetchConsumer", context.version]
-        self._authorizer = context.authorizer
+        self._authorizer, self._memory = context.authorizer, context.response_memory
         self._acl_version = 0 if self._authorizer is None else self._authorizer.version
         (self._requested,) = fetched_partitions(request).values()
         self._params = fetch_params(request, context)
@@ -123,8 +124,10 @@ class RepeatedFetch:
         high_watermark = leader.high_watermark
         stable = log.last_stable_offset(high_watermark)
         end = stable if self._params.read_committed else high_watermark
+        room = self._memory.fetch_bytes_max
+        most_bytes = min(room, self._most_bytes)
         try:
-            found = log.read(offset, self._most_bytes, end_offset=end, min_one_message=True)
+            found = log.read(offset, most_bytes, end_offset=end, min_one_message=True)
             if self._params.read_committed and log.aborted_transactions(offset, found.next_offset):
                 return None
         except (OffsetOutOfRange, OSError, *UNREADABLE):
@@ -137,7 +140,9 @@ class RepeatedFetch:
     def _wait(self, correlation: bytes) -> ResponseFrame | Deferred[ResponseFrame]:
         """Wait for records like any other fetch request, and count this one."""
         context, started_s = self._context, self._clock.mono_s()
-        fetch = PendingFetch(context.broker.partitions, context.deadlines, [self._requested], self._params)
+        fetch = PendingFetch(
+            context.broker.partitions, context.deadlines, [self._requested], self._params, memory=self._memory
+        )
         results = fetch.begin(self._clock.now_at(started_s))
         if not isinstance(results, Deferred):
             return self._respond(correlation, results)

@@ -27,6 +27,7 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
+from ottla.server.runtime.response_memory import ResponseMemory
 
 _log = logging.getLogger("kafka.server.ReplicaManager")
 
@@ -42,6 +43,8 @@ class PendingFetch:
         params: FetchParams,
         session: FetchSession | None = None,
         may_read: Callable[[RequestedPartition], bool] | None = None,
+        *,
+        memory: ResponseMemory | None = None,
     ) -> None:
         """Prepare to serve a request.
 
@@ -52,10 +55,11 @@ class PendingFetch:
             params: what applies to all of them.
             session: the session that the request continues. Its partitions are read instead of `requested`.
             may_read: returns whether the client may read a partition. None if it may read all of them.
+            memory: limits the records for consumers while other responses are unread.
         """
         self._partitions, self._deadlines = partitions, deadlines
         self._requested, self._params, self._session = requested, params, session
-        self._may_read = may_read
+        self._may_read, self._memory = may_read, memory
         self._find = partitions.find_leader if params.rack is None else partitions.find_replica
         """Finds a partition. A consumer that sends its rack may also read from a follower."""
         self._awaits_commits = (
@@ -163,6 +167,8 @@ class PendingFetch:
         """
         session, results = self._session, []
         bytes_left, is_first = self._params.max_bytes, True
+        if self._memory is not None and self._params.follower is None:
+            bytes_left = min(bytes_left, self._memory.fetch_bytes_max)
         for requested in self._requested if session is None else session.due_partitions():
             result = self._read_one(requested, bytes_left, is_first, now, has_arrived)
             if result.size:

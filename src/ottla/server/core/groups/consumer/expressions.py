@@ -1,6 +1,6 @@
 """Regular expressions of consumers: which topics they match (`SubscribedTopicRegex`).
 
-Each heartbeat looks up at most one expression, and `re2` always takes linear time. So neither many
+Each heartbeat looks up at most one expression, which takes bounded time. So neither many
 expressions nor a bad one can delay other clients for long.
 """
 
@@ -8,6 +8,7 @@ from typing import Final
 
 from ottla.protocol.authorization import Operation, PermissionCheck, Resource, ResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.regular_expressions import compile_expression
 from ottla.server.core.groups.consumer.members import Editor, increment_epoch
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.state import TopicNames
@@ -46,13 +47,9 @@ def _is_outdated(context: GroupsContext, resolved: ResolvedExpression) -> bool:
 
 def _matching_topics(context: GroupsContext, expression: str, authorize: PermissionCheck) -> frozenset[str]:
     """Return the topics whose whole name matches, and that the client may describe."""
-    import re2
-
-    options = re2.Options()
-    options.log_errors = False  # clients must not be able to fill the log with invalid expressions
     try:
-        pattern = re2.compile(expression, options)
-    except re2.error as error:
+        pattern = compile_expression(expression)
+    except ValueError as error:
         raise ApiError(
             ErrorCode.INVALID_REGULAR_EXPRESSION,
             f"SubscribedTopicRegex `{expression}` is not a valid regular expression: {error}.",

@@ -38,6 +38,8 @@ class SaslLogin:
         """The mechanism of the latest SaslHandshake."""
         self.takes_raw_tokens = False
         """Whether the client sends the messages of the mechanism without Kafka's header (SaslHandshake 0)."""
+        self.early_requests = 0
+        """Number of requests before the first login."""
         self._server: SaslServer | None = None
         self._first_mechanism = ""
         self._is_limited = False

@@ -5,7 +5,8 @@ Errors, per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, INVAL
 Permission: DESCRIBE_CONFIGS on the topic or group; for other resources, on the cluster.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache, partial
 
 from ottla.protocol.authorization import Operation
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -33,7 +34,9 @@ from ottla.server.core.metadata.configs import permission_error
 from ottla.server.requests.configs.loggers import describe_loggers
 from ottla.server.requests.configs.node_id import check_node_id
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.steps import Steps, map_in_steps
 
+_RESOURCE_TYPES = frozenset(ConfigResourceType) - {ConfigResourceType.UNKNOWN}
 _TYPES = ("UNKNOWN", "BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST", "CLASS", "PASSWORD")
 _SECTIONS = {
     ConfigResourceType.TOPIC: ("topic",),
@@ -43,31 +46,31 @@ _SECTIONS = {
 """The sections of meanings.toml that describe the keys of a resource."""
 
 
-def describe_configs(request: DescribeConfigsRequest, context: RequestContext) -> DescribeConfigsResponse:
-    if not all(_is_known(each.resource_type) for each in request.resources):
+def describe_configs(
+    request: DescribeConfigsRequest, context: RequestContext
+) -> Steps[DescribeConfigsResponse]:
+    if not all(each.resource_type in _RESOURCE_TYPES for each in request.resources):
         refusal = ApiError(ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST.text)
         return DescribeConfigsResponse(results=[_error_result(each, refusal) for each in request.resources])
-    results = [_describe(each, context, request.include_synonyms) for each in request.resources]
-    if request.include_documentation:
-        for result in results:
-            _document(result)
+    # Most resources of one type have the same values, so they share the entries of the response.
+    entry = cache(
+        partial(_entry, with_synonyms=request.include_synonyms, is_documented=request.include_documentation)
+    )
+    results = yield from map_in_steps(lambda each: _describe(each, context, entry), request.resources)
     return DescribeConfigsResponse(results=results)
 
 
-def _document(result: DescribeConfigsResult) -> None:
+def _documentation(type_: ConfigResourceType, key: str) -> str | None:
     from ottla.server.config.meanings import meanings
 
-    sections = [meanings()[name] for name in _SECTIONS.get(ConfigResourceType(result.resource_type), ())]
-    for config in result.configs:
-        config.documentation = next((each[config.name] for each in sections if config.name in each), None)
-
-
-def _is_known(resource_type: int) -> bool:
-    return resource_type in list(ConfigResourceType) and resource_type != ConfigResourceType.UNKNOWN
+    sections = [meanings()[name] for name in _SECTIONS.get(type_, ())]
+    return next((section[key] for section in sections if key in section), None)
 
 
 def _describe(
-    resource: DescribeConfigsResource, context: RequestContext, with_synonyms: bool
+    resource: DescribeConfigsResource,
+    context: RequestContext,
+    entry: Callable[[ConfigResourceType, DescribedConfig], DescribeConfigsResourceResult],
 ) -> DescribeConfigsResult:
     described = ConfigResource(ConfigResourceType(resource.resource_type), resource.resource_name)
     if error := permission_error(described, Operation.DESCRIBE_CONFIGS, context.authorize):
@@ -76,11 +79,11 @@ def _describe(
         configs = _configs_of(described, context)
     except ApiError as refusal:
         return _error_result(resource, refusal)
-    requested = resource.configuration_keys
+    requested = set(resource.configuration_keys or ())
     return DescribeConfigsResult(
         resource_type=resource.resource_type,
         resource_name=resource.resource_name,
-        configs=[_entry(each, with_synonyms) for each in configs if not requested or each.name in requested],
+        configs=[entry(described.type, each) for each in configs if not requested or each.name in requested],
     )
 
 
@@ -134,7 +137,7 @@ def _error_result(resource: DescribeConfigsResource, refusal: ApiError) -> Descr
     )
 
 
-def _entry(config: DescribedConfig, with_synonyms: bool) -> DescribeConfigsResourceResult:
+def _entry(type_: ConfigResourceType, config: DescribedConfig, *, with_synonyms: bool, is_documented: bool) -> DescribeConfigsResourceResult:
     synonyms = [
         DescribeConfigsSynonym(name=each.name, value=each.value, source=each.source)
         for each in config.synonyms
@@ -147,5 +150,5 @@ def _entry(config: DescribedConfig, with_synonyms: bool) -> DescribeConfigsResou
         is_sensitive=config.is_sensitive,
         synonyms=synonyms if with_synonyms else [],
         config_type=_TYPES.index(config.type or "UNKNOWN"),
-        documentation=None,
+        documentation=_documentation(type_, config.name) if is_documented else None,
     )

@@ -10,6 +10,8 @@ Permissions: DESCRIBE on the topic; a list of all topics leaves out the others. 
 the cluster or on the topic.
 """
 
+from collections.abc import Iterable
+
 from ottla.protocol.authorization import CLUSTER, Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import is_internal, name_refusal
@@ -28,24 +30,36 @@ from ottla.server.requests.context import RequestContext
 from ottla.server.requests.metadata_view import controller_for_clients, offline_replicas, usable_leader
 from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.permissions import NOT_REQUESTED, authorized_operations, cluster_operations
+from ottla.server.requests.steps import Steps
 
 _IDS_FROM, _ERROR_FROM = 12, 13
 
 
-def metadata(request: MetadataRequest, context: RequestContext) -> MetadataResponse:
-    image = context.image
+def metadata(request: MetadataRequest, context: RequestContext) -> Steps[MetadataResponse]:
     if refusal := _validate(request, context.version):
         return refusal
-    topics = (
-        _all_topics(context) if _requests_all_topics(request, context) else _named_topics(request, context)
-    )
+    topics: list[MetadataResponseTopic] = []
+    absent: list[str] = []
+    creates = request.allow_auto_topic_creation and context.broker.settings.auto_create_topics_enable
+    if request.topics is None or (context.version == 0 and not request.topics):
+        for existing in context.image.topics.sorted_by_name():
+            if context.authorize_topic(Operation.DESCRIBE, existing.name, if_denied=TRACE):
+                topics.append(_topic(existing, context))
+            yield
+    else:
+        for requested in _each_once(request.topics):
+            topics.append(_find_topic(requested, context, absent, creates=creates))
+            yield
+    if absent and creates:
+        context.broker.auto_creation.create(absent, context.session)
     if request.include_topic_authorized_operations:
         for topic in topics:
             if topic.name is not None and topic.error_code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 topic.topic_authorized_operations = authorized_operations(
                     Resource(ResourceType.TOPIC, topic.name), context
                 )
-    alive = [broker for broker in image.brokers.alive() if broker.endpoint(context.listener.name)]
+                yield
+    alive = [broker for broker in context.image.brokers.alive() if broker.endpoint(context.listener.name)]
     return MetadataResponse(
         brokers=[_broker(broker, context.listener.name) for broker in alive],
         cluster_id=context.cluster_id,
@@ -57,29 +71,11 @@ def metadata(request: MetadataRequest, context: RequestContext) -> MetadataRespo
     )
 
 
-def _requests_all_topics(request: MetadataRequest, context: RequestContext) -> bool:
-    return request.topics is None or (context.version == 0 and not request.topics)
-
-
-def _all_topics(context: RequestContext) -> list[MetadataResponseTopic]:
-    return [
-        _topic(topic, context)
-        for topic in context.image.topics.sorted_by_name()
-        if context.authorize_topic(Operation.DESCRIBE, topic.name, if_denied=TRACE)
-    ]
-
-
-def _named_topics(request: MetadataRequest, context: RequestContext) -> list[MetadataResponseTopic]:
-    topics = request.topics or []
+def _each_once(topics: list[MetadataRequestTopic]) -> Iterable[MetadataRequestTopic]:
+    """Return the topics without repetitions. If some have ids, those without are left out."""
     if any(topic.topic_id != ZERO for topic in topics):
         topics = [topic for topic in topics if topic.topic_id != ZERO]
-    creates = request.allow_auto_topic_creation and context.broker.settings.auto_create_topics_enable
-    absent: list[str] = []
-    once = {(topic.topic_id, topic.name): topic for topic in topics}
-    responses = [_find_topic(requested, context, absent, creates=creates) for requested in once.values()]
-    if absent and creates:
-        context.broker.auto_creation.create(absent, context.session)
-    return responses
+    return {(topic.topic_id, topic.name): topic for topic in topics}.values()
 
 
 def _validate(request: MetadataRequest, version: int) -> MetadataResponse | None:

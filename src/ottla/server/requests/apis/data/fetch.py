@@ -56,7 +56,15 @@ def fetch(
     params = fetch_params(request, context)
     partitions = named.values()
     may_read = _check(partitions, params.follower, context) if context.authorizer is not None else None
-    fetch = PendingFetch(context.broker.partitions, context.deadlines, partitions, params, known, may_read)
+    fetch = PendingFetch(
+        context.broker.partitions,
+        context.deadlines,
+        partitions,
+        params,
+        known,
+        may_read,
+        memory=context.response_memory,
+    )
 
     def respond(results: list[FetchResult]) -> FileBackedResponse | FetchResponse:
         throttle_ms = _throttle_ms(results, context) if params.follower is None else 0

@@ -21,6 +21,7 @@ from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import authorized_operations
+from ottla.server.requests.steps import Steps, map_in_steps
 
 _NOT_FOUND_FROM = 6
 _DEAD = "Dead"
@@ -28,8 +29,10 @@ _DEAD = "Dead"
 
 def describe_groups(
     request: DescribeGroupsRequest, context: RequestContext
-) -> Deferred[DescribeGroupsResponse]:
-    described = [_describe(group_id, request, context) for group_id in request.groups]
+) -> Steps[Deferred[DescribeGroupsResponse]]:
+    described = yield from map_in_steps(
+        lambda group_id: _describe(group_id, request, context), request.groups
+    )
     return all_of(described).then(lambda groups: DescribeGroupsResponse(groups=groups))
 
 

@@ -16,6 +16,7 @@ from ottla.protocol.wire.messages.find_coordinator_response import Coordinator, 
 from ottla.server.core.metadata.brokers import Endpoint
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.steps import Steps, map_in_steps
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 
 _MANY_FROM = 4
@@ -24,15 +25,16 @@ _GROUP, _TRANSACTION, _SHARE = 0, 1, 2
 _Found = tuple[int, Endpoint] | ErrorCode
 
 
-def find_coordinator(request: FindCoordinatorRequest, context: RequestContext) -> FindCoordinatorResponse:
+def find_coordinator(
+    request: FindCoordinatorRequest, context: RequestContext
+) -> Steps[FindCoordinatorResponse]:
     if context.version < _MANY_FROM:
         return _one(_find(request.key_type, request.key, context))
     is_known = request.key_type in (_GROUP, _TRANSACTION, _SHARE)
-    return FindCoordinatorResponse(
-        coordinators=[
-            _each(key, _find(request.key_type, key, context), is_known) for key in request.coordinator_keys
-        ]
+    coordinators = yield from map_in_steps(
+        lambda key: _each(key, _find(request.key_type, key, context), is_known), request.coordinator_keys
     )
+    return FindCoordinatorResponse(coordinators=coordinators)
 
 
 def _find(key_type: int, key: str, context: RequestContext) -> _Found:

@@ -31,15 +31,20 @@ from ottla.server.core.groups.offsets.fetch import FetchedOffset, FetchOffsets, 
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.steps import Steps, map_in_steps
 
 _GROUP_ERROR_FROM = 2
 _MANY_FROM = 8
 _TOPIC_IDS_FROM = 10
 
 
-def offset_fetch(request: OffsetFetchRequest, context: RequestContext) -> Deferred[OffsetFetchResponse]:
+def offset_fetch(
+    request: OffsetFetchRequest, context: RequestContext
+) -> Steps[Deferred[OffsetFetchResponse]]:
     if context.version >= _MANY_FROM:
-        groups = [_fetch(group, request.require_stable, context) for group in request.groups]
+        groups = yield from map_in_steps(
+            lambda group: _fetch(group, request.require_stable, context), request.groups
+        )
         return all_of(groups).then(lambda fetched: OffsetFetchResponse(groups=fetched))
     response = _fetch(_as_group(request), request.require_stable, context)
     return response.then(_as_single)

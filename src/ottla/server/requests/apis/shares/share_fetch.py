@@ -136,6 +136,7 @@ def _fetch(
         else:
             refused.append(ShareFetched(key, Failure(found)))
     max_bytes, quotas = min(request.max_bytes, context.broker.settings.fetch_max_bytes), context.quotas
+    max_bytes = min(max_bytes, context.response_memory.fetch_bytes_max)
     if quotas is not None:
         max_bytes = min(max_bytes, context.throttler.fetch_bytes_max(quotas))
     params = ShareFetchParams(

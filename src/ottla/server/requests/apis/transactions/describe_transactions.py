@@ -19,13 +19,14 @@ from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.core.transactions.describe import DescribeTransaction
 from ottla.server.core.transactions.transaction_metadata import TransactionMetadata
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.steps import Steps, map_in_steps
 
 
 def describe_transactions(
     request: DescribeTransactionsRequest, context: RequestContext
-) -> Deferred[DescribeTransactionsResponse]:
-    states = all_of([_describe(transactional_id, context) for transactional_id in request.transactional_ids])
-    return states.then(lambda states: DescribeTransactionsResponse(transaction_states=states))
+) -> Steps[Deferred[DescribeTransactionsResponse]]:
+    states = yield from map_in_steps(lambda each: _describe(each, context), request.transactional_ids)
+    return all_of(states).then(lambda states: DescribeTransactionsResponse(transaction_states=states))
 
 
 def _describe(transactional_id: str, context: RequestContext) -> Deferred[TransactionState]:

@@ -8,10 +8,11 @@ from collections.abc import Sequence
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.regular_expressions import Pattern, compile_expression
 from ottla.protocol.wire.messages.list_transactions_request import ListTransactionsRequest
 from ottla.protocol.wire.messages.list_transactions_response import ListTransactionsResponse, TransactionState
 from ottla.server.core.state_machine.deferred import Deferred
-from ottla.server.core.transactions.describe import ListTransactions, Pattern
+from ottla.server.core.transactions.describe import ListTransactions
 from ottla.server.core.transactions.transaction_metadata import BY_NAME, TransactionMetadata
 from ottla.server.requests.context import RequestContext
 
@@ -35,18 +36,13 @@ def _pattern(text: str | None) -> Pattern | None:
     """Compile a pattern. Raises ApiError if it is invalid."""
     if not text:
         return None
-    import re2  # always takes linear time, unlike `re`
-
-    options = re2.Options()
-    options.log_errors = False  # clients must not be able to fill the log with invalid patterns
     try:
-        pattern: Pattern = re2.compile(text, options)
-    except re2.error as error:
+        return compile_expression(text)
+    except ValueError as error:
         raise ApiError(
             ErrorCode.INVALID_REGULAR_EXPRESSION,
             f"Transaction ID pattern `{text}` is not a valid regular expression: {error}.",
         ) from error
-    return pattern
 
 
 def _response(

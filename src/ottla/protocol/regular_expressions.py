@@ -1,0 +1,36 @@
+"""Regular expressions from clients, in the syntax of RE2. Time and memory for compiling them are bounded.
+
+Matching takes linear time, unlike with `re`.
+"""
+
+import re
+from typing import Final, Protocol
+
+_PROGRAM_BYTES_MAX: Final = 1024 * 1024
+"""Enough for an alternation of names that fills a whole string of the protocol."""
+_WIDE_CLASSES_MAX: Final = 32
+_WIDE_CLASS: Final = re.compile(r"\\[pP]|-\\x\{|-[^\x00-\xff]")
+"""Unicode classes, and ranges that end beyond Latin-1. RE2 expands them before it checks its limit."""
+
+
+class Pattern(Protocol):
+    """A compiled regular expression."""
+
+    def fullmatch(self, text: str, /) -> object:
+        """Return None unless the whole text matches."""
+
+
+def compile_expression(expression: str) -> Pattern:
+    """Compile an expression. Raises ValueError with the reason if it is invalid or too large."""
+    import re2
+
+    if len(_WIDE_CLASS.findall(expression)) > _WIDE_CLASSES_MAX:
+        raise ValueError(f"more than {_WIDE_CLASSES_MAX} Unicode classes")
+    options = re2.Options()
+    options.max_mem = _PROGRAM_BYTES_MAX
+    options.log_errors = False  # clients must not be able to fill the log with invalid expressions
+    try:
+        pattern: Pattern = re2.compile(expression, options)
+    except re2.error as error:
+        raise ValueError(str(error)) from error
+    return pattern

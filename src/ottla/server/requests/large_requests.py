@@ -1,0 +1,175 @@
+"""Serves large requests without making other clients wait.
+
+A request is large if it has many elements, or if its handler needs many steps (`steps.py`). A worker thread
+decodes it and encodes its response, which needs no state of the node. The handler runs on the event loop, for
+one slice of time in each iteration. Each client has one large request at a time, which bounds its memory.
+"""
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from functools import partial
+from types import GeneratorType
+from typing import Any, Final, Self, TypeVar
+from weakref import WeakValueDictionary
+
+from ottla.protocol.authorization import Session
+from ottla.protocol.errors import ApiError
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import ProtocolError, Reader, TooManyElements
+from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.requests.api import Api
+from ottla.server.requests.connection import SLICE_S, PauseReason, ResponseFrame
+from ottla.server.requests.context import RequestContext
+from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX, elements_max
+from ottla.server.requests.request_metrics import RequestCounts
+from ottla.server.requests.steps import Steps
+from ottla.server.runtime.loop.tasks import Tasks
+
+Result = TypeVar("Result")
+_Call = Callable[[], Coroutine[Any, Any, tuple[Message, Any]]]
+"""Returns the request, and what its handler returns."""
+_PRODUCE: Final = 0
+_WORKERS_MAX: Final = 2
+"""The other threads of the event loop stay free to look up the addresses of other nodes."""
+_RESPONSE_BYTES_MAX: Final = 100 * 1024 * 1024
+
+
+class LargeRequests:
+    """The large requests of one listener."""
+
+    def __init__(self, tasks: Tasks) -> None:
+        self._tasks = tasks
+        self._workers = asyncio.Semaphore(_WORKERS_MAX)
+        self._locks = WeakValueDictionary[Session, asyncio.Lock]()
+        """A FIFO lock for each client with large requests."""
+
+    def start(self, api: Api, frame: memoryview, context: RequestContext) -> Deferred[ResponseFrame]:
+        """Serve a request that has too many elements to be decoded at once. Raises ProtocolError."""
+        limit = elements_max(context, is_in_steps=api.is_in_steps)
+        if limit == SMALL_ELEMENTS_MAX:
+            raise _too_large(api, limit, context)
+        data = bytearray(frame)  # the connection reuses its buffer, and appending sets offsets in place
+
+        async def decode_and_call() -> tuple[Message, Any]:
+            source = Reader(data, context.header.body_at, elements_max=limit)
+            try:
+                request = await self._in_worker(partial(api.request.read, source, context.version))
+            except TooManyElements:
+                raise _too_large(api, limit, context) from None
+            _check_connected(context)
+            context.started_s = context.clock.mono_s()
+            return request, context.pipeline.call_handler(api, request, memoryview(data), context)
+
+        return self._start(api, decode_and_call, len(data), context)
+
+    def resume(
+        self, api: Api, request: Message, steps: Steps[Any], size: int, context: RequestContext
+    ) -> Deferred[ResponseFrame]:
+        """Serve a request of `size` bytes whose handler has more steps."""
+
+        async def call() -> tuple[Message, Any]:
+            return request, steps
+
+        return self._start(api, call, size, context)
+
+    def _start(self, api: Api, call: _Call, size: int, context: RequestContext) -> Deferred[ResponseFrame]:
+        context.connection.pause(PauseReason.LARGE_REQUEST)  # or the next produce request would overtake it
+        return self._run(self._serve(api, call, size, context))
+
+    async def _serve(
+        self, api: Api, call: _Call, size: int, context: RequestContext
+    ) -> Deferred[ResponseFrame]:
+        async with self._locks.setdefault(context.session, asyncio.Lock()):
+            try:
+                _check_connected(context)
+                request, response = await call()
+                if isinstance(response, GeneratorType):
+                    response = await _run_in_slices(api, response, context)
+            except _Disconnected:
+                return settled(None)
+            except Exception as fault:
+                context.pipeline.count_failure(api, fault, size, context)
+                raise
+            context.connection.resume(PauseReason.LARGE_REQUEST)
+            response, counts = context.pipeline.account(api, request, response, size, context)
+            if isinstance(response, Deferred) and response.available is not None:
+                response = response.available
+            if isinstance(response, Message):
+                frame = await self._encode(api, counts, context, response)
+            else:
+                # The lock is released while the response is pending: it may depend on other requests.
+                pending = response if isinstance(response, Deferred) else settled(response)
+                frame = pending.and_then(partial(self._encode_later, api, counts, context))
+            return counts.record_pending(frame, size, context.started_s)
+
+    def _encode_later(
+        self, api: Api, counts: RequestCounts, context: RequestContext, response: Any
+    ) -> Deferred[ResponseFrame]:
+        if isinstance(response, Message):
+            return self._run(self._encode(api, counts, context, response))
+        return settled(context.pipeline.encode(api, context.header, response, counts))  # it reads log files
+
+    async def _encode(
+        self, api: Api, counts: RequestCounts, context: RequestContext, response: Message
+    ) -> Deferred[ResponseFrame]:
+        own = RequestCounts(context.clock)  # only the event loop may change the counts of the node
+        encode = partial(context.pipeline.encode, api, context.header, response, own, _BoundedFrame)
+        frame = await self._in_worker(encode)
+        for error, count in own.errors.items():
+            counts.errors[error] += count
+        return settled(frame)
+
+    def _run(self, work: Coroutine[Any, Any, Deferred[Result]]) -> Deferred[Result]:
+        """Run `work` as a task, and return its result."""
+        result = Deferred[Result]()
+
+        def deliver(task: "asyncio.Task[Deferred[Result]]") -> None:
+            if not task.cancelled() and task.exception() is None:
+                task.result().read(result.settle, result.fail)
+
+        self._tasks.start_for_client(work, result.fail).add_done_callback(deliver)
+        return result
+
+    async def _in_worker(self, work: Callable[[], Result]) -> Result:
+        async with self._workers:
+            return await asyncio.get_running_loop().run_in_executor(None, work)
+
+
+class _Disconnected(Exception):
+    """The client no longer waits for the response."""
+
+
+class _BoundedFrame(bytearray):
+    """A response frame that raises ProtocolError if it grows too much. A request can repeat a large item."""
+
+    def __iadd__(self, data: Any) -> Self:  # type: ignore[misc]  # `+` is not used
+        if len(self) > _RESPONSE_BYTES_MAX:
+            raise ProtocolError(f"the response would have more than {_RESPONSE_BYTES_MAX} bytes")
+        self.extend(data)
+        return self
+
+
+async def _run_in_slices(api: Api, steps: Steps[Any], context: RequestContext) -> Any:
+    """Return the response of a handler that works in steps."""
+    mono_s = context.clock.mono_s
+    while True:
+        await asyncio.sleep(0)
+        _check_connected(context)
+        ends_s = mono_s() + SLICE_S
+        try:
+            while mono_s() < ends_s:
+                next(steps)
+        except StopIteration as end:
+            return end.value
+        except ApiError as error:
+            return api.error_response(error)
+
+
+def _check_connected(context: RequestContext) -> None:
+    """Raise _Disconnected if the client has left. Producers with acks=0 may leave before their turn."""
+    if context.connection.transport.is_closing() and context.header.key != _PRODUCE:
+        raise _Disconnected
+
+
+def _too_large(api: Api, limit: int, context: RequestContext) -> ProtocolError:
+    return ProtocolError(f"{context.session.principal} may send {limit} elements in a request of {api.title}")

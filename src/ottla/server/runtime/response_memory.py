@@ -1,0 +1,62 @@
+"""Bounds the memory of responses that clients have not read yet.
+
+First, consumers get fewer records for each fetch, so that all of them still make progress. If the memory
+grows nevertheless, the clients that have not read their responses for the longest time are disconnected.
+"""
+
+import asyncio
+import logging
+from typing import Final
+
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+
+_log = logging.getLogger("ottla.server")
+_MIB: Final = 1024 * 1024
+_FOR_FETCHES_BYTES: Final = 128 * _MIB
+_FETCH_BYTES_MIN: Final = _MIB
+_HELD_BYTES_MAX: Final = 192 * _MIB
+_PATIENCE_MS: Final = 5_000
+"""Time that a client has to read a response, even if memory is short."""
+
+
+class ResponseMemory:
+    """The large responses of one node, from their encoding until the operating system has taken them."""
+
+    def __init__(self, clock: Clock, deadlines: Deadlines) -> None:
+        self._clock, self._deadlines = clock, deadlines
+        self._held: dict[asyncio.WriteTransport, tuple[int, int]] = {}
+        """Bytes, and the time since which they are held, oldest first."""
+        self._check: Deadline | None = None
+        self.held_bytes = 0
+        self.fetch_bytes_max = _FOR_FETCHES_BYTES
+        """Size of the records that a consumer may get now. Followers are not limited."""
+
+    def hold(self, transport: asyncio.WriteTransport, size: int) -> None:
+        """Count a response that is about to be written to `transport`."""
+        before, since_ms = self._held.get(transport) or (0, self._clock.mono_ms())
+        self._held[transport] = before + size, since_ms
+        self._add(size)
+        if self.held_bytes > _HELD_BYTES_MAX and self._check is None:
+            self._check = self._deadlines.after(0, self._disconnect_oldest)
+
+    def release(self, transport: asyncio.WriteTransport) -> None:
+        """Forget the responses of `transport`, because they are sent or it is closed."""
+        size, _ = self._held.pop(transport, (0, 0))
+        self._add(-size)
+
+    def _add(self, size: int) -> None:
+        self.held_bytes += size
+        self.fetch_bytes_max = max(_FETCH_BYTES_MIN, _FOR_FETCHES_BYTES - self.held_bytes)
+
+    def _disconnect_oldest(self) -> None:
+        self._check = None
+        while self.held_bytes > _HELD_BYTES_MAX:
+            transport, (size, since_ms) = next(iter(self._held.items()))
+            if self._clock.mono_ms() < since_ms + _PATIENCE_MS:
+                self._check = self._deadlines.at(since_ms + _PATIENCE_MS, self._disconnect_oldest)
+                return
+            peer = transport.get_extra_info("peername") or ("a client",)
+            _log.info("Closing connection from %s: it does not read its %d bytes of responses", peer[0], size)
+            self.release(transport)
+            transport.abort()

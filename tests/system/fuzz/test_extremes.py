@@ -1,0 +1,135 @@
+"""Extreme requests harm neither nodes nor other clients. `make fuzz` and `make proof` send all of them."""
+
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+
+from ottla.protocol.config_resource import ConfigResourceType
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.protocol.wire.messages.describe_configs_request import (
+    DescribeConfigsRequest,
+    DescribeConfigsResource,
+)
+from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
+from ottla.protocol.wire.messages.list_transactions_request import ListTransactionsRequest
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.protocol.wire.messages.offset_fetch_request import OffsetFetchRequest, OffsetFetchRequestGroup
+from tests.system.differential.batches import batch
+from tests.system.differential.recorder import Connection, Recorder
+from tests.system.differential.sections.requests import append, fetch_partition, fetch_request
+from tests.system.fuzz.extremes import Extreme, frame_of
+from tests.system.fuzz.siege import (
+    ADMINISTRATOR,
+    CLIENTS,
+    READER_AND_WRITER,
+    WITHOUT_LOGIN,
+    WITHOUT_PERMISSIONS,
+    Client,
+    Siege,
+    besieged,
+)
+from tests.system.fuzz.sweep import sweep
+
+_ON_AN_OPEN_LISTENER = ADMINISTRATOR._replace(wait_ms_max=100)
+_NAMES = [f"name-{number}" for number in range(199_000)]
+_TOPIC = DescribeConfigsResource(
+    resource_type=ConfigResourceType.TOPIC, resource_name="plain", configuration_keys=None
+)
+
+
+class Attack(NamedTuple):
+    """A request that once made all other clients wait for seconds."""
+
+    client: Client
+    api: str
+    version: int
+    request: Message
+    times: int = 1
+
+
+def _attack(name: str) -> Attack:
+    match name:
+        case "ApiVersions before a login":
+            return Attack(WITHOUT_LOGIN, "api_versions", 0, ApiVersionsRequest(), 45_000)
+        case "ApiVersions":
+            return Attack(_ON_AN_OPEN_LISTENER, "api_versions", 0, ApiVersionsRequest(), 5_000)
+        case "Metadata":
+            topics = [MetadataRequestTopic(name=each) for each in _NAMES]
+            return Attack(WITHOUT_PERMISSIONS, "metadata", 12, MetadataRequest(topics=topics))
+        case "OffsetFetch":
+            groups = [OffsetFetchRequestGroup(group_id=each) for each in _NAMES]
+            return Attack(WITHOUT_PERMISSIONS, "offset_fetch", 8, OffsetFetchRequest(groups=groups))
+        case "DescribeGroups":
+            return Attack(WITHOUT_PERMISSIONS, "describe_groups", 5, DescribeGroupsRequest(groups=_NAMES))
+        case "DescribeGroups below the limit":
+            request = DescribeGroupsRequest(groups=_NAMES[:20_000])
+            return Attack(WITHOUT_PERMISSIONS, "describe_groups", 5, request)
+        case "DescribeConfigs":
+            described = DescribeConfigsRequest(resources=[_TOPIC] * 1_500, include_synonyms=True)
+            return Attack(READER_AND_WRITER, "describe_configs", 4, described)
+        case _:
+            listing = ListTransactionsRequest(transactional_id_pattern=_PATTERNS[name])
+            return Attack(WITHOUT_PERMISSIONS, "list_transactions", 2, listing, 3)
+
+
+_PATTERNS = {
+    "a repeated Unicode class": r"\pL{400}",
+    "many Unicode classes": "(?i)" + r"\pL" * 10_000,
+    "many wide ranges": "(?i)" + "[ -\U0010ffff]" * 4_000,
+    "many negated classes": "(?i)" + r"[^a]\W" * 5_000,
+}
+
+
+@pytest.fixture(scope="module")
+def siege(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Siege]:
+    with besieged(tmp_path_factory.mktemp("siege")) as started:
+        yield started
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "ApiVersions before a login",
+        "ApiVersions",
+        "Metadata",
+        "OffsetFetch",
+        "DescribeGroups",
+        "DescribeGroups below the limit",
+        "DescribeConfigs",
+        *_PATTERNS,
+    ],
+)
+def test_other_clients_do_not_wait_for(name: str, siege: Siege) -> None:
+    client, api, version, request, times = _attack(name)
+    extreme = Extreme(name, frame_of(api, version, request) * times, times)
+    assert siege.attack(client, extreme, timeout_s=60) == []
+
+
+def test_consumers_that_stop_reading_use_bounded_memory_and_others_still_get_records(siege: Siege) -> None:
+    with closing(Recorder(siege.broker.port)) as recorder, ExitStack() as stalled:
+        recorder.create("large")
+        append(recorder, "large", *[batch("v" * 1_000_000)] * 30)
+        request = fetch_request(recorder, 12, {"large": [fetch_partition(0)]})
+        request.max_bytes = request.topics[0].partitions[0].partition_max_bytes = 50_000_000
+        for _ in range(20):
+            consumer = stalled.enter_context(closing(Connection(siege.broker.port)))
+            consumer.send("fetch", 12, request)
+            consumer.receive_some()
+        assert len(recorder.send("fetch", 12, request).responses[0].partitions[0].records) > 1_000_000
+        assert siege.harm(READER_AND_WRITER) == []
+
+
+@pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
+def test_some_extreme_requests_do_no_harm(client: Client, siege: Siege) -> None:
+    assert list(sweep(siege, client._replace(elements=client.elements[:1]), every=41)) == []
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
+def test_no_extreme_request_does_harm(client: Client, tmp_path: Path) -> None:
+    with besieged(tmp_path) as own:
+        assert list(sweep(own, client)) == []
