@@ -137,7 +137,9 @@ def _error_result(resource: DescribeConfigsResource, refusal: ApiError) -> Descr
     )
 
 
-def _entry(type_: ConfigResourceType, config: DescribedConfig, *, with_synonyms: bool, is_documented: bool) -> DescribeConfigsResourceResult:
+def _entry(
+    type_: ConfigResourceType, config: DescribedConfig, *, with_synonyms: bool, is_documented: bool
+) -> DescribeConfigsResourceResult:
     synonyms = [
         DescribeConfigsSynonym(name=each.name, value=each.value, source=each.source)
         for each in config.synonyms

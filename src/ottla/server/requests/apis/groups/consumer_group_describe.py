@@ -26,9 +26,9 @@ from ottla.server.core.groups.types.consumer import ConsumerGroup
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.steps import Steps, map_in_steps
 from ottla.server.requests.group_protocols import supports_consumer_protocol
 from ottla.server.requests.permissions import authorized_operations, permitted_topics
+from ottla.server.requests.steps import Steps, map_in_steps
 
 _CLASSIC, _CONSUMER = 0, 1
 """Types of members."""
@@ -37,7 +37,9 @@ _CLASSIC, _CONSUMER = 0, 1
 def consumer_group_describe(
     request: ConsumerGroupDescribeRequest, context: RequestContext
 ) -> Steps[Deferred[ConsumerGroupDescribeResponse]]:
-    described = yield from map_in_steps(lambda group_id: _describe(group_id, request, context), request.group_ids)
+    described = yield from map_in_steps(
+        lambda group_id: _describe(group_id, request, context), request.group_ids
+    )
     return all_of(described).then(lambda groups: ConsumerGroupDescribeResponse(groups=groups))
 
 

@@ -34,15 +34,17 @@ from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.steps import Steps, map_in_steps
 from ottla.server.requests.group_protocols import supports_streams_protocol
 from ottla.server.requests.permissions import authorized_operations, permitted_topics
+from ottla.server.requests.steps import Steps, map_in_steps
 
 
 def streams_group_describe(
     request: StreamsGroupDescribeRequest, context: RequestContext
 ) -> Steps[Deferred[StreamsGroupDescribeResponse]]:
-    described = yield from map_in_steps(lambda group_id: _describe(group_id, request, context), request.group_ids)
+    described = yield from map_in_steps(
+        lambda group_id: _describe(group_id, request, context), request.group_ids
+    )
     return all_of(described).then(lambda groups: StreamsGroupDescribeResponse(groups=groups))
 
 

@@ -23,14 +23,16 @@ from ottla.server.core.metadata.features import SHARE_VERSION
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.steps import Steps, map_in_steps
 from ottla.server.requests.permissions import authorized_operations, permitted_topics
+from ottla.server.requests.steps import Steps, map_in_steps
 
 
 def share_group_describe(
     request: ShareGroupDescribeRequest, context: RequestContext
 ) -> Steps[Deferred[ShareGroupDescribeResponse]]:
-    described = yield from map_in_steps(lambda group_id: _describe(group_id, request, context), request.group_ids)
+    described = yield from map_in_steps(
+        lambda group_id: _describe(group_id, request, context), request.group_ids
+    )
     return all_of(described).then(lambda groups: ShareGroupDescribeResponse(groups=groups))
 
 
