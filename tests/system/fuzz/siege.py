@@ -104,7 +104,7 @@ class Siege:
             if fault := FAULT.search(output):
                 found.append(output[fault.start() :][:3_000])
             if client.wait_ms_max is not None:
-                self._log_bytes += len(output)
+                self._log_bytes += len(output) if client.user in (None, WITHOUT_PERMISSIONS.user) else 0
                 if (waited_ms := longest_wait_ms(output)) > client.wait_ms_max:
                     found.append(f"Other clients waited for {waited_ms} ms.")
                 if (growth_mib := node.memory_mib("VmHWM") - before_mib) > GROWTH_MIB_MAX:

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from ottla.protocol.authorization import Operation, Resource, Session
 from ottla.server.requests.audited_changes import changes
-from ottla.server.requests.limited_log import shortened
 from ottla.server.requests.permission_log import rule_text
+from ottla.server.runtime.limited_log import shortened
 from ottla.server.runtime.loop.clock import Clock
 
 if TYPE_CHECKING:

@@ -267,11 +267,12 @@ class Connection(asyncio.BufferedProtocol):
 
     def _start_requests(self, data: memoryview) -> None:
         """Start the requests in `data` that are complete and may start. Keep the other bytes."""
-        start, end, ends_s = 0, len(data), self._mono_s() + SLICE_S
+        start, end = 0, len(data)
+        # Reading the clock would slow the fast paths, so their slice of time starts after the first request.
+        ends_s = self._mono_s() + SLICE_S if self.repeated is None else None
         while end - start >= SIZE_BYTES:
-            if start and self._mono_s() > ends_s:
-                self.pause(PauseReason.TIME_SLICE)
-                asyncio.get_running_loop().call_soon(self.resume, PauseReason.TIME_SLICE)
+            if start:
+                ends_s = self._check_slice(ends_s)
             if (self._pending or self.pause_reasons) and not self._may_start(data, start):
                 break
             next_start = self._start_request(data, start)
@@ -280,6 +281,16 @@ class Connection(asyncio.BufferedProtocol):
             start, self._was_active = next_start, True
         if (start < end or self._paused_reading) and not self.transport.is_closing():
             self._keep(data, start)
+
+    def _check_slice(self, ends_s: float | None) -> float:
+        """Pause until the next iteration if the slice of time has ended. Return its end."""
+        now_s = self._mono_s()
+        if ends_s is None:
+            return now_s + SLICE_S
+        if now_s > ends_s:
+            self.pause(PauseReason.TIME_SLICE)
+            asyncio.get_running_loop().call_soon(self.resume, PauseReason.TIME_SLICE)
+        return ends_s
 
     def _start_kept_requests(self) -> None:
         kept = self._kept

@@ -13,8 +13,8 @@ from ottla.server.core.security.sasl.mechanism import Identity, LoginFailed
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.connection import Connection, ResponseFrame
 from ottla.server.requests.context import Services
-from ottla.server.requests.limited_log import LimitedLog
 from ottla.server.requests.listener_security import ListenerSecurity
+from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("org.apache.kafka.common.network.Selector")
 _HANDSHAKE, _API_VERSIONS, _AUTHENTICATE = 17, 18, 36

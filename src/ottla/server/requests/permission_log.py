@@ -11,7 +11,7 @@ from ottla.protocol.acls import (
     Acl,
 )
 from ottla.protocol.authorization import Operation, Resource, Session
-from ottla.server.requests.limited_log import LimitedLog, shortened
+from ottla.server.runtime.limited_log import LimitedLog, shortened
 
 if TYPE_CHECKING:
     from ottla.server.core.security.authorizer import Decision

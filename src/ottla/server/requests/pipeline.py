@@ -31,13 +31,13 @@ from ottla.server.requests.context import RequestContext, Services
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
 from ottla.server.requests.error_texts import cut_error_texts
 from ottla.server.requests.large_requests import LargeRequests
-from ottla.server.requests.limited_log import LimitedLog
 from ottla.server.requests.listener import Listener
 from ottla.server.requests.listener_security import OPEN, ListenerSecurity
 from ottla.server.requests.logins import Logins
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
 from ottla.server.requests.throttler import Used
+from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("ottla.server")
 _PRODUCE, _FETCH, _API_VERSIONS, _ENVELOPE = 0, 1, 18, 58

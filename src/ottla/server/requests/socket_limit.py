@@ -5,7 +5,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from typing import Final
 
-from ottla.server.requests.limited_log import LimitedLog
+from ottla.server.runtime.limited_log import LimitedLog
 from ottla.server.runtime.loop.clock import Clock
 
 _log = logging.getLogger("kafka.network.Acceptor")

@@ -16,6 +16,12 @@ from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.state_machine.decision import Command, Event
 
 
+class RefusalLine(str):
+    """A log line about a refused command. Clients can cause any number of them."""
+
+    __slots__ = ()
+
+
 class ControllerMachine(NamedTuple):
     """The controller's commands, with their configuration and source of random numbers."""
 
@@ -34,7 +40,7 @@ class ControllerMachine(NamedTuple):
         context = ControllerContext(state, soft, ticket, now, self.entropy, self.config)
         refusal = context.run(command)
         if refusal is not None:
-            context.log(_failure(command, refusal))
+            context.log(RefusalLine(_failure(command, refusal)))
         return context
 
     def apply_all(self, state: ControllerState, records: Sequence[MetadataRecord]) -> ControllerState:

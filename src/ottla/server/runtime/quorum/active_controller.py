@@ -9,7 +9,7 @@ from ottla.protocol.ports import Entropy
 from ottla.protocol.wire.metadata_records import encode_metadata_record
 from ottla.server.core.controller.activation import Activate
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.machine import ControllerMachine
+from ottla.server.core.controller.machine import ControllerMachine, RefusalLine
 from ottla.server.core.controller.sessions import Soft
 from ottla.server.core.controller.settings import ControllerConfig
 from ottla.server.core.controller.state import ControllerState
@@ -19,6 +19,7 @@ from ottla.server.core.raft.batches import data_batch
 from ottla.server.core.raft.effects import Refused
 from ottla.server.core.state_machine.decision import Command, Event
 from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.runtime.limited_log import LimitedLog
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.machine_runner import MachineRunner
@@ -26,6 +27,7 @@ from ottla.server.runtime.quorum.driver import QuorumDriver
 
 Response = TypeVar("Response")
 _log = logging.getLogger("kafka.controller.QuorumController")
+_REFUSAL_CHARACTERS_MAX = 1_000
 
 
 class _EpochLog:
@@ -67,6 +69,7 @@ class ActiveController:
         self._bootstrap = bootstrap
         self._runner: MachineRunner[ControllerState, Soft, MetadataRecord] | None = None
         self._claimed_epoch: int | None = None
+        self._refusals = LimitedLog(_log, "%s more events failed", lines_max=200, period_ms=60_000)
 
     @property
     def is_active(self) -> bool:
@@ -125,4 +128,8 @@ class ActiveController:
             runner.close(ErrorCode.NOT_CONTROLLER)
 
     def _log_line(self, line: str) -> None:
+        if isinstance(line, RefusalLine):
+            if not self._refusals.admits(self._clock.mono_ms()):
+                return
+            line = line[:_REFUSAL_CHARACTERS_MAX]
         _log.info("[QuorumController id=%d] %s", self.config.node_id, line)

@@ -31,7 +31,7 @@ from ottla.server.core.groups.offsets.fetch import FetchedOffset, FetchOffsets, 
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.steps import Steps, map_in_steps
+from ottla.server.requests.steps import Steps
 
 _GROUP_ERROR_FROM = 2
 _MANY_FROM = 8
@@ -42,9 +42,10 @@ def offset_fetch(
     request: OffsetFetchRequest, context: RequestContext
 ) -> Steps[Deferred[OffsetFetchResponse]]:
     if context.version >= _MANY_FROM:
-        groups = yield from map_in_steps(
-            lambda group: _fetch(group, request.require_stable, context), request.groups
-        )
+        groups = []
+        for group in request.groups:
+            groups.append(_fetch(group, request.require_stable, context))
+            yield
         return all_of(groups).then(lambda fetched: OffsetFetchResponse(groups=fetched))
     response = _fetch(_as_group(request), request.require_stable, context)
     return response.then(_as_single)

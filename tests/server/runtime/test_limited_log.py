@@ -5,7 +5,7 @@ import logging
 import pytest
 
 from ottla.protocol.now import Now
-from ottla.server.requests.limited_log import LimitedLog
+from ottla.server.runtime.limited_log import LimitedLog
 
 
 def test_many_lines_in_a_second_are_only_counted(caplog: pytest.LogCaptureFixture) -> None:
