@@ -252,3 +252,26 @@ def test_process_sends_acknowledgements_while_a_later_record_takes_long(
             assert outcomes[0] == (TopicPartition(topic, 0), [0], None)
 
     run(work)
+
+
+def test_a_new_group_gets_the_records_that_arrive_while_its_only_worker_restarts(
+    ottla_servers: str, topic: str
+) -> None:
+    async def work() -> None:
+        async with (
+            Producer(bootstrap_servers=ottla_servers) as producer,
+            Admin(bootstrap_servers=ottla_servers) as admin,
+        ):
+            await producer.send(topic, "before the group")
+
+            async def has_started() -> bool:
+                await first.poll(timeout_ms=20)
+                return bool(first.assignment) and any((await admin.fetch_share_group_offsets(topic)).values())
+
+            async with ShareConsumer(topic, bootstrap_servers=ottla_servers, group_id=topic) as first:
+                await wait_until_async(has_started, timeout_s=20)
+            await producer.send(topic, "meanwhile")
+        async with ShareConsumer(topic, bootstrap_servers=ottla_servers, group_id=topic) as second:
+            assert [record.value for record in await second.poll()] == [b"meanwhile"]
+
+    run(work)

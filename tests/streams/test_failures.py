@@ -161,7 +161,7 @@ def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() ->
 
 @pytest.mark.parametrize("name", [FAILED, "bad name"])
 def test_the_dead_letter_topic_must_be_a_valid_name(name: Any) -> None:
-    with pytest.raises((TypeError, ValueError), match="errors_dead_letter_queue_topic_name .*must be"):
+    with pytest.raises((TypeError, ValueError), match=r"errors_dead_letter_queue_topic_name .*must be"):
         App("app", errors_dead_letter_queue_topic_name=name)
 
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.groups import GroupListing, GroupType, NotAConsumerGroup
-from ottla.client.core.admin.offsets import LATEST
+from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.record_times import record_time
 from ottla.client.core.admin.share_groups import describe_share_group, fetch_share_offsets
 from ottla.client.core.admin.streams_groups import describe_streams_group
@@ -60,6 +60,8 @@ class GroupProgress(NamedTuple):
     listing: GroupListing
     members: tuple[str, ...] | None
     partitions: Mapping[TopicPartition, Progress]
+    unowned: int = 0
+    """Number of partitions that no member reads, although members read other partitions of their topic."""
 
     @property
     def lag(self) -> int | None:
@@ -95,12 +97,22 @@ async def _fetch_group(cluster: Cluster, listing: GroupListing) -> GroupProgress
     except NotAConsumerGroup:
         return GroupProgress(listing, None, {})
     positions = await _positions(cluster, listing)
-    names = positions.keys() | readers.keys()
-    ends = await _ends(cluster, names)
+    view = await cluster.refresh({name.topic for name in (*positions, *readers)})
+    read = {
+        TopicPartition(topic, number)
+        for topic in {name.topic for name in readers}
+        for number in view.partitions_of(topic)
+    }
+    unowned = read - readers.keys()
+    names = positions.keys() | readers.keys() | unowned
+    ends = await _offsets(cluster, names, LATEST)
+    starts = await _offsets(cluster, unowned - positions.keys(), EARLIEST)
     partitions = {
         name: _progress(positions.get(name), ends.get(name), readers.get(name, ())) for name in sorted(names)
     }
-    return GroupProgress(listing, members, partitions)
+    for name in starts.keys() & ends.keys():
+        partitions[name] = partitions[name]._replace(lag=ends[name] - starts[name])
+    return GroupProgress(listing, members, partitions, len(unowned))
 
 
 def _progress(position: Position | None, end: int | None, readers: tuple[Reader, ...]) -> Progress:
@@ -154,11 +166,10 @@ async def _streams_members(cluster: Cluster, group: str) -> Membership:
     return Membership(tuple(each.id for each in described.members), readers)
 
 
-async def _ends(cluster: Cluster, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-    view = await cluster.refresh({topic_partition.topic for topic_partition in partitions})
-    led = {
-        topic_partition: LATEST for topic_partition in partitions if view.leader(topic_partition) != NO_LEADER
-    }
+async def _offsets(
+    cluster: Cluster, partitions: Iterable[TopicPartition], timestamp: int
+) -> dict[TopicPartition, int]:
+    led = {partition: timestamp for partition in partitions if cluster.view.leader(partition) != NO_LEADER}
     found = (await find_offsets(cluster, led)).results if led else {}
     return {
         topic_partition: each.offset

@@ -292,3 +292,47 @@ def test_the_lag_is_unknown_if_a_group_has_an_impossible_offset(bootstrap: str) 
     ).groups
     assert described.topics[0].partitions[0].lag == -1
     recorder.close()
+
+
+def test_a_throttled_dead_letter_does_not_delay_transactions(tmp_path: Path) -> None:
+    async def work(bootstrap: str) -> None:
+        async with Admin(bootstrap_servers=bootstrap) as admin:
+            await admin.create_topic("orders", assignment={0: [1]})
+            await admin.create_topic("bills", assignment={0: [1], 1: [2], 2: [3]})
+            await admin.create_topic(
+                "dlq.orders", assignment={0: [2]}, configs={"errors.deadletterqueue.group.enable": True}
+            )
+            await admin.alter_configs(
+                ConfigResource(ConfigResourceType.GROUP, "orders"),
+                {
+                    "errors.deadletterqueue.topic.name": "dlq.orders",
+                    "errors.deadletterqueue.copy.record.enable": True,
+                },
+            )
+            await write(bootstrap, "orders", ["x" * 300_000])
+            await admin.alter_quotas((("client-id", None),), {"producer_byte_rate": 200})
+        async with ShareConsumer("orders", group_id="orders", bootstrap_servers=bootstrap) as consumer:
+            consumer.acknowledge(await anext(consumer), Acknowledgement.REJECT)
+        async with Consumer(
+            "dlq.orders", bootstrap_servers=bootstrap, auto_offset_reset="earliest"
+        ) as letters:
+            await letters.poll()
+        async with (
+            asyncio.timeout(20),
+            Consumer(
+                "bills",
+                bootstrap_servers=bootstrap,
+                auto_offset_reset="earliest",
+                isolation_level="read_committed",
+            ) as bills,
+        ):
+            for name in "abcdef":  # each broker coordinates some of them
+                async with Producer(
+                    bootstrap_servers=bootstrap, transactional_id=name, client_id=name
+                ) as producer:
+                    async with producer.transaction():
+                        await producer.send("bills", name, partition=1)
+                    await anext(aiter(bills))
+
+    with our_cluster(tmp_path, combined=3) as cluster:
+        asyncio.run(work(cluster.bootstrap))

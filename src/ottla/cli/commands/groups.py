@@ -75,6 +75,9 @@ def _one(group: GroupProgress, now_ms: int, paint: Paint) -> list[str]:
 
 def _state(group: GroupProgress, paint: Paint) -> str:
     state = group.listing.state
+    if state is GroupState.STABLE and group.unowned:
+        partitions = "1 partition" if group.unowned == 1 else f"{group.unowned} partitions"
+        return paint(f"{state.value}, {partitions} without an owner", Colour.YELLOW)
     colour = {GroupState.STABLE: Colour.GREEN, GroupState.EMPTY: Colour.FAINT}.get(state, Colour.YELLOW)
     return paint(state.value, colour)
 

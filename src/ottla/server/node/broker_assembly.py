@@ -184,7 +184,7 @@ class _Assembly:
             self._id,
             self._marker_writer,
             lambda: self._metadata.image,
-            self._broker_channels,
+            self._broker_channels("transaction-markers"),
             self._node.deadlines,
             self._tasks,
             config.request_timeout_ms / 1000,
@@ -213,7 +213,7 @@ class _Assembly:
             self._id,
             self._shares,
             lambda: self._metadata.image,
-            self._broker_channels,
+            self._broker_channels("share-states"),
             self._node.deadlines,
             self._tasks,
             entropy=self._platform.entropy,
@@ -227,7 +227,7 @@ class _Assembly:
             lambda: self._dynamic.values,
             self._configs.log_config,
             self._create_topics,
-            self._broker_channels,
+            self._broker_channels("dead-letters"),
             self._platform.clock,
             self._tasks,
         )
@@ -251,10 +251,10 @@ class _Assembly:
         self._metadata.subscribe(lambda image, delta: coordinators.use_image(image))
         return coordinators
 
-    @cached_property
-    def _broker_channels(self) -> BrokerChannels:
+    def _broker_channels(self, purpose: str) -> BrokerChannels:
+        """Return new connections. Each purpose has its own, so that a throttled one delays no other."""
         listener = inter_broker_listener(self._config.values, self._config.protocols)
-        client_id = f"broker-{self._id}-transactions"
+        client_id = f"broker-{self._id}-{purpose}"
         return BrokerChannels(lambda: self._metadata.image, listener, client_id, self._node.dialer)
 
     @cached_property
@@ -318,7 +318,7 @@ class _Assembly:
             latest_offsets=LatestOffsets(
                 self._partitions,
                 lambda: self._metadata.image,
-                self._broker_channels,
+                self._broker_channels("latest-offsets"),
                 self._tasks,
                 settings.request_timeout_s,
             ),
@@ -327,7 +327,7 @@ class _Assembly:
                 self._id,
                 self._transactions,
                 lambda: self._metadata.image,
-                self._broker_channels,
+                self._broker_channels("transaction-verifier"),
                 self._node.deadlines,
                 self._tasks,
                 entropy=self._platform.entropy,

@@ -116,7 +116,7 @@ def test_a_transaction_that_was_committed_can_not_be_aborted(version: int) -> No
     producer = coordinator.start_producer()
     coordinator.add(producer, A)
     coordinator.end(producer)
-    assert coordinator.end(producer, is_commit=False).error is ErrorCode.INVALID_TXN_STATE
+    assert coordinator.end(producer, is_commit=False).error is ErrorCode.CONCURRENT_TRANSACTIONS
     coordinator.write_markers()
     assert coordinator.end(producer, is_commit=False).error is ErrorCode.INVALID_TXN_STATE
 
@@ -264,3 +264,17 @@ def test_a_client_with_an_older_epoch_is_fenced() -> None:
     old = coordinator.start_producer()
     coordinator.start_producer()
     assert coordinator.init(expected=old).error is ErrorCode.PRODUCER_FENCED
+
+
+@pytest.mark.parametrize("is_exhausted", [False, True])
+def test_the_next_epoch_may_retry_any_request_until_the_markers_are_written(is_exhausted: bool) -> None:
+    coordinator = Coordinator(2)
+    producer = coordinator.start_producer()
+    while is_exhausted and producer.epoch < LAST_EPOCH:
+        producer = coordinator.start_producer()
+    coordinator.add(producer, A)
+    following = coordinator.end(producer).producer
+    assert coordinator.add(following, A) is ErrorCode.CONCURRENT_TRANSACTIONS
+    assert coordinator.end(following, is_commit=False).error is ErrorCode.CONCURRENT_TRANSACTIONS
+    coordinator.write_markers()
+    assert coordinator.end(following, is_commit=False).error is ErrorCode.NONE

@@ -74,6 +74,8 @@ def _find(
 ) -> TransactionMetadata:
     """Return the state of the transactional id. Raises ApiError unless `producer` may use it."""
     transaction = context.find(transactional_id)
+    if producer == transaction.next_producer:  # the client gets a new id before the markers are written
+        return transaction
     if transaction.producer.id != producer.id:
         raise ApiError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
     if transaction.producer.epoch != producer.epoch:

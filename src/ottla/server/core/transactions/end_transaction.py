@@ -36,13 +36,17 @@ class EndTransaction(NamedTuple):
 
     def decide(self, context: TransactionsContext) -> EndedTransaction:
         transaction = context.find(self.transactional_id)
+        if transaction.is_prepared and self.producer == transaction.next_producer:
+            raise ApiError(
+                ErrorCode.CONCURRENT_TRANSACTIONS
+            )  # it has its response, and ends the next transaction
         is_retry = self._check_producer(transaction)
         prepared, complete = _OUTCOME[self.is_commit]
-        if transaction.status is prepared:
+        if transaction.is_prepared:
             raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
         if transaction.status is complete and is_retry:
             return EndedTransaction(ErrorCode.NONE, transaction.producer)
-        if transaction.status is not _S.ONGOING and not self._aborts_nothing(transaction, is_retry=is_retry):
+        if transaction.status is not _S.ONGOING and not self._aborts_nothing(is_retry=is_retry):
             raise ApiError(ErrorCode.INVALID_TXN_STATE)
         ended = _prepare(
             context, self.transactional_id, transaction, prepared, self.client_transaction_version
@@ -82,14 +86,9 @@ class EndTransaction(NamedTuple):
             raise ApiError(ErrorCode.PRODUCER_FENCED)
         return has_new_epoch or has_new_id
 
-    def _aborts_nothing(self, transaction: TransactionMetadata, *, is_retry: bool) -> bool:
+    def _aborts_nothing(self, *, is_retry: bool) -> bool:
         """Return whether the client aborts a transaction that has not started, to get a new epoch."""
-        return (
-            self.client_transaction_version >= TV_2
-            and not self.is_commit
-            and not is_retry
-            and not transaction.is_prepared
-        )
+        return self.client_transaction_version >= TV_2 and not self.is_commit and not is_retry
 
 
 class MarkersWritten(NamedTuple):

@@ -1,4 +1,4 @@
-"""Connections of a broker to the others, for requests between coordinators and partition leaders."""
+"""Connections of a broker to the others, for one kind of request."""
 
 import asyncio
 from collections import defaultdict

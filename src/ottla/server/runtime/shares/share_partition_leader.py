@@ -193,6 +193,8 @@ class SharePartitionLeader:
         self._state = SharePartition(
             start_offset, decode_batches(result.state_batches), self._settings().delivery
         )
+        if result.start_offset == UNKNOWN and self._settings().auto_offset_reset != "earliest":
+            self._store(StateWrite(NO_WRITE, start_offset, 0, []))  # or the next load would start later
         self._copy_dead_letters()
         self._wake()
 

@@ -76,7 +76,7 @@ class CommitOffsets(NamedTuple):
             group.check_commit(self)
         elif self.generation >= 0:
             # Only clients that are not members create a group by committing.
-            if self.version >= _GROUP_ID_NOT_FOUND_FROM and not self.is_transactional:
+            if self.version >= _GROUP_ID_NOT_FOUND_FROM or self.is_transactional:
                 raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {self.group_id} not found.")
             raise ApiError(ErrorCode.ILLEGAL_GENERATION)
 

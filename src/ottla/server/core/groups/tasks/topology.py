@@ -81,6 +81,11 @@ class Topology(NamedTuple):
             for name in (*each.sources, *(changelog.name for changelog in each.state_changelog_topics))
         }
 
+    @property
+    def used_topics(self) -> set[str]:
+        """`topics`, and the repartition topics that the application only writes."""
+        return self.topics.union(*(each.repartition_sink_topics for each in self.subtopologies))
+
 
 def topology_of(message: Any) -> Topology:
     """Read the topology in a request or record. Both have the same fields."""

@@ -8,6 +8,7 @@ NOT_COORDINATOR.
 Permissions: READ on the group, DESCRIBE on the topics.
 """
 
+import logging
 from collections.abc import Iterable
 from functools import partial
 
@@ -35,9 +36,11 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.fast.repeated_heartbeat import REPEATED_BYTES_MAX, RepeatedHeartbeat
 from ottla.server.requests.group_protocols import supports_consumer_protocol
+from ottla.server.requests.limited_log import shortened
 from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.permissions import check_group, permitted_topics
 
+_log = logging.getLogger("org.apache.kafka.coordinator.group.GroupMetadataManager")
 _MEMBER_CHOOSES_ID_FROM = 1
 _UNCHANGED_TIMEOUT = -1
 
@@ -52,7 +55,17 @@ def consumer_group_heartbeat(
     if topics and permitted_topics(Operation.DESCRIBE, topics, context) != topics:
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     _check(request, context)
-    return context.broker.groups.submit(request.group_id, _command(request, context)).then(_response)
+    decided = context.broker.groups.submit(request.group_id, _command(request, context))
+    return (decided.then(_log_refusal) if request.member_epoch == JOINING else decided).then(_response)
+
+
+def _log_refusal(response: HeartbeatResponse | Refused) -> HeartbeatResponse | Refused:
+    """Log why a group of another type has refused a new member. Some clients show only the error code."""
+    if isinstance(response, Refused) and response.error is ErrorCode.GROUP_ID_NOT_FOUND:
+        _log.warning(
+            "A consumer with group.protocol=consumer can't join: %s", shortened(response.message or "")
+        )
+    return response
 
 
 def remember(

@@ -57,7 +57,7 @@ def _describe(
                 group_id=group_id, error_code=response.error, error_message=response.message
             )
         topology = response.group.topology
-        names = set() if topology is None else topology.topics
+        names = set() if topology is None else topology.used_topics
         if permitted_topics(Operation.DESCRIBE, names, context) != names:
             return DescribedGroup(
                 group_id=group_id,

@@ -68,7 +68,7 @@ def streams_group_heartbeat(
 
 def _check_topics(topology: Topology, context: RequestContext) -> None:
     """Raise ApiError for topics that the client may not use."""
-    names = sorted(topology.topics)
+    names = sorted(topology.used_topics)
     internal = [name for name in names if is_internal(name)]
     if internal:
         raise ApiError(

@@ -2,7 +2,7 @@
 
 Versions: 2 adds leader epochs; 3 the member and its generation (KIP-447), and is flexible; 4 may return
 TRANSACTION_ABORTABLE; from 5 on, the broker adds the offsets to the transaction (KIP-890); 6 names topics by
-id.
+id, and may return STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
 Errors, per partition: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED,
 TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, OFFSET_METADATA_TOO_LARGE,
 UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
@@ -31,6 +31,8 @@ _LOAD_IN_PROGRESS_FROM = 2
 _ABORTABLE_FROM = 4
 _ADDED_BY_BROKER_FROM = 5
 _TOPIC_IDS_FROM = 6
+_MEMBER_ERRORS_FROM = 6
+_MEMBER_ERRORS = (ErrorCode.STALE_MEMBER_EPOCH, ErrorCode.GROUP_ID_NOT_FOUND)
 _TYPES = ResponseTypes(TxnOffsetCommitResponseTopic, TxnOffsetCommitResponsePartition)
 _Errors = tuple[ErrorCode, ...] | Refused
 
@@ -113,6 +115,8 @@ def _translate(errors: _Errors, version: int) -> _Errors:
         error = ErrorCode.INVALID_PRODUCER_EPOCH
     elif error is ErrorCode.TRANSACTION_ABORTABLE and version < _ABORTABLE_FROM:
         error = ErrorCode.INVALID_TXN_STATE
+    elif error in _MEMBER_ERRORS and version < _MEMBER_ERRORS_FROM:
+        error = ErrorCode.ILLEGAL_GENERATION
     elif error is ErrorCode.NETWORK_EXCEPTION:
         error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # clients retry without a new search
     if error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS and version < _LOAD_IN_PROGRESS_FROM:

@@ -1,0 +1,27 @@
+"""`ottla groups` shows the records that no member of a group reads."""
+
+import json
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.client.blocking import Admin, Consumer
+from ottla.testing import broker
+
+
+def test_a_partition_without_an_owner_is_shown_with_its_lag(capsys: pytest.CaptureFixture[str]) -> None:
+    with broker() as kafka, Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        topic = kafka.topic()
+        kafka.produce(topic, b"read")
+        with Consumer(
+            topic, bootstrap_servers=kafka.bootstrap, group_id="ward", auto_offset_reset="earliest"
+        ) as member:
+            next(member)
+            member.commit()
+            admin.create_partitions({topic: 2})  # the member learns of it after `metadata_max_age_ms`
+            kafka.produce(topic, b"waits", b"waits", partition=1)
+            assert run(["groups", kafka.bootstrap]) == 0
+            assert "Stable, 1 partition without an owner" in capsys.readouterr().out
+            assert run(["groups", "ward", kafka.bootstrap, "--json"]) == 0
+    shown = json.loads(capsys.readouterr().out)["ward"]["partitions"]
+    assert [(each["lag"], len(each["members"])) for each in shown] == [(0, 1), (2, 0)]
