@@ -71,8 +71,8 @@ class OttlaNode:
         assert self.process is not None, "the node was started"
         wait_for_output(self.process, self.output, STARTED, start=self._output_start, timeout_s=timeout_s)
 
-    def stop(self) -> None:
-        self._end(signal.SIGTERM)
+    def stop(self, timeout_s: float = 30) -> None:
+        self._end(signal.SIGTERM, timeout_s)
 
     def kill(self) -> None:
         self._end(signal.SIGKILL)
@@ -81,11 +81,11 @@ class OttlaNode:
         assert self.process is not None, "the node was started"
         self.process.send_signal(signal_number)
 
-    def _end(self, signal_number: signal.Signals) -> None:
+    def _end(self, signal_number: signal.Signals, timeout_s: float = 30) -> None:
         process, self.process = self.process, None
         if process is not None:
             process.send_signal(signal_number)
-            process.wait(30)
+            process.wait(timeout_s)
 
 
 def both_listeners(port: int, controller_port: int) -> list[str]:

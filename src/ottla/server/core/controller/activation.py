@@ -9,6 +9,7 @@ from ottla.protocol.wire.messages.end_transaction_record import EndTransactionRe
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.eligible_replicas import agree_on_min_insync_replicas
+from ottla.server.core.controller.failover import resume_failover
 from ottla.server.core.controller.heartbeats import start_session_timer
 from ottla.server.core.controller.periodic import start_periodic_timers
 from ottla.server.core.controller.sessions import BrokerSession, Soft
@@ -35,6 +36,7 @@ class Activate(NamedTuple):
         context.write(*records)
         context.soft = Soft()
         start_periodic_timers(context)
+        resume_failover(context)
         for broker in image.brokers.alive():
             if broker.id == context.config.node_id:
                 continue

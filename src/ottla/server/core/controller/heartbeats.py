@@ -7,15 +7,9 @@ from ottla.protocol.wire.messages.broker_heartbeat_request import BrokerHeartbea
 from ottla.protocol.wire.messages.broker_heartbeat_response import BrokerHeartbeatResponse
 from ottla.server.core.controller.broker_state import BrokerState, transition_log_lines
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.leadership import leader_and_isr_updates
+from ottla.server.core.controller.failover import elections, moves_from
 from ottla.server.core.controller.log_dirs import cordoned_directories, offline_directories
-from ottla.server.core.controller.partition_search import (
-    has_no_leader,
-    in_isr,
-    is_any,
-    led_by,
-    partitions_where,
-)
+from ottla.server.core.controller.partition_search import is_any, led_by
 from ottla.server.core.controller.registration_change import registration_change
 from ottla.server.core.controller.sessions import NOT_SHUTTING_DOWN, BrokerSession
 from ottla.server.core.metadata.brokers import BrokerRegistration
@@ -196,25 +190,16 @@ def _transition(
 
 def _fence(context: ControllerContext, broker: BrokerRegistration) -> list[MetadataRecord]:
     """Return records that move the broker's partitions, then fence it."""
-    keys = partitions_where(context.image, in_isr(broker.id))
-    return [
-        *leader_and_isr_updates(context, keys, remove=broker.id),
-        registration_change(broker, fenced=True),
-    ]
+    return [*moves_from(context, broker.id), registration_change(broker, fenced=True)]
 
 
 def _unfence(context: ControllerContext, broker: BrokerRegistration) -> list[MetadataRecord]:
     """Return records that unfence the broker, then make it leader of partitions that only it can lead."""
-    keys = partitions_where(context.image, has_no_leader)
-    return [
-        registration_change(broker, fenced=False),
-        *leader_and_isr_updates(context, keys, add=broker.id),
-    ]
+    return [registration_change(broker, fenced=False), *elections(context, broker.id)]
 
 
 def _start_shutdown(context: ControllerContext, broker: BrokerRegistration) -> list[MetadataRecord]:
-    keys = partitions_where(context.image, in_isr(broker.id))
-    records = leader_and_isr_updates(context, keys, remove=broker.id)
+    records = moves_from(context, broker.id)
     if broker.in_controlled_shutdown:
         return records
     return [registration_change(broker, in_controlled_shutdown=True), *records]

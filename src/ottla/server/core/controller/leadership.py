@@ -61,10 +61,12 @@ def leader_and_isr_updates(
     remove: int = NO_LEADER,
     add: int = NO_LEADER,
     unclean_shutdown: int = NO_LEADER,
+    limit: int | None = None,
 ) -> list[MetadataRecord]:
     """Return the changes of the partitions `keys` when a broker leaves, joins, or has stopped uncleanly.
 
     The image still has the broker's old state. So `add` counts as active here, and the others don't.
+    At most `limit` changes are returned.
     """
     removed = tuple(each for each in (remove, unclean_shutdown) if each != NO_LEADER)
 
@@ -84,4 +86,6 @@ def leader_and_isr_updates(
             record = change.build()
             if record is not None:
                 records.append(record)
+            if len(records) == limit:
+                return records
     return records
