@@ -36,9 +36,9 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.fast.repeated_heartbeat import REPEATED_BYTES_MAX, RepeatedHeartbeat
 from ottla.server.requests.group_protocols import supports_consumer_protocol
-from ottla.server.requests.limited_log import shortened
 from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.permissions import check_group, permitted_topics
+from ottla.server.runtime.limited_log import shortened
 
 _log = logging.getLogger("org.apache.kafka.coordinator.group.GroupMetadataManager")
 _MEMBER_CHOOSES_ID_FROM = 1
