@@ -55,11 +55,7 @@ class Dialer:
         await asyncio.sleep(0)  # what can be sent without waiting for a peer is sent
         for channel in list(self._channels):
             channel.abort()
-            await channel.wait_closed()
-
-    def drop(self) -> None:
-        """Simulate the end of the process: forget all channels."""
-        self._channels.clear()
+        await asyncio.sleep(0)  # an aborted transport closes its socket in the next iteration
 
     def _create(
         self,

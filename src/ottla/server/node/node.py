@@ -166,6 +166,5 @@ class Node:
         self.deadlines.close()
         self.tasks.drop()
         self.acceptor.drop()
-        self.dialer.drop()
         if self.replica is not None:
             self.replica.driver.drop()

@@ -55,7 +55,6 @@ class Acceptor:
         self._servers: dict[asyncio.AbstractServer | TlsListener, Listener] = {}
         self._accepted = 0
         self._closed = False
-        self._all_closed = asyncio.Event()
         self._sweep: Deadline | None = None
 
     def __len__(self) -> int:
@@ -118,8 +117,7 @@ class Acceptor:
         await asyncio.sleep(0)  # what can be sent without waiting for a peer is sent
         for connection in list(self._connections.values()):
             connection.transport.abort()
-        if self._connections:
-            await self._all_closed.wait()
+        await asyncio.sleep(0)  # an aborted transport closes its socket in the next iteration
 
     def drop(self) -> None:
         """Simulate the end of the process: forget all connections without notifying the peers."""
@@ -179,8 +177,6 @@ class Acceptor:
         self._clients.pop(connection, None)
         self.limits.remove(connection)
         self._sockets.remove(connection)
-        if self._closed and not self._connections:
-            self._all_closed.set()
 
     def _close_idle(self) -> None:
         """Close connections without requests or pending responses for `connections.max.idle.ms`."""
