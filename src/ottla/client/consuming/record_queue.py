@@ -22,31 +22,32 @@ class RecordQueue:
     A record is first queued, then held by the application, then handled. It leaves the queue only when the
     application gets it, so that no timeout, cancellation or error skips it. It is handled when the
     application asks for more records, or commits it. Deserializers run without the lock.
+    Only `RecordReader`, which runs in the event loop, changes `runs` and `held` from outside.
     """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._is_open = False
-        self._runs: deque[deque[RawRecord]] = deque()
+        self.is_open = False
+        self.runs: deque[deque[RawRecord]] = deque()
         """Each run has records of one partition, and is not empty."""
         self._ends: Positions = {}
         """Positions after the queued records."""
-        self._held: RawRecord | list[RawRecord] | None = None
+        self.held: RawRecord | list[RawRecord] | None = None
         """The result of the last `pop` or `pop_many`, until the application asks again."""
         self._held_starts: tuple[object, Positions] = None, {}
-        """A value of `_held`, and its first unhandled position in each partition. Computed when needed."""
+        """A value of `held`, and its first unhandled position in each partition. Computed when needed."""
         self._unfinished: dict[TopicPartition, dict[int, RawRecord]] = {}
         """Records between `begin` and `finish`, by offset."""
 
     def __len__(self) -> int:
         with self._lock:
-            return sum(map(len, self._runs))
+            return sum(map(len, self.runs))
 
     # --- for the application ---------------------------------------------------------------------
 
     def pop(self, deserialize: Deserializer) -> ConsumerRecord[Any, Any] | None:
         """Return the next record, or None if the caller must wait. Raises the error of `deserialize`."""
-        runs = self._runs
+        runs = self.runs
         try:
             run = runs[0]
             record = raw = run[0]
@@ -56,13 +57,13 @@ class RecordQueue:
             try:
                 record = deserialize(raw)
             except Exception as error:
-                if self._deliver_error(raw, error):
+                if self.deliver_error(raw, error):
                     raise
                 return None
         with self._lock:
-            if not (self._is_open and run and run[0] is raw):  # `_drop` empties the runs that it removes
+            if not (self.is_open and run and run[0] is raw):  # `_drop` empties the runs that it removes
                 return None
-            self._held = run.popleft()
+            self.held = run.popleft()
             if not run:
                 runs.popleft()
         return record
@@ -73,18 +74,18 @@ class RecordQueue:
         Raises the error of `deserialize` if the first record has one.
         """
         with self._lock:
-            raw = list(islice(chain.from_iterable(self._runs), max_records))
+            raw = list(islice(chain.from_iterable(self.runs), max_records))
         records: list[ConsumerRecord[Any, Any]] = raw.copy() if deserialize is None else []
         if deserialize is not None:
             try:
                 for each in raw:
                     records.append(deserialize(each))  # noqa: PERF401  # keeps those before an error
             except Exception as error:
-                if not records and self._deliver_error(raw[0], error):
+                if not records and self.deliver_error(raw[0], error):
                     raise
             del raw[len(records) :]
         with self._lock:
-            if not raw or not self._is_open or not self._starts_with(raw):
+            if not raw or not self.is_open or not self._starts_with(raw):
                 return []
             self._hold(raw)
         return records
@@ -92,7 +93,7 @@ class RecordQueue:
     def release(self) -> None:
         """Count the held records as handled, because the application asks for more."""
         with self._lock:
-            self._held = None
+            self.held = None
 
     def mark_handled(self, positions: Positions) -> None:
         """Count the held records before `positions` as handled."""
@@ -106,7 +107,7 @@ class RecordQueue:
         """Count the held `record` as unhandled until `finish`, while the application reads on."""
         with self._lock:
             self._unfinished.setdefault(partition_of(record), {})[record.offset] = record
-            self._held = None
+            self.held = None
 
     def finish(self, record: RawRecord) -> None:
         """Count a record as handled that was passed to `begin`."""
@@ -123,24 +124,19 @@ class RecordQueue:
     def set_open(self, *, is_open: bool) -> None:
         """Allow or prevent that the application gets records."""
         with self._lock:
-            self._is_open = is_open
+            self.is_open = is_open
 
     def append(self, partition: TopicPartition, records: list[RawRecord], end: CommittedOffset) -> None:
         """Queue records of one partition. `end` is the position after them."""
         with self._lock:
             self._ends[partition] = end
             if records:
-                self._runs.append(deque(records))
-
-    @property
-    def held(self) -> object:
-        """The records that the application holds, or None. Another object means that it has made progress."""
-        return self._held
+                self.runs.append(deque(records))
 
     @property
     def is_idle(self) -> bool:
         """Whether the application has handled all records that it got."""
-        return self._held is None and not self._unfinished
+        return self.held is None and not self._unfinished
 
     def holds(self, partition: TopicPartition) -> bool:
         """Return whether the application holds records of `partition`, without a seek or revocation since."""
@@ -183,15 +179,15 @@ class RecordQueue:
 
     # --- details ---------------------------------------------------------------------------------
 
-    def _deliver_error(self, record: RawRecord, error: Exception) -> bool:
+    def deliver_error(self, record: RawRecord, error: Exception) -> bool:
         """Return whether to raise the error of the first record. If not, the queue has changed meanwhile.
 
         UndecodableRecord delivers the record. After any other error, the next call tries the record again.
         """
         with self._lock:
-            if not (self._is_open and self._runs and self._runs[0][0] is record):
+            if not (self.is_open and self.runs and self.runs[0][0] is record):
                 return False
-            self._held = None
+            self.held = None
             if isinstance(error, UndecodableRecord):
                 self._hold([record])
             return True
@@ -199,7 +195,7 @@ class RecordQueue:
     def _starts_with(self, records: list[RawRecord]) -> bool:
         """Return whether the queue still starts with `records`. A drop moves or removes the last of them."""
         index = len(records) - 1
-        for run in self._runs:
+        for run in self.runs:
             if index < len(run):
                 return run[index] is records[-1]
             index -= len(run)
@@ -207,29 +203,29 @@ class RecordQueue:
 
     def _hold(self, records: list[RawRecord]) -> None:
         """Move the first records from the queue to the application."""
-        self._held = records
+        self.held = records
         count = len(records)
-        while count and count >= len(self._runs[0]):
-            count -= len(self._runs.popleft())
+        while count and count >= len(self.runs[0]):
+            count -= len(self.runs.popleft())
         for _ in range(count):
-            self._runs[0].popleft()
+            self.runs[0].popleft()
 
     def _drop(self, partition: TopicPartition) -> None:
-        for run in self._runs:
+        for run in self.runs:
             if run[0][:2] == partition:
                 run.clear()
-        kept = [run for run in self._runs if run]
-        self._runs.clear()
-        self._runs.extend(kept)
+        kept = [run for run in self.runs if run]
+        self.runs.clear()
+        self.runs.extend(kept)
 
     def _next_positions(self) -> Positions:
-        return self._ends | first_positions([run[0] for run in self._runs])
+        return self._ends | first_positions([run[0] for run in self.runs])
 
     def _first_unfinished(self) -> Positions:
         return first_positions([next(iter(records.values())) for records in self._unfinished.values()])
 
     def _starts(self) -> Positions:
-        held = self._held
+        held = self.held
         if self._held_starts[0] is not held:
             records = held if isinstance(held, list) else [] if held is None else [held]
             self._held_starts = held, first_positions(records)

@@ -26,15 +26,27 @@ class RecordReader(Generic[Key, Value]):
         return self
 
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
+        # `RecordQueue.pop` without its call and its lock, which cost a third more per record.
+        queue = self._queue
         while True:
-            try:
-                record = self._queue.pop(self._deserialize)
-            except SchemaMissing:
-                await self._wait_for_schema(None)
+            if not (queue.is_open and queue.runs):
+                await self._stream.wait()
                 continue
-            if record is not None:
-                return record
-            await self._stream.wait()
+            run = queue.runs[0]
+            record: ConsumerRecord[Any, Any] = run[0]
+            if self._deserialize is not None:
+                try:
+                    record = self._deserialize(run[0])
+                except SchemaMissing:
+                    await self._wait_for_schema(None)
+                    continue
+                except Exception as error:
+                    queue.deliver_error(run[0], error)
+                    raise
+            queue.held = run.popleft()
+            if not run:
+                queue.runs.popleft()
+            return record
 
     async def poll(
         self, max_records: int, timeout_s: float | None, gather_s: float = 0
