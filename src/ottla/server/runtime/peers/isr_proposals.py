@@ -6,6 +6,7 @@ There is one request at a time. Proposals that are made meanwhile belong to the 
 import asyncio
 import logging
 from collections.abc import Callable
+from itertools import islice
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.alter_partition_request import (
@@ -23,6 +24,8 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 
 _log = logging.getLogger("kafka.server.DefaultAlterPartitionManager")
 _RETRY_S = 0.05
+_PROPOSALS_PER_REQUEST_MAX = 250
+"""The controller decides a request in one step, which must be far shorter than the quorum's timeouts."""
 _Proposals = dict[tuple[bytes, int], tuple[Partition, ProposeIsr]]
 
 
@@ -52,7 +55,8 @@ class IsrProposals:
     async def _send(self) -> None:
         try:
             while self._waiting:
-                proposals, self._waiting = self._waiting, {}
+                oldest = list(islice(self._waiting, _PROPOSALS_PER_REQUEST_MAX))
+                proposals = {key: self._waiting.pop(key) for key in oldest}
                 if not await self._ask(proposals):
                     await asyncio.sleep(_RETRY_S)
         finally:
