@@ -12,6 +12,7 @@ import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from importlib import import_module
+from itertools import islice
 from typing import Any
 
 _KEYS = [b"patient-%d" % number for number in range(1_000)]
@@ -59,6 +60,33 @@ async def _ottla_copy(bootstrap: str, topic: str, count: int, records: _Records)
                 return
 
 
+def _ottla_blocking_write(bootstrap: str, topic: str, count: int, records: _Records) -> None:
+    from ottla.client.blocking import Producer
+
+    with Producer(bootstrap_servers=bootstrap) as producer:
+        for key, value in records:
+            producer.enqueue(topic, value, key=key)
+
+
+def _ottla_blocking_read(bootstrap: str, topic: str, count: int, records: _Records) -> None:
+    from ottla.client.blocking import Consumer
+
+    with Consumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer:
+        for record in islice(consumer, count):
+            assert record.key != record.value
+
+
+def _ottla_blocking_copy(bootstrap: str, topic: str, count: int, records: _Records) -> None:
+    from ottla.client.blocking import Consumer, Producer
+
+    with (
+        Producer(bootstrap_servers=bootstrap) as producer,
+        Consumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer,
+    ):
+        for record in islice(consumer, count):
+            producer.enqueue(f"{topic}-copy", record.value, key=record.key)
+
+
 async def _aiokafka_write(bootstrap: str, topic: str, count: int, records: _Records) -> None:
     from aiokafka import AIOKafkaProducer
 
@@ -73,11 +101,11 @@ async def _aiokafka_read(bootstrap: str, topic: str, count: int, records: _Recor
     from aiokafka import AIOKafkaConsumer
 
     async with AIOKafkaConsumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer:
-        async for record in consumer:
-            assert record.key != record.value
-            count -= 1
-            if not count:
-                return
+        while count > 0:
+            for polled in (await consumer.getmany(timeout_ms=1_000)).values():
+                count -= len(polled)
+                for record in polled:
+                    assert record.key != record.value
 
 
 async def _aiokafka_copy(bootstrap: str, topic: str, count: int, records: _Records) -> None:
@@ -89,11 +117,11 @@ async def _aiokafka_copy(bootstrap: str, topic: str, count: int, records: _Recor
         ) as producer,
         AIOKafkaConsumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer,
     ):
-        async for record in consumer:
-            await producer.send(f"{topic}-copy", record.value, record.key)
-            count -= 1
-            if not count:
-                return
+        while count > 0:
+            for polled in (await consumer.getmany(timeout_ms=1_000)).values():
+                count -= len(polled)
+                for record in polled:
+                    await producer.send(f"{topic}-copy", record.value, record.key)
 
 
 def _kafka_python_write(bootstrap: str, topic: str, count: int, records: _Records) -> None:
@@ -109,11 +137,11 @@ def _kafka_python_read(bootstrap: str, topic: str, count: int, records: _Records
     from kafka import KafkaConsumer
 
     consumer = KafkaConsumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest")
-    for record in consumer:
-        assert record.key != record.value
-        count -= 1
-        if not count:
-            break
+    while count > 0:
+        for polled in consumer.poll(1_000, _RECORDS_PER_POLL).values():
+            count -= len(polled)
+            for record in polled:
+                assert record.key != record.value
     consumer.close()
 
 
@@ -122,22 +150,37 @@ def _kafka_python_copy(bootstrap: str, topic: str, count: int, records: _Records
 
     producer = KafkaProducer(bootstrap_servers=bootstrap, linger_ms=5, batch_size=262_144)
     consumer = KafkaConsumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest")
-    for record in consumer:
-        producer.send(f"{topic}-copy", record.value, record.key)
-        count -= 1
-        if not count:
-            break
+    while count > 0:
+        for polled in consumer.poll(1_000, _RECORDS_PER_POLL).values():
+            count -= len(polled)
+            for record in polled:
+                producer.send(f"{topic}-copy", record.value, record.key)
     producer.close()
     consumer.close()
 
 
-def _confluent_write(bootstrap: str, topic: str, count: int, records: _Records) -> None:
+def _confluent_producer(bootstrap: str, topic: str) -> Any:
     from confluent_kafka import Producer
 
-    producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
-    for key, value in records:
-        _produce(producer, topic, value, key)
-    producer.flush()
+    producer = Producer(
+        {
+            "bootstrap.servers": bootstrap,
+            "enable.idempotence": True,
+            "queue.buffering.max.messages": 1_000_000,
+        }
+    )
+    producer.list_topics(topic)  # otherwise it waits up to a second for the topic and its producer id
+    return producer
+
+
+def _confluent_consumer(bootstrap: str, topic: str) -> Any:
+    """Return a consumer that joins no group, like the others. By default, a full queue pauses it for 1 s."""
+    from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
+
+    settings = {"group.id": topic, "enable.auto.commit": False, "fetch.queue.backoff.ms": 5}
+    consumer = Consumer({"bootstrap.servers": bootstrap, **settings})
+    consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
+    return consumer
 
 
 def _produce(producer: Any, topic: str, value: bytes | None, key: bytes | None) -> None:
@@ -150,26 +193,27 @@ def _produce(producer: Any, topic: str, value: bytes | None, key: bytes | None) 
             return
 
 
-def _confluent_read(bootstrap: str, topic: str, count: int, records: _Records) -> None:
-    from confluent_kafka import Consumer
+def _confluent_write(bootstrap: str, topic: str, count: int, records: _Records) -> None:
+    producer = _confluent_producer(bootstrap, topic)
+    for key, value in records:
+        _produce(producer, topic, value, key)
+    producer.flush()
 
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "auto.offset.reset": "earliest"})
-    consumer.subscribe([topic])
+
+def _confluent_read(bootstrap: str, topic: str, count: int, records: _Records) -> None:
+    consumer = _confluent_consumer(bootstrap, topic)
     while count > 0:
-        for message in consumer.consume(_RECORDS_PER_POLL, 1):
+        for message in consumer.consume(min(count, _RECORDS_PER_POLL), 1):
             assert message.key() != message.value()
             count -= 1
     consumer.close()
 
 
 def _confluent_copy(bootstrap: str, topic: str, count: int, records: _Records) -> None:
-    from confluent_kafka import Consumer, Producer
-
-    producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "auto.offset.reset": "earliest"})
-    consumer.subscribe([topic])
+    producer = _confluent_producer(bootstrap, f"{topic}-copy")
+    consumer = _confluent_consumer(bootstrap, topic)
     while count > 0:
-        for message in consumer.consume(_RECORDS_PER_POLL, 1):
+        for message in consumer.consume(min(count, _RECORDS_PER_POLL), 1):
             _produce(producer, f"{topic}-copy", message.value(), message.key())
             count -= 1
     producer.flush()
@@ -180,6 +224,11 @@ Work = Callable[[str, str, int, _Records], Awaitable[None] | None]
 """Writes or reads records. Arguments: bootstrap servers, topic, number of records, records to write."""
 WORK: dict[str, dict[str, Work]] = {
     "ottla.client": {"writes": _ottla_write, "reads": _ottla_read, "copies": _ottla_copy},
+    "ottla.client.blocking": {
+        "writes": _ottla_blocking_write,
+        "reads": _ottla_blocking_read,
+        "copies": _ottla_blocking_copy,
+    },
     "aiokafka": {"writes": _aiokafka_write, "reads": _aiokafka_read, "copies": _aiokafka_copy},
     "kafka-python": {
         "writes": _kafka_python_write,

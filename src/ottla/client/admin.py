@@ -59,7 +59,7 @@ from ottla.client.leaders import PartitionResults
 from ottla.client.telemetry import Telemetry
 from ottla.metrics.sensors import MetricName
 from ottla.net.client_settings import ClientSettings
-from ottla.protocol.acls import Acl, AclFilter, PatternType, PermissionType
+from ottla.protocol.acls import ALL_OPERATIONS, Acl, AclFilter, PatternType, PermissionType
 from ottla.protocol.authorization import Operation, Principal, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.election_type import ElectionType
@@ -67,6 +67,7 @@ from ottla.protocol.ids import ProducerIdAndEpoch
 from ottla.protocol.topology_description import DescriptionStatus
 
 __all__ = [
+    "ALL_OPERATIONS",
     "Acl",
     "AclFilter",
     "ActiveProducer",

@@ -54,7 +54,8 @@ SUPPORTED_OPERATIONS: Final = {
 class Acl(NamedTuple):
     """An ACL: allows or denies a principal one operation on a resource.
 
-    The numbers are those of `ResourceType`, `PatternType`, `Operation` and `PermissionType`.
+    The numbers are those of `ResourceType`, `PatternType`, `Operation` and `PermissionType`. The operation
+    can also be `ALL_OPERATIONS`.
     """
 
     resource_type: int
