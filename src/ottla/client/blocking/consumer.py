@@ -19,6 +19,9 @@ from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.topic import Key, Value
 from ottla.protocol.ids import TopicPartition
 
+_READ_AHEAD = 4_000
+"""Records to queue for an iteration. Each wait for the background thread costs as much as 50 records."""
+
 
 class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value]):
     """Reads records from topics. Use it with `with` and `for`.
@@ -74,7 +77,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
 
     def __next__(self) -> ConsumerRecord[Key, Value]:
         while (record := self._queue.pop(self._deserialize)) is None:
-            self._callbacks.run(self._stream.wait)
+            self._callbacks.run(partial(self._stream.wait, _READ_AHEAD))
         return record
 
     def poll(
