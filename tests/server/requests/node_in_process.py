@@ -53,6 +53,10 @@ class RunningNode:
         self.node, self._port = node, port
 
     @property
+    def address(self) -> str:
+        return f"127.0.0.1:{self._port}"
+
+    @property
     def metrics(self) -> RequestMetrics:
         assert self.node.services is not None, "the node has started"
         return self.node.services.request_metrics

@@ -8,15 +8,21 @@ from itertools import pairwise
 
 import pytest
 
+from ottla.client import Admin
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records import record_scan
 from ottla.protocol.records.compression import Codec
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, FetchTopic, ShareFetchRequest
+from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
 from ottla.protocol.wire.primitives import put_unsigned_varint
 from ottla.server.core.log import incoming
 from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.checkers.whole_node import partitions_of
-from tests.server.requests.node_in_process import a_node
+from tests.server.requests.node_in_process import Client, a_node
 from tests.server.requests.test_checked_records import (
+    DAY_MS,
     NOW_MS,
     a_batch,
     a_record,
@@ -58,6 +64,24 @@ async def a_free_event_loop() -> AsyncIterator[None]:
     assert max(later - earlier for earlier, later in pairwise(times_s)) < WAIT_MAX_S
 
 
+async def first_acquired_offset(client: Client, topic_id: bytes) -> int:
+    """Join the share group "g", and fetch until the member acquires records. They are not decoded."""
+    heartbeat = ShareGroupHeartbeatRequest(group_id="g", member_id="m", subscribed_topic_names=["t"])
+    topics = [FetchTopic(topic_id=topic_id, partitions=[FetchPartition()])]
+    fetch = ShareFetchRequest(group_id="g", member_id="m", max_wait_ms=60_000, min_bytes=1, topics=topics)
+    fetch.max_records = fetch.batch_size = 10
+
+    async def is_assigned() -> bool:
+        await client.ask("find_coordinator", 4, FindCoordinatorRequest(coordinator_keys=["g"]))
+        joined = await client.ask("share_group_heartbeat", 1, heartbeat)
+        heartbeat.member_epoch = joined.member_epoch
+        return bool(joined.assignment and joined.assignment.topic_partitions)
+
+    await wait_until_async(is_assigned)
+    response = await client.ask("share_fetch", 1, fetch)
+    return int(response.responses[0].partitions[0].acquired_records[0].first_offset)
+
+
 @SIZES
 def test_millions_of_headers_are_checked_found_and_compacted_without_holding_the_event_loop(
     headers: int, monkeypatch: pytest.MonkeyPatch
@@ -77,6 +101,24 @@ def test_millions_of_headers_are_checked_found_and_compacted_without_holding_the
                 original = partition.log.segments.active
                 partition.log.roll(Clock().now())
                 await wait_until_async(lambda: original not in partition.log.segments, interval_s=0.01)
+
+    asyncio.run(live())
+
+
+def test_a_share_group_finds_its_start_by_duration_without_holding_the_event_loop() -> None:
+    old_count = 300_000
+    content = b"".join(map(a_record, range(old_count))) + a_record(old_count, ms=DAY_MS)
+    batch = a_batch(content, old_count + 1, Codec.ZSTD, base_timestamp=NOW_MS - DAY_MS)
+    group = ConfigResource(ConfigResourceType.GROUP, "g")
+
+    async def live() -> None:
+        async with a_node() as node, node.connection() as client:
+            topic_id = await node.create_topic("t", configs={"max.message.bytes": "10000000"})
+            await produced(client, batch)
+            async with Admin(bootstrap_servers=node.address) as admin:
+                await admin.alter_configs(group, {"share.auto.offset.reset": "by_duration:PT12H"}, [])
+            async with a_free_event_loop(), node.connection() as member:
+                assert await first_acquired_offset(member, topic_id) == old_count
 
     asyncio.run(live())
 

@@ -9,7 +9,7 @@ from ottla.server.core.shares.record_state import RecordState, StateBatch
 from ottla.server.core.shares.share_partition import DeliverySettings, SharePartition, StateWrite
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.coordinators.loader import CoordinatorLoader
-from ottla.server.runtime.shares import share_partition_leader
+from ottla.server.runtime.shares import copied_records
 from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import SHARES
@@ -72,7 +72,7 @@ def _a_new_leader_finishes_records_that_a_member_had() -> Plant:
 
 
 def _dead_letters_have_no_value() -> Plant:
-    return instead(share_partition_leader, "read_records", lambda *given: {})
+    return instead(copied_records, "_originals", lambda *given: {})
 
 
 BUGS = tuple(

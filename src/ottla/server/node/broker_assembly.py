@@ -205,7 +205,12 @@ class _Assembly:
             lambda: self._metadata.image,
             self._platform.clock,
             self._node.deadlines,
+            self._workers,
         )
+
+    @cached_property
+    def _workers(self) -> Workers:
+        return Workers(self._tasks)
 
     @cached_property
     def _share_states(self) -> ShareStates:
@@ -335,7 +340,7 @@ class _Assembly:
             directories=self._logs,
             lost_leaders=lambda: self._fetchers.lost_leaders() if notices_death else frozenset(),
             moves=self._moves,
-            workers=Workers(self._tasks),
+            workers=self._workers,
         )
 
     def _directory_failed(self, directory: LogDirectory, what: str, error: OSError) -> None:

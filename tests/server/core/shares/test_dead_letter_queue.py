@@ -6,7 +6,7 @@ import pytest
 
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Record
-from ottla.server.core.shares.dead_letter_queue import DeadLetterTopic, batches_of, refusal
+from ottla.server.core.shares.dead_letter_queue import DeadLetterTopic, Original, batches_of, refusal
 from ottla.server.core.shares.record_state import AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.share_partition import (
     DELIVERED_TOO_OFTEN,
@@ -64,7 +64,7 @@ def test_another_leader_copies_what_was_not_finished() -> None:
 
 
 def test_headers_say_where_a_record_was() -> None:
-    letters, originals = DeadLetters(1, 7, 8, 2, REJECTED), {7: Record(7, 0, b"key", b"value")}
+    letters, originals = DeadLetters(1, 7, 8, 2, REJECTED), {7: Original(b"key", b"value")}
     [[copied, missing]] = batches_of(letters, "g", SOURCE, originals, 1_000, 1_000)
     assert copied == Record(
         0,
@@ -85,7 +85,7 @@ def test_headers_say_where_a_record_was() -> None:
 
 def test_records_are_divided_into_batches_that_the_topic_accepts() -> None:
     letters = DeadLetters(1, 0, 9, 1, REJECTED)
-    originals = {0: Record(0, 0, None, bytes(5_000)), 1: Record(1, 0, None, bytes(500))}
+    originals = {0: Original(None, bytes(5_000)), 1: Original(None, bytes(500))}
     batches = list(batches_of(letters, "g", SOURCE, originals, 0, 1_000))
     assert sum(map(len, batches)) == 10
     assert len(batches) > 1

@@ -24,6 +24,13 @@ class DeadLetterTopic(NamedTuple):
     """Whether its configuration allows dead letters."""
 
 
+class Original(NamedTuple):
+    """The parts of a record that its dead letter repeats."""
+
+    key: bytes | None
+    value: bytes | None
+
+
 def refusal(group_id: str, topic: DeadLetterTopic, prefix: str, *, creates_topics: bool) -> str | None:
     """Return why a topic can't be the dead-letter queue of a group, or None.
 
@@ -53,7 +60,7 @@ def batches_of(
     letters: DeadLetters,
     group_id: str,
     source: TopicPartition,
-    originals: Mapping[int, Record],
+    originals: Mapping[int, Original],
     now_ms: int,
     size_max: int,
 ) -> Iterator[list[Record]]:
@@ -66,8 +73,7 @@ def batches_of(
     size = HEADER_SIZE
     for offset in range(letters.first, letters.last + 1):
         headers = _headers(letters, group_id, source, offset)
-        original = originals.get(offset)
-        key, value = (None, None) if original is None else (original.key, original.value)
+        key, value = originals.get(offset, (None, None))
         size_of_headers = sum([len(name) + len(text or b"") + _HEADER_OVERHEAD for name, text in headers])
         added = _RECORD_OVERHEAD + size_of_headers + len(key or b"") + len(value or b"")
         if HEADER_SIZE + added > size_max:

@@ -32,18 +32,15 @@ def run_steps(
     connection.pause(PauseReason.WORKER)
     result: Deferred[Response] = Deferred()
 
-    def start(work: Callable[[], None]) -> None:
-        context.broker.workers.run(work, connection.transport.is_closing).then(resume).read(
-            lambda _: None, result.fail
-        )
+    def remaining_steps() -> Steps[Response | Deferred[Response]]:
+        yield job
+        return (yield from steps)
 
-    def resume(_: None) -> None:
-        try:
-            start(next(steps).run)
-        except StopIteration as end:
-            last = end.value if isinstance(end.value, Deferred) else settled(end.value)
-            last.read(result.settle, result.fail)
-            connection.resume(PauseReason.WORKER)
+    def finish(response: Response | Deferred[Response]) -> None:
+        last = response if isinstance(response, Deferred) else settled(response)
+        last.read(result.settle, result.fail)
+        connection.resume(PauseReason.WORKER)
 
-    start(job.run)
+    finished = context.broker.workers.run_steps(remaining_steps(), connection.transport.is_closing)
+    finished.then(finish).read(lambda _: None, result.fail)
     return result

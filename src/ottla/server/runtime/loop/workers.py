@@ -2,10 +2,13 @@
 
 import asyncio
 from collections.abc import Callable
+from typing import TypeVar
 
+from ottla.protocol.records.work import Steps
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.tasks import Tasks
 
+T = TypeVar("T")
 _THREADS_MAX = 3
 """Limits the memory of decompressed records. More threads would not be faster, as they share the GIL."""
 
@@ -17,17 +20,36 @@ class Workers:
         self._tasks = tasks
         self._threads = asyncio.Semaphore(_THREADS_MAX)
         self._running: dict[asyncio.Task[None], None] = {}
+        self._is_stopped = False
 
     def run(self, work: Callable[[], None], is_abandoned: Callable[[], bool]) -> Deferred[None]:
         """Run `work`, and then settle the result. Drop work that was abandoned while it had to wait."""
         done: Deferred[None] = Deferred()
+        if self._is_stopped:
+            return done
         task = self._tasks.start_for_client(self._run(work, is_abandoned, done), done.fail)
         self._running[task] = None
         task.add_done_callback(self._running.pop)
         return done
 
+    def run_steps(self, steps: Steps[T], is_abandoned: Callable[[], bool]) -> Deferred[T]:
+        """Return the result of `steps`, whose jobs run in threads. Without jobs it is available at once."""
+        result: Deferred[T] = Deferred()
+
+        def resume(_: None) -> None:
+            try:
+                job = next(steps)
+            except StopIteration as end:
+                result.settle(end.value)
+            else:
+                self.run(job.run, is_abandoned).then(resume).read(lambda _: None, result.fail)
+
+        resume(None)
+        return result
+
     async def stop(self) -> None:
         """Settle no more results. Called before the logs are closed."""
+        self._is_stopped = True
         await self._tasks.end(self._running)
 
     async def _run(

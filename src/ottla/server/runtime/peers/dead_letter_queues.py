@@ -19,7 +19,7 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.metadata.image import MetadataImage
-from ottla.server.core.shares.dead_letter_queue import ENABLE, DeadLetterTopic, batches_of, refusal
+from ottla.server.core.shares.dead_letter_queue import ENABLE, DeadLetterTopic, Original, batches_of, refusal
 from ottla.server.core.shares.share_partition import DeadLetters
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.clock import Clock
@@ -57,7 +57,7 @@ class DeadLetterQueues:
         topic: str,
         letters: DeadLetters,
         source: TopicPartition,
-        originals: Mapping[int, Record],
+        originals: Mapping[int, Original],
     ) -> Deferred[str | None]:
         """Write records of `source` to the queue `topic`. The result is None, or why this is impossible."""
         written: Deferred[str | None] = Deferred()

@@ -1,32 +1,57 @@
-"""Reads records from the log to copy them."""
+"""Reads records from the log to copy their keys and values."""
 
 import logging
+from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.records import Record, records
+from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.records import record_bytes, spans
+from ottla.protocol.records.work import Allowance, Steps, within
 from ottla.server.core.log.readable_log import UNREADABLE, ReadableLog
+from ottla.server.core.shares.dead_letter_queue import Original
 
 _log = logging.getLogger("org.apache.kafka.server.share.dlq.ShareGroupDLQRecordFetcher")
 _BYTES_MAX: Final = 1_048_576
 
 
-def read_records(log: ReadableLog, first: int, last: int, high_watermark: Offset) -> dict[int, Record]:
-    """Return the records from `first` to `last` by offset, without those that can't be read."""
-    found: dict[int, Record] = {}
-    offset = Offset(max(first, log.log_start_offset))
+def read_records(log: ReadableLog, offsets: range, high_watermark: Offset) -> Steps[dict[int, Original]]:
+    """Return the records at `offsets`, without those that can't be read."""
+    found: dict[int, Original] = {}
+    allowance = Allowance()
     try:
-        while offset <= last:
-            part = log.read(offset, _BYTES_MAX, end_offset=high_watermark, min_one_message=True)
-            if not part.length:
-                break
-            data = part.file.read(part.position, part.length)
-            for position, header in part.segment.batches_from(part.position, part.position + part.length):
-                if not header.is_control:
-                    for record in records(data, position - part.position, header):
-                        if first <= record.offset <= last:
-                            found[record.offset] = record
-            offset = part.next_offset
+        batches = list(_batches(log, offsets, high_watermark))  # the log may be closed after a job
+        for header, data in batches:
+            found |= yield from within(allowance, partial(_originals, header, data, offsets))
     except (OSError, *UNREADABLE) as error:
-        _log.warning("Unable to read records at offset %d. Skipping it. %s", offset, error)
+        _log.warning(
+            "Unable to read records at offset %d. Skipping it. %s", offsets.start + len(found), error
+        )
     return found
+
+
+def _batches(log: ReadableLog, offsets: range, end: Offset) -> Iterator[tuple[BatchHeader, bytes]]:
+    offset = Offset(max(offsets.start, log.log_start_offset))
+    while offset < offsets.stop:
+        part = log.read(offset, _BYTES_MAX, end_offset=end, min_one_message=True)
+        if not part.length:
+            return
+        for position, header in part.segment.batches_from(part.position, part.position + part.length):
+            if header.base_offset < offsets.stop and header.record_count and not header.is_control:
+                yield header, part.file.read(position, header.size)
+        offset = part.next_offset
+
+
+def _originals(
+    header: BatchHeader, batch: bytes, offsets: range, allowance: Allowance
+) -> dict[int, Original]:
+    data = record_bytes(batch, 0, header, allowance)
+    return {
+        offset: Original(
+            None if span.key_size < 0 else data[span.key : span.key + span.key_size],
+            None if span.value_size < 0 else data[span.value : span.value + span.value_size],
+        )
+        for span in spans(data, header.record_count, checks_headers=False)
+        if (offset := header.base_offset + span.offset_delta) in offsets
+    }

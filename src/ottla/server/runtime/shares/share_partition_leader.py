@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ottla.protocol.durations import duration_ms
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.work import Allowance, run_inline
+from ottla.protocol.records.work import Allowance, Steps
 from ottla.protocol.wire.messages import (
     read_share_group_state_request,
     read_share_group_state_response,
@@ -19,17 +19,20 @@ from ottla.protocol.wire.messages import (
     write_share_group_state_response,
 )
 from ottla.protocol.wire.messages.write_share_group_state_request import StateBatch
+from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.shares.config import ShareGroupSettings
 from ottla.server.core.shares.coordinator.read import ReadState
 from ottla.server.core.shares.coordinator.state import UNKNOWN, decode_batches, encode_batches
 from ottla.server.core.shares.coordinator.write import WriteState
+from ottla.server.core.shares.dead_letter_queue import Original
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.shares.runs import NO_WRITE
-from ottla.server.core.shares.share_partition import Acknowledgement, SharePartition, StateWrite
+from ottla.server.core.shares.share_partition import Acknowledgement, DeadLetters, SharePartition, StateWrite
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
+from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
 from ottla.server.runtime.peers.share_states import ShareStates
@@ -68,13 +71,14 @@ class SharePartitionLeader:
         queues: DeadLetterQueues,
         clock: Clock,
         deadlines: Deadlines,
+        workers: Workers,
         on_close: Callable[["SharePartitionLeader"], None],
     ) -> None:
         """Load the state. `on_close` is called when this object must not be used any more."""
         assert partition.leader is not None, "only the leader delivers records"
         self.key, self.partition, self._leader_epoch = key, partition, partition.leader.epoch
         self._settings, self._states, self._queues, self._on_close = settings, states, queues, on_close
-        self._clock, self._deadlines = clock, deadlines
+        self._clock, self._deadlines, self._workers = clock, deadlines, workers
         self.failure: Failure | None = None
         """Why this object is closed, or None while it is in use."""
         self._state: SharePartition | None = None
@@ -134,15 +138,28 @@ class SharePartitionLeader:
                 max(offset, state.end_offset) + max_records,
                 log.aborted_transactions(offset, found.next_offset) if settings.read_committed else (),
             )
-        except OSError as error:
+        except (OSError, *UNREADABLE) as error:
+            self._close_unreadable(error)
+            return None
+
+    def _close_unreadable(self, error: Exception) -> None:
+        if isinstance(error, OSError):
             self.partition.disk_failed("reading records of", error)
             self.close(ErrorCode.KAFKA_STORAGE_ERROR)
-        except UNREADABLE as damage:
+        else:
             _log.error(
-                "Error processing share fetch on partition %s: %s", self.partition.topic_partition, damage
+                "Error processing share fetch on partition %s: %s", self.partition.topic_partition, error
             )
             self.close(ErrorCode.CORRUPT_MESSAGE)
-        return None
+
+    def _run(self, steps: Steps[None]) -> None:
+        """Run work on records. If it is long, it continues in a worker thread."""
+
+        def on_fault(fault: Exception) -> None:
+            _log.error("Unexpected error in share partition %s", self.key, exc_info=fault)
+            self.close(ErrorCode.UNKNOWN_SERVER_ERROR)
+
+        self._workers.run_steps(steps, lambda: self.failure is not None).read(lambda _: None, on_fault)
 
     def acquire(
         self, member_id: str, found: FoundRecords, max_records: int, batch_size: int, *, is_strict: bool
@@ -189,7 +206,19 @@ class SharePartitionLeader:
             self.close(*_failure(error, result.error_message))
             return
         self._state_epoch = result.state_epoch
-        start_offset = result.start_offset if result.start_offset != UNKNOWN else self._first_offset()
+        self._run(self._load(result))
+
+    def _load(self, result: read_share_group_state_response.PartitionResult) -> Steps[None]:
+        start_offset = result.start_offset
+        try:
+            if start_offset == UNKNOWN:
+                start_offset = yield from self._first_offset()
+        except LogGone:
+            self.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        except (OSError, *UNREADABLE) as error:
+            self._close_unreadable(error)
+        if self.failure is not None:
+            return
         self._state = SharePartition(
             start_offset, decode_batches(result.state_batches), self._settings().delivery
         )
@@ -198,14 +227,14 @@ class SharePartitionLeader:
         self._copy_dead_letters()
         self._wake()
 
-    def _first_offset(self) -> int:
+    def _first_offset(self) -> Steps[int]:
         """Return the offset at which a new group starts (`share.auto.offset.reset`)."""
         log, policy = self.partition.log, self._settings().auto_offset_reset
         if policy == "earliest":
             return log.log_start_offset
         if policy != "latest":
             timestamp = self._clock.now().wall_ms - duration_ms(policy.removeprefix("by_duration:"))
-            found = run_inline(log.offset_for_timestamp(timestamp, Allowance()))
+            found = yield from log.offset_for_timestamp(timestamp, Allowance())
             if found is not None:
                 return found.offset
         return self.partition.high_watermark
@@ -252,17 +281,19 @@ class SharePartitionLeader:
     def _copy_dead_letters(self) -> None:
         """Copy records that were not processed, if the group has a dead-letter queue."""
         assert self._state is not None, "the state is loaded"
-        settings, partition = self._settings(), self.partition
         for letters in self._state.start_copies():
-            originals = (
-                read_records(partition.log, letters.first, letters.last, partition.high_watermark)
-                if settings.copies_dead_letters
-                else {}
-            )
             self._open_writes += 1
-            self._queues.write(
-                self.key.group_id, settings.dead_letter_topic, letters, partition.topic_partition, originals
-            ).read(partial(self._on_copied, letters.id))
+            self._run(self._copy(letters))
+
+    def _copy(self, letters: DeadLetters) -> Steps[None]:
+        settings, partition = self._settings(), self.partition
+        originals: dict[int, Original] = {}
+        if settings.copies_dead_letters:
+            offsets = range(letters.first, letters.last + 1)
+            originals = yield from read_records(partition.log, offsets, partition.high_watermark)
+        self._queues.write(
+            self.key.group_id, settings.dead_letter_topic, letters, partition.topic_partition, originals
+        ).read(partial(self._on_copied, letters.id))
 
     def _on_copied(self, copy_id: int, failure: str | None) -> None:
         self._open_writes -= 1

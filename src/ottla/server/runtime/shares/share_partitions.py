@@ -14,6 +14,7 @@ from ottla.server.core.shares.sessions import ShareSession, ShareSessions
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
 from ottla.server.runtime.peers.share_states import ShareStates
@@ -35,10 +36,12 @@ class SharePartitions:
         image: Callable[[], MetadataImage],
         clock: Clock,
         deadlines: Deadlines,
+        workers: Workers,
     ) -> None:
         self.sessions = ShareSessions(config.max_share_sessions)
         self._config, self._partitions, self._states, self._queues = config, partitions, states, queues
         self._image, self._clock, self._deadlines = image, clock, deadlines
+        self._workers = workers
         self._leaders: dict[SharePartitionKey, SharePartitionLeader] = {}
 
     def settings(self, group_id: str) -> ShareGroupSettings:
@@ -66,6 +69,7 @@ class SharePartitions:
                 self._queues,
                 self._clock,
                 self._deadlines,
+                self._workers,
                 self._remove,
             )
         return leader
