@@ -24,7 +24,9 @@ def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
         orders = Replicated(cluster.bootstrap)
         orders.create(replicas=[1, 2])
         orders.produce(range(3))
-        near = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "x", "client.rack": "room-2"})
+        # Two brokers are too few for `__consumer_offsets`, so a commit in `close` would wait for 45 s.
+        group = {"group.id": "x", "enable.auto.commit": False}
+        near = Consumer({"bootstrap.servers": cluster.bootstrap, "client.rack": "room-2", **group})
         near.assign([TopicPartition(orders.topic, orders.index, 0)])
         assert len(near.consume(3, TIMEOUT_S)) == 3
         cluster.nodes[1].send(signal.SIGSTOP)
