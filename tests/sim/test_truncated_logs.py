@@ -7,7 +7,7 @@ import pytest
 
 from ottla.client import Consumer, Producer
 from ottla.client.core.admin.topics import create_topic
-from ottla.client.core.consumer.fetcher import OffsetOutOfRange
+from ottla.client.core.consumer.fetcher import LogTruncation
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.world import SimWorld
@@ -82,5 +82,8 @@ def test_a_consumer_reads_all_records_that_replace_truncated_ones(*, restarts: b
 
 
 def test_without_a_reset_policy_a_truncation_is_an_error() -> None:
-    with pytest.raises(OffsetOutOfRange, match="Truncation detected for partition pulse-0 at offset 1"):
+    with pytest.raises(
+        LogTruncation, match="Truncation detected for partition pulse-0 at offset 1"
+    ) as raised:
         _read_after_truncation("none", restarts=False)
+    assert raised.value.divergent_offsets == {("pulse", 0): 1}

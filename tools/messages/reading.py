@@ -63,9 +63,8 @@ class ReadBody:
             return
         yield "tags = source.unsigned_varint()"
         yield "if tags:"
-        yield "    tag = -1"
         yield "    for _ in range(tags):"
-        yield "        tag, end = source.next_tag(tag)"
+        yield "        tag, end = source.next_tag()"
         for place, field in enumerate(present):
             yield f"        {'elif' if place else 'if'} tag == {field.tag}:"
             yield f"            it.{field.attribute} = {self._expression(field, version)}"

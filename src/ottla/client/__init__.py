@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from ottla.client.consumer import Consumer as Consumer
     from ottla.client.consuming.rebalance_listener import RebalanceListener as RebalanceListener
     from ottla.client.core.admin.groups import NotAConsumerGroup as NotAConsumerGroup
+    from ottla.client.core.consumer.fetcher import LogTruncation as LogTruncation
     from ottla.client.core.consumer.fetcher import NoOffsetForPartition as NoOffsetForPartition
     from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
     from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
@@ -76,6 +77,7 @@ _MODULES = {
     "InvalidTopic": "ottla.protocol.errors",
     "InvalidTransactionState": "ottla.protocol.errors",
     "KafkaError": "ottla.protocol.errors",
+    "LogTruncation": "ottla.client.core.consumer.fetcher",
     "MetricName": "ottla.metrics.sensors",
     "NoOffsetForPartition": "ottla.client.core.consumer.fetcher",
     "NotAConsumerGroup": "ottla.client.core.admin.groups",

@@ -2,6 +2,7 @@
 
 import random
 from collections.abc import Sequence
+from itertools import cycle
 from struct import Struct
 
 from ottla.protocol.wire.message import Message
@@ -25,6 +26,7 @@ class InventingReader(Reader):
     def __init__(self, seed: str) -> None:
         super().__init__(b"")
         self._random = random.Random(seed)
+        self._tags = cycle(range(TAGS_MAX))
 
     def number(self, code: str) -> int:
         low, high = _RANGES[code]
@@ -118,8 +120,8 @@ class InventingReader(Reader):
         """The generated code asks for the number of tags, and before a tagged struct that may be null."""
         return self._random.choice((0, 1, TAGS_MAX))
 
-    def next_tag(self, previous: int) -> tuple[int, int]:
-        return previous + self._random.choice((1, 1, 1, 2)), 0
+    def next_tag(self) -> tuple[int, int]:
+        return self._random.randrange(TAGS_MAX), 0
 
     def end_tag(self, end: int) -> None:
         pass
@@ -160,8 +162,8 @@ class FullReader(InventingReader):
     def unsigned_varint(self) -> int:
         return TAGS_MAX
 
-    def next_tag(self, previous: int) -> tuple[int, int]:
-        return previous + 1, 0
+    def next_tag(self) -> tuple[int, int]:
+        return next(self._tags), 0
 
 
 def invented(message: type[Message], version: int, seed: int) -> Message:

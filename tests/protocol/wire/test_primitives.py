@@ -203,13 +203,14 @@ def test_increasing_tags_are_skipped() -> None:
 
 
 @pytest.mark.parametrize("tags", [[1, 1], [2, 1]])
-def test_tags_that_do_not_increase_are_refused(tags: list[int]) -> None:
-    with pytest.raises(ProtocolError, match="follows tag"):
-        Reader(put(put_tags, [(tag, bytearray()) for tag in tags])).skip_tags()
+def test_tags_are_accepted_in_any_order(tags: list[int]) -> None:
+    source = Reader(put(put_tags, [(tag, bytearray()) for tag in tags]))
+    source.skip_tags()
+    assert not source.remaining
 
 
 def test_a_tagged_field_longer_than_its_content_is_refused() -> None:
     source = Reader(b"\x05\x02ab")
-    _, end = source.next_tag(-1)
+    _, end = source.next_tag()
     with pytest.raises(ProtocolError, match="2 bytes longer"):
         source.end_tag(end)

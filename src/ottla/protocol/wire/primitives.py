@@ -289,11 +289,9 @@ class Reader:
 
     # Tagged fields (KIP-482)
 
-    def next_tag(self, previous: int) -> tuple[int, int]:
-        """Return the tag of the next field and its end position. `previous` is the last tag, at first -1."""
+    def next_tag(self) -> tuple[int, int]:
+        """Return the tag of the next field and its end position. Like Kafka, accept tags in any order."""
         tag = self.unsigned_varint()
-        if tag <= previous:
-            raise ProtocolError(f"tag {tag} follows tag {previous}")
         self._spend(1)
         end = self.unsigned_varint() + self.at
         if end > len(self.frame):
@@ -319,9 +317,8 @@ class Reader:
 
     def _skip(self, count: int) -> None:
         self._spend(_UNKNOWN_TAG * count)
-        tag = -1
         for _ in range(count):
-            tag, self.at = self.next_tag(tag)
+            _, self.at = self.next_tag()
 
     def _text(self, start: int, size: int) -> str:
         end = start + size

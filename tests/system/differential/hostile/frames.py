@@ -64,8 +64,8 @@ FRAMES = {
     "tags in the header": Case(frame(18, 3, b"\x02a\x021\x00", tags=b"\x01\x05\x01a"), NONE),
     "an unknown tag": Case(_api_versions(b"\x01\x05\x01a"), NONE),
     "a tag longer than the frame": Case(_api_versions(b"\x01\x05\x7fabc"), CLOSES),
-    "a tag twice": Case(_api_versions(b"\x02\x05\x01a\x05\x01a"), NONE, CLOSES),
-    "tags out of order": Case(_api_versions(b"\x02\x06\x01a\x05\x01a"), NONE, CLOSES),
+    "a tag twice": Case(_api_versions(b"\x02\x05\x01a\x05\x01a"), NONE),
+    "tags out of order": Case(_api_versions(b"\x02\x06\x01a\x05\x01a"), NONE),
     "300,000 unknown tags": Case(_api_versions(_ascending_tags(300_000)), CLOSES),
     "a million topics without a name": Case(
         frame(3, 1, struct.pack(">i", 1_000_000) + bytes(2_000_000)), "INVALID_TOPIC_EXCEPTION", CLOSES

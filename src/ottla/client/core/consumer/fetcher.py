@@ -45,7 +45,18 @@ class NoOffsetForPartition(KafkaError):
 
 
 class OffsetOutOfRange(KafkaError):
-    """The position is outside the log or in a truncated part, and `auto.offset.reset` is `none`."""
+    """The position is outside the log, and `auto.offset.reset` is `none`."""
+
+
+class LogTruncation(OffsetOutOfRange):
+    """The cluster has lost records that the consumer has read, and `auto.offset.reset` is `none`.
+
+    `divergent_offsets` has the first lost offset of each partition. Seek to it to read the new records.
+    """
+
+    def __init__(self, message: str, divergent_offsets: dict[TopicPartition, int]) -> None:
+        super().__init__(message)
+        self.divergent_offsets = divergent_offsets
 
 
 @dataclass(frozen=True, slots=True)
@@ -335,14 +346,15 @@ class Fetcher:
     def _handle_divergence(
         self, partition: TopicPartition, position: FetchPosition, offset: int, end: EpochEndOffset
     ) -> None:
-        """Handle a log that differs from the fetched records from `end` on. Raises OffsetOutOfRange."""
+        """Handle a log that differs from the fetched records from `end` on. Raises LogTruncation."""
         if position.nearest_replica is not None:
             position.nearest_replica = None  # it may just be behind, so ask the leader
         elif end.end_offset >= offset:
             position.leader_epoch = end.epoch
         elif self._settings.reset_to(0) is None:
-            raise OffsetOutOfRange(
-                f"Truncation detected for partition {partition} at offset {end.end_offset}"
+            raise LogTruncation(
+                f"Truncation detected for partition {partition} at offset {end.end_offset}",
+                {partition: end.end_offset},
             )
         else:
             self.truncated[partition] = end

@@ -84,9 +84,8 @@ class ApiVersionsResponse(Message):
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.supported_features = [
                             SupportedFeatureKey.read(source, version) for _ in range(source.compact_array(6))

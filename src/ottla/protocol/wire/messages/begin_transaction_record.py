@@ -31,9 +31,8 @@ class BeginTransactionRecord(Message):
         it.name = None
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.name = source.compact_nullable_string()
                 else:

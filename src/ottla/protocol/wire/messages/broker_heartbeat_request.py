@@ -82,9 +82,8 @@ class BrokerHeartbeatRequest(Message):
         if version >= 2:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.offline_log_dirs = [source.uuid() for _ in range(source.compact_array(16))]
                     elif tag == 1:
@@ -99,9 +98,8 @@ class BrokerHeartbeatRequest(Message):
         elif version >= 1:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.offline_log_dirs = [source.uuid() for _ in range(source.compact_array(16))]
                     else:

@@ -61,9 +61,8 @@ class BrokerRegistrationChangeRecord(Message):
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.fenced = source.int8()
                     elif tag == 1:
@@ -82,9 +81,8 @@ class BrokerRegistrationChangeRecord(Message):
         elif version >= 2:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.fenced = source.int8()
                     elif tag == 1:
@@ -97,9 +95,8 @@ class BrokerRegistrationChangeRecord(Message):
         elif version >= 1:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.fenced = source.int8()
                     elif tag == 1:
@@ -110,9 +107,8 @@ class BrokerRegistrationChangeRecord(Message):
         else:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.fenced = source.int8()
                     else:

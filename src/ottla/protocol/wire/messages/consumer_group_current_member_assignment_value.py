@@ -107,9 +107,8 @@ class TopicPartitions(Message):
         it.assignment_epochs = []
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.assignment_epochs = (
                         None

@@ -83,9 +83,8 @@ class ConsumerGroupMemberMetadataValue(Message):
         it.classic_member_metadata = ClassicMemberMetadata()
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.classic_member_metadata = (
                         None if source.unsigned_varint() == 0 else ClassicMemberMetadata.read(source, version)

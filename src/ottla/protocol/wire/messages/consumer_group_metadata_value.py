@@ -35,9 +35,8 @@ class ConsumerGroupMetadataValue(Message):
         it.metadata_hash = 0
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.metadata_hash = source.int64()
                 else:

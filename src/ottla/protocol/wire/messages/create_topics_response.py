@@ -135,9 +135,8 @@ class CreatableTopicResult(Message):
             it.topic_config_error_code = 0
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.topic_config_error_code = source.int16()
                     else:

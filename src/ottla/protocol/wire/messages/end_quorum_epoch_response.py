@@ -53,9 +53,8 @@ class EndQuorumEpochResponse(Message):
             it.node_endpoints = []
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.node_endpoints = [
                             NodeEndpoint.read(source, version) for _ in range(source.compact_array(8))

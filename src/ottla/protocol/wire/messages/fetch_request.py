@@ -151,9 +151,8 @@ class FetchRequest(Message):
         if version >= 15:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.cluster_id = source.compact_nullable_string()
                     elif tag == 1:
@@ -164,9 +163,8 @@ class FetchRequest(Message):
         elif version >= 12:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.cluster_id = source.compact_nullable_string()
                     else:
@@ -482,9 +480,8 @@ class FetchPartition(Message):
         if version >= 18:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.replica_directory_id = source.uuid()
                     elif tag == 1:
@@ -495,9 +492,8 @@ class FetchPartition(Message):
         elif version >= 17:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.replica_directory_id = source.uuid()
                     else:

@@ -80,9 +80,8 @@ class FetchResponse(Message):
         if version >= 16:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.node_endpoints = [
                             NodeEndpoint.read(source, version) for _ in range(source.compact_array(11))
@@ -313,9 +312,8 @@ class PartitionData(Message):
             it.snapshot_id = SnapshotId()
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.diverging_epoch = EpochEndOffset.read(source, version)
                     elif tag == 1:

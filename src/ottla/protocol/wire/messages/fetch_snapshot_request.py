@@ -56,9 +56,8 @@ class FetchSnapshotRequest(Message):
         it.cluster_id = None
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.cluster_id = source.compact_nullable_string()
                 else:
@@ -149,9 +148,8 @@ class PartitionSnapshot(Message):
             it.replica_directory_id = ZERO_UUID
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.replica_directory_id = source.uuid()
                     else:

@@ -46,9 +46,8 @@ class ListGroupsRequest(Message):
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 10000:
                         it.include_last_rebalance = source.boolean()
                     else:

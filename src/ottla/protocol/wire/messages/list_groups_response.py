@@ -132,9 +132,8 @@ class ListedGroup(Message):
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 10000:
                         it.last_rebalance_ms = source.int64()
                     elif tag == 10001:

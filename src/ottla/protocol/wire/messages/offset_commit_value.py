@@ -76,9 +76,8 @@ class OffsetCommitValue(Message):
         if version >= 4:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.topic_id = source.uuid()
                     else:

@@ -95,9 +95,8 @@ class PartitionChangeRecord(Message):
         if version >= 2:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.isr = (
                             None
@@ -150,9 +149,8 @@ class PartitionChangeRecord(Message):
         elif version >= 1:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.isr = (
                             None
@@ -193,9 +191,8 @@ class PartitionChangeRecord(Message):
         else:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.isr = (
                             None

@@ -106,9 +106,8 @@ class PartitionRecord(Message):
         if version >= 2:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.leader_recovery_state = source.int8()
                     elif tag == 1:
@@ -129,9 +128,8 @@ class PartitionRecord(Message):
         else:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.leader_recovery_state = source.int8()
                     else:

@@ -69,9 +69,8 @@ class ProduceResponse(Message):
         if version >= 10:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.node_endpoints = [
                             NodeEndpoint.read(source, version) for _ in range(source.compact_array(11))
@@ -288,9 +287,8 @@ class PartitionProduceResponse(Message):
         if version >= 10:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.current_leader = LeaderIdAndEpoch.read(source, version)
                     else:

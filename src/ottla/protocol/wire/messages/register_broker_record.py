@@ -111,9 +111,8 @@ class RegisterBrokerRecord(Message):
         if version >= 4:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.log_dirs = [source.uuid() for _ in range(source.compact_array(16))]
                     elif tag == 1:
@@ -128,9 +127,8 @@ class RegisterBrokerRecord(Message):
         elif version >= 3:
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.log_dirs = [source.uuid() for _ in range(source.compact_array(16))]
                     else:

@@ -35,9 +35,8 @@ class ShareGroupTargetAssignmentMetadataValue(Message):
         it.assignment_timestamp = 0
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.assignment_timestamp = source.int64()
                 else:

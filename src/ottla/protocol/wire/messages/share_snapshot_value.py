@@ -74,9 +74,8 @@ class ShareSnapshotValue(Message):
         it.delivery_complete_count = -1
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.delivery_complete_count = source.int32()
                 else:

@@ -60,9 +60,8 @@ class StreamsGroupMetadataValue(Message):
         it.failed_description_topology_epoch = -1
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.validated_topology_epoch = source.int32()
                 elif tag == 1:

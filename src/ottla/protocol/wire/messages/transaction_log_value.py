@@ -104,9 +104,8 @@ class TransactionLogValue(Message):
             it.next_producer_epoch = -1
             tags = source.unsigned_varint()
             if tags:
-                tag = -1
                 for _ in range(tags):
-                    tag, end = source.next_tag(tag)
+                    tag, end = source.next_tag()
                     if tag == 0:
                         it.previous_producer_id = source.int64()
                     elif tag == 1:

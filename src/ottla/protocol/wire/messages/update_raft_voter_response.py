@@ -43,9 +43,8 @@ class UpdateRaftVoterResponse(Message):
         it.current_leader = CurrentLeader()
         tags = source.unsigned_varint()
         if tags:
-            tag = -1
             for _ in range(tags):
-                tag, end = source.next_tag(tag)
+                tag, end = source.next_tag()
                 if tag == 0:
                     it.current_leader = CurrentLeader.read(source, version)
                 else:

@@ -16,6 +16,11 @@ from ottla.server.core.replication.leader import LeaderReplica
 from ottla.server.core.replication.throttle import Throttle
 
 NO_EPOCH = -1
+_LASTING_ERRORS = (
+    ErrorCode.UNKNOWN_TOPIC_ID,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+)
 
 
 class FetchingFollower(NamedTuple):
@@ -97,6 +102,17 @@ def read_end(
     if throttle is not None and params.follower.broker not in replica.isr and throttle.is_exceeded(now_ms):
         return None
     return log.log_end_offset
+
+
+def awaited_results(results: list[FetchResult], params: FetchParams) -> list[FetchResult]:
+    """Return the results that decide whether a request that has just arrived waits.
+
+    A consumer repeats its request at once, so an unknown or forbidden topic must not end the wait for the
+    other topics. A follower backs off by itself.
+    """
+    if params.follower is not None:
+        return results
+    return [result for result in results if result.error not in _LASTING_ERRORS]
 
 
 def is_idle(

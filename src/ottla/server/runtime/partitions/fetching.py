@@ -17,6 +17,7 @@ from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.replication.fetch_plan import (
     FetchingFollower,
     FetchParams,
+    awaited_results,
     is_idle,
     read_end,
     refuse_read,
@@ -79,8 +80,10 @@ class PendingFetch:
         if self._params.follower is not None:
             self._partitions.last_fetch_ms[self._params.follower.broker] = now.mono_ms
         results = self._read_all(now, has_arrived=True)
-        is_empty = not (self._requested if self._session is None else self._session.partitions)
-        if self._params.max_wait_ms <= 0 or is_empty or self._is_enough(results):
+        awaited = awaited_results(results, self._params)
+        partition_count = len(self._requested if self._session is None else self._session.partitions)
+        has_nothing_to_await = partition_count == len(results) - len(awaited)
+        if self._params.max_wait_ms <= 0 or has_nothing_to_await or self._is_enough(awaited):
             self._count_throttled(results, now)
             return results
         self._deferred = Deferred()
