@@ -17,6 +17,8 @@ public class StreamsApp {
         config.put("application.id", name);
         config.put("state.dir", arguments[3]);
         config.put("processing.guarantee", "exactly_once_v2");
+        config.put("producer.batch.size", 262_144);
+        config.put("consumer.max.poll.records", 10_000);
         config.put("auto.offset.reset", "earliest");
         config.put("default.key.serde", Serdes.StringSerde.class);
         config.put("default.value.serde", Serdes.StringSerde.class);

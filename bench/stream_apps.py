@@ -6,6 +6,7 @@ topic NAME, whose keys and values are text, and writes the topic `NAME-out`. STE
 once. Other settings are those that made the library fastest.
 """
 
+import asyncio
 import sys
 from collections.abc import Callable
 from datetime import timedelta
@@ -55,6 +56,8 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
         auto_offset_reset="earliest",
         state_dir=directory,
         processing_guarantee="exactly-once",
+        consumer_extra_config={"fetch.queue.backoff.ms": 5},
+        producer_extra_config={"linger.ms": 100},
     )
     text = {"key_deserializer": "str", "value_deserializer": "str"}
     frame = app.dataframe(app.topic(name, **text))
@@ -74,7 +77,9 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
 
 def _faust(step: str, bootstrap: str, name: str, directory: str) -> None:
     import faust
+    import uvloop
 
+    asyncio.set_event_loop(uvloop.new_event_loop())
     app = faust.App(
         name,
         broker=f"kafka://{bootstrap}",
@@ -83,6 +88,10 @@ def _faust(step: str, bootstrap: str, name: str, directory: str) -> None:
         topic_partitions=1,
         topic_replication_factor=1,
         web_enabled=False,
+        producer_linger=0.05,
+        producer_max_batch_size=262_144,
+        stream_buffer_maxsize=100_000,
+        stream_processing_timeout=0,
     )
     text: dict[str, Any] = {"key_type": str, "value_type": str, "value_serializer": "raw"}
     out = app.topic(f"{name}-out", **text)

@@ -59,12 +59,13 @@ class LocalDisk:
     """The disk of this machine. Threads sync and remove files, and call back on the event loop."""
 
     def __init__(self, on_failed_removal: Callable[[str, OSError], None]) -> None:
-        self._descriptors = Descriptors(divide_open_files().logs)
+        open_files = divide_open_files()
+        self._descriptors = Descriptors(open_files.logs)
         self._on_failed_removal = on_failed_removal
         # Separate threads, so that the quorum never waits for a sync behind a long removal.
         self._syncing = ThreadPoolExecutor(2, thread_name_prefix="sync")
         self._removing = ThreadPoolExecutor(1, thread_name_prefix="remove")
-        self._replacements = Replacements()
+        self._replacements = Replacements(open_files.checkpoints)
         self._replaced: dict[str, object] = {}
         """The last replacement in progress, by path. The value only identifies it."""
 

@@ -12,10 +12,11 @@ _LOG_FILES_MAX: Final = 1_024
 class OpenFiles(NamedTuple):
     """How many file descriptors each use may have.
 
-    The rest is for checkpoints, imports, connections to other nodes, and sockets that are being refused.
+    The rest is for imports, connections to other nodes, and sockets that are being refused.
     """
 
     logs: int
+    checkpoints: int
     connections: int
 
 
@@ -25,7 +26,7 @@ def divide_open_files() -> OpenFiles:
     if limit == resource.RLIM_INFINITY:
         limit = _WANTED[0]
     logs = min(_LOG_FILES_MAX, limit // 4)
-    return OpenFiles(logs=logs, connections=limit - 2 * logs)
+    return OpenFiles(logs=logs, checkpoints=logs // 4, connections=limit - 2 * logs)
 
 
 def raise_open_files_limit() -> None:

@@ -12,8 +12,6 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import NamedTuple
 
 _NEW = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC
-_BATCH_SIZE_MAX = 64
-"""Maximum number of files that are open at once."""
 
 
 class Replacement(NamedTuple):
@@ -27,7 +25,8 @@ class Replacement(NamedTuple):
 class Replacements:
     """A worker thread and the replacements that wait for it."""
 
-    def __init__(self) -> None:
+    def __init__(self, open_files_max: int) -> None:
+        self._batch_size_max = min(64, open_files_max)
         self._worker = ThreadPoolExecutor(1, thread_name_prefix="replace")
         self._waiting: deque[Replacement] = deque()
         self._last_job: Future[None] | None = None
@@ -52,7 +51,7 @@ class Replacements:
                 each.done(failures.get(each.path))
 
     def _next_batch(self) -> list[Replacement]:
-        return [self._waiting.popleft() for _ in range(min(len(self._waiting), _BATCH_SIZE_MAX))]
+        return [self._waiting.popleft() for _ in range(min(len(self._waiting), self._batch_size_max))]
 
 
 def replace_all(contents: Mapping[str, bytes]) -> dict[str, OSError]:
