@@ -2,13 +2,15 @@
 
 import hashlib
 import hmac
+import ssl
 from collections.abc import Iterable
 from struct import Struct
 from typing import Any, NamedTuple
 
-from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.serialization import Encoding, PrivateFormat, pkcs12
+
+from ottla.net.tls.pkcs12_trust import trusted_certificates
 
 _JKS_HEAD = Struct(">iii")
 _JKS_MAGIC, _JKS_KEY = b"\xfe\xed\xfe\xed", 1
@@ -17,60 +19,71 @@ _JKS_ENCRYPTION = bytes.fromhex("300e060a2b060104012a021101010500")
 _SHA1_BYTES = 20
 
 
-class Store(NamedTuple):
-    """The contents of a key store."""
+class _JksEntry(NamedTuple):
+    """A key with its certificates, the own one first, or one trusted certificate."""
 
-    key: Any
-    """The private key, or None."""
-    chain: list[x509.Certificate]
-    """The certificates of the key, the own one first."""
-    authorities: list[x509.Certificate]
-    """The trusted certificates."""
-
-    def key_pair_pem(self, password: str) -> bytes:
-        """Return the key, encrypted with `password`, and its certificates."""
-        encryption = serialization.BestAvailableEncryption(password.encode())
-        key: bytes = self.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption)
-        return key + _pem(self.chain)
-
-    def authorities_pem(self) -> str:
-        return _pem(self.authorities).decode()
+    encrypted_key: bytes | None
+    certificates: list[bytes]
 
 
-def read_store(data: bytes, password: str, key_password: str | None) -> Store:
-    """Return the contents of a file. Raises ValueError if the password is wrong or the file is damaged."""
+def read_key_store(data: bytes, password: str, key_password: str | None, pem_password: str) -> bytes | None:
+    """Return a key, encrypted with `pem_password`, and its certificates in PEM format. None without a key.
+
+    Raises ValueError if a password is wrong or the file is damaged.
+    """
     if data.startswith(_JKS_MAGIC):
-        return _read_jks(data, password, key_password or password)
-    found = pkcs12.load_pkcs12(data, password.encode())
-    others = [each.certificate for each in found.additional_certs]
-    return Store(found.key, [found.cert.certificate, *others] if found.cert else [], others)
+        keys = [(key, chain) for key, chain in _read_jks(data, password) if key is not None]
+        if not keys:
+            return None
+        encrypted, chain = keys[-1]
+        key: Any = serialization.load_der_private_key(
+            _decrypt_jks_key(encrypted, key_password or password), None
+        )
+    else:
+        found, own, others = pkcs12.load_key_and_certificates(data, password.encode())
+        if found is None or own is None:
+            return None
+        key, chain = found, [each.public_bytes(Encoding.DER) for each in (own, *others)]
+    encryption = serialization.BestAvailableEncryption(pem_password.encode())
+    key_pem: bytes = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption)
+    return key_pem + _pem(chain).encode()
 
 
-def _pem(certificates: Iterable[x509.Certificate]) -> bytes:
-    return b"".join([each.public_bytes(Encoding.PEM) for each in certificates])
+def read_trust_store(data: bytes, password: str | None) -> str:
+    """Return the trusted certificates in PEM format. Raises ValueError.
+
+    As in Java, the own certificate of a key is trusted, but the authority that signed it is not.
+    """
+    if data.startswith(_JKS_MAGIC):
+        return _pem(own for entry in _read_jks(data, password) for own in entry.certificates[:1])
+    key, own, others = pkcs12.load_key_and_certificates(data, (password or "").encode())
+    if key is not None and others:
+        return _pem(trusted_certificates(data, password or ""))
+    return _pem(each.public_bytes(Encoding.DER) for each in (own, *others) if each is not None)
 
 
-def _read_jks(data: bytes, password: str, key_password: str) -> Store:
-    """Read a Java key store. Its format is that of `sun.security.provider.JavaKeyStore`."""
+def _pem(certificates: Iterable[bytes]) -> str:
+    return "".join(map(ssl.DER_cert_to_PEM_cert, certificates))
+
+
+def _read_jks(data: bytes, password: str | None) -> list[_JksEntry]:
+    """Read a Java key store (`sun.security.provider.JavaKeyStore`). A password only checks integrity."""
     content, digest = data[:-_SHA1_BYTES], data[-_SHA1_BYTES:]
-    salted = password.encode("utf-16-be") + b"Mighty Aphrodite" + content
-    if not hmac.compare_digest(_sha1(salted), digest):
-        raise ValueError("Keystore was tampered with, or password was incorrect")
+    if password is not None:
+        salted = password.encode("utf-16-be") + b"Mighty Aphrodite" + content
+        if not hmac.compare_digest(_sha1(salted), digest):
+            raise ValueError("Keystore was tampered with, or password was incorrect")
     source = _JksReader(content)
-    _, version, entries = _JKS_HEAD.unpack(source.take(_JKS_HEAD.size))
-    store = Store(None, [], [])
-    for _ in range(entries):
+    _, version, count = _JKS_HEAD.unpack(source.take(_JKS_HEAD.size))
+    entries = []
+    for _ in range(count):
         is_key = source.number(4) == _JKS_KEY
         source.take(source.number(2))  # the alias
         source.take(8)  # when the entry was created
-        if is_key:
-            encrypted = source.take(source.number(4))
-            store.chain[:] = [source.certificate(version) for _ in range(source.number(4))]
-            key = serialization.load_der_private_key(_decrypt_jks_key(encrypted, key_password), None)
-            store = store._replace(key=key)
-        else:
-            store.authorities.append(source.certificate(version))
-    return store
+        key = source.take(source.number(4)) if is_key else None
+        certificates = [source.certificate(version) for _ in range(source.number(4) if is_key else 1)]
+        entries.append(_JksEntry(key, certificates))
+    return entries
 
 
 class _JksReader:
@@ -81,15 +94,17 @@ class _JksReader:
 
     def take(self, size: int) -> bytes:
         self._at += size
+        if self._at > len(self._data):
+            raise ValueError("The file is incomplete")
         return self._data[self._at - size : self._at]
 
     def number(self, size: int) -> int:
         return int.from_bytes(self.take(size), "big")
 
-    def certificate(self, version: int) -> x509.Certificate:
+    def certificate(self, version: int) -> bytes:
         if version == 2:
             self.take(self.number(2))  # the type, which is always X.509
-        return x509.load_der_x509_certificate(self.take(self.number(4)))
+        return self.take(self.number(4))
 
 
 def _decrypt_jks_key(data: bytes, password: str) -> bytes:

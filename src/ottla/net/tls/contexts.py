@@ -35,6 +35,8 @@ def client_context(settings: TlsSettings) -> ssl.SSLContext:
 
 def _configure(context: ssl.SSLContext, settings: TlsSettings, key_pair: KeyPair | None) -> None:
     _limit_versions(context, settings)
+    # As in Java, each certificate in the trust store is trusted, even if it is not a root authority.
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     authorities = read_authorities(settings)
     try:
         if authorities is None:

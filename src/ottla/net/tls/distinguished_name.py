@@ -5,48 +5,42 @@ Kafka's ACLs contain such names, so each character matters.
 
 import re
 
-from cryptography import x509
-from cryptography.x509.oid import NameOID
+from ottla.net.tls.der import Element, elements
 
 _NAMES = {
-    NameOID.COMMON_NAME: "CN",
-    NameOID.COUNTRY_NAME: "C",
-    NameOID.LOCALITY_NAME: "L",
-    NameOID.STATE_OR_PROVINCE_NAME: "ST",
-    NameOID.STREET_ADDRESS: "STREET",
-    NameOID.ORGANIZATION_NAME: "O",
-    NameOID.ORGANIZATIONAL_UNIT_NAME: "OU",
-    NameOID.DOMAIN_COMPONENT: "DC",
-    NameOID.USER_ID: "UID",
+    "2.5.4.3": "CN",
+    "2.5.4.6": "C",
+    "2.5.4.7": "L",
+    "2.5.4.8": "ST",
+    "2.5.4.9": "STREET",
+    "2.5.4.10": "O",
+    "2.5.4.11": "OU",
+    "0.9.2342.19200300.100.1.25": "DC",
+    "0.9.2342.19200300.100.1.1": "UID",
 }
-_SPECIAL = re.compile(r'[,=+<>#;"\\]|^ +| +$')
+_TEXT_TAGS = (12, 19, 20, 22, 27, 30)
+"""UTF8String, PrintableString, T61String, IA5String, GeneralString and BMPString. Java reads all as UTF-8."""
+_VERSION_TAG = 0xA0
+_SPECIAL = re.compile(r'[,=+<>#;"\\]|\A[ \r]+|[ \r]+\Z')
+_SURROGATE = re.compile(rb"\xed[\xa0-\xbf][\x80-\xbf]?")
+"""Invalid UTF-8 that Java replaces with one character, and Python with one for each byte."""
 
 
 def subject_of(certificate: bytes) -> str:
-    """Return the subject of a certificate in DER format, such as `CN=ana,O=Clinic`."""
-    return subject_text(x509.load_der_x509_certificate(certificate))
+    """Return the subject of a certificate in DER format, such as `CN=ana,O=Clinic`. Raises ValueError."""
+    (whole,) = elements(certificate)
+    signed, *_ = whole.parts()
+    _serial, _algorithm, _issuer, _validity, subject, *_ = (
+        field for field in signed.parts() if field.tag != _VERSION_TAG
+    )
+    return ",".join("+".join(map(_text, part.parts())) for part in reversed(subject.parts()))
 
 
-def subject_text(certificate: x509.Certificate) -> str:
-    return ",".join("+".join(map(_text, part)) for part in reversed(certificate.subject.rdns))
-
-
-def _text(attribute: "x509.NameAttribute[str | bytes]") -> str:
-    name = _NAMES.get(attribute.oid)
-    if name is None:
-        return f"{attribute.oid.dotted_string}=#{_encoded_value(attribute).hex()}"
-    value = _SPECIAL.sub(lambda found: "".join("\\" + char for char in found[0]), str(attribute.value))
-    return f"{name}={value}".replace("\0", "\\00")
-
-
-def _encoded_value(attribute: "x509.NameAttribute[str | bytes]") -> bytes:
-    """Return the value in DER format. It follows the type, in three nested structures."""
-    content = x509.Name([attribute]).public_bytes()
-    for _ in range(3):
-        content = content[_head_size(content) :]
-    return content[_head_size(content) + content[1] :]
-
-
-def _head_size(encoded: bytes) -> int:
-    """Return the size of type and length at the start of a DER structure."""
-    return 2 + (encoded[1] & 0x7F if encoded[1] & 0x80 else 0)
+def _text(attribute: Element) -> str:
+    kind, value = attribute.parts()
+    identifier = kind.identifier()
+    if identifier not in _NAMES or value.tag not in _TEXT_TAGS:
+        return f"{_NAMES.get(identifier, identifier)}=#{value.encoded.hex()}"
+    text = _SURROGATE.sub(b"\xff", value.content).decode(errors="replace")
+    text = _SPECIAL.sub(lambda found: "".join("\\" + char for char in found[0]), text)
+    return f"{_NAMES[identifier]}={text}".replace("\0", "\\00")

@@ -3,8 +3,9 @@
 from typing import NamedTuple
 
 from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
 
-from ottla.net.tls.distinguished_name import subject_text
+from ottla.net.tls.distinguished_name import subject_of
 from ottla.net.tls.settings import TlsError
 from ottla.net.tls.stores import KeyPair
 
@@ -27,4 +28,5 @@ def identity_of(key_pair: KeyPair) -> CertificateIdentity:
         hosts = frozenset()
     except ValueError as error:
         raise TlsError(f"The certificate can't be read: {error}") from None
-    return CertificateIdentity(subject_text(certificate), hosts, certificate.not_valid_after_utc.timestamp())
+    subject = subject_of(certificate.public_bytes(Encoding.DER))
+    return CertificateIdentity(subject, hosts, certificate.not_valid_after_utc.timestamp())

@@ -4,18 +4,17 @@ The format is recognized by the content. The settings `ssl.keystore.type` and `s
 needed.
 """
 
+import re
 from pathlib import Path
 from secrets import token_hex
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ottla.net.tls.settings import TlsError, TlsSettings
-
-if TYPE_CHECKING:
-    from ottla.net.tls.binary_stores import Store
 
 _PEM = b"-----BEGIN "
 _BINARY = (b"\x30", b"\xfe\xed\xfe\xed")
 """First bytes of PKCS12 and JKS files."""
+_PEM_BLOCK = re.compile(r"(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s]*)(-----END [A-Z0-9 ]+-----)")
 
 
 class KeyPair(NamedTuple):
@@ -36,7 +35,7 @@ def read_key_pair(settings: TlsSettings) -> KeyPair | None:
     if settings.keystore_key is not None:
         if settings.keystore_certificate_chain is None:
             raise TlsError("SSL private key is specified, but certificate chain is not specified.")
-        pem = f"{settings.keystore_key}\n{settings.keystore_certificate_chain}\n".encode()
+        pem = _with_line_breaks(f"{settings.keystore_key}\n{settings.keystore_certificate_chain}\n").encode()
         return _checked(KeyPair(pem, settings.key_password))
     if settings.keystore_location is None:
         return None
@@ -47,12 +46,16 @@ def read_key_pair(settings: TlsSettings) -> KeyPair | None:
         return _checked(KeyPair(data, settings.key_password, settings.keystore_location))
     if settings.keystore_password is None:
         raise TlsError("SSL key store is specified, but key store password is not specified.")
-    passwords = settings.keystore_password, settings.key_password
-    store = _open("keystore", settings.keystore_location, data, *passwords)
-    if store.key is None:
-        raise TlsError(f"The SSL keystore {settings.keystore_location} contains no private key.")
+    from ottla.net.tls.binary_stores import read_key_store
+
     password = token_hex()  # OpenSSL reads keys from files only, which should never contain them as they are
-    return KeyPair(store.key_pair_pem(password), password)
+    try:
+        found = read_key_store(data, settings.keystore_password, settings.key_password, password)
+    except ValueError as error:
+        raise TlsError(f"Failed to load SSL keystore {settings.keystore_location}: {error}") from None
+    if found is None:
+        raise TlsError(f"The SSL keystore {settings.keystore_location} contains no private key.")
+    return KeyPair(found, password)
 
 
 def _checked(key_pair: KeyPair) -> KeyPair:
@@ -64,23 +67,28 @@ def _checked(key_pair: KeyPair) -> KeyPair:
 def read_authorities(settings: TlsSettings) -> str | None:
     """Return the trusted certificates in PEM format, or None if the settings have none. Raises TlsError."""
     if settings.truststore_certificates is not None:
-        return settings.truststore_certificates
+        return _with_line_breaks(settings.truststore_certificates)
     if settings.truststore_location is None:
         return None
     data = _read("truststore", settings.truststore_location)
     if _PEM in data:
-        return data.decode(errors="replace")
-    password = settings.truststore_password or ""
-    return _open("truststore", settings.truststore_location, data, password, None).authorities_pem()
-
-
-def _open(kind: str, path: str, data: bytes, password: str, key_password: str | None) -> "Store":
-    from ottla.net.tls.binary_stores import read_store
+        return _with_line_breaks(data.decode("ascii", errors="ignore"))
+    from ottla.net.tls.binary_stores import read_trust_store
 
     try:
-        return read_store(data, password, key_password)
+        return read_trust_store(data, settings.truststore_password)
     except ValueError as error:
-        raise TlsError(f"Failed to load SSL {kind} {path}: {error}") from None
+        raise TlsError(f"Failed to load SSL truststore {settings.truststore_location}: {error}") from None
+
+
+def _with_line_breaks(pem: str) -> str:
+    """Restore the line breaks that OpenSSL needs. A properties file removes them from continued lines."""
+
+    def block(found: re.Match[str]) -> str:
+        lines = re.findall(".{1,64}", "".join(found[2].split()))
+        return "\n".join(["", found[1], *lines, found[3], ""])
+
+    return _PEM_BLOCK.sub(block, pem)
 
 
 def _read(kind: str, path: str) -> bytes:

@@ -8,6 +8,7 @@ from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listener_values import listener_values
 from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.security.sasl.mechanism import LoginFailed
 from ottla.server.node.peer_security import node_listeners
 from ottla.server.requests.listener import Listener
 from ottla.server.requests.listener_security import ListenerSecurity
@@ -67,6 +68,10 @@ def _user_of_certificate(values: BrokerValues) -> Callable[[bytes], str]:
     def user(certificate: bytes) -> str:
         from ottla.net.tls.distinguished_name import subject_of
 
-        return mapping.user(subject_of(certificate))
+        try:
+            subject = subject_of(certificate)
+        except ValueError as error:
+            raise LoginFailed(f"The subject of the certificate can't be read: {error}") from None
+        return mapping.user(subject)
 
     return user

@@ -1,94 +1,94 @@
-"""Whatever a client's certificate contains, the node goes on serving others."""
+"""Clients with odd certificates of a trusted authority are served, with the principal that Java gives."""
 
-import datetime
-import socket
+import asyncio
+import json
 import ssl
-import time
-from contextlib import closing, suppress
+import subprocess
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
+from random import Random
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
-from cryptography.x509.name import _ASN1Type
-from cryptography.x509.oid import NameOID
+import pytest
 
-from ottla.net.tls.issuing import Authority
-from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.net.channel import Channel
+from ottla.net.connection_security import Security
+from ottla.net.tls.contexts import client_context
+from ottla.net.tls.distinguished_name import subject_of
+from ottla.net.tls.settings import TlsSettings
+from ottla.server.runtime.limited_log import shortened
+from tests.server.requests.node_in_process import a_node
+from tests.support.odd_certificates import PRINTABLE, T61, Holder, common_name, random_name
+from tests.support.oracle.apache_kafka import java
 from tests.support.oracle.ports import free_ports
-from tests.system.differential.recorder import Connection
-from tests.system.e2e.ottla_node import ottla_node
+from tests.support.paths import ROOT
 
-_PLACEHOLDER = "XXXXXXXX"
-_NAMES = [
-    (string_type, name)
-    for string_type in (_ASN1Type.PrintableString, _ASN1Type.T61String, _ASN1Type.IA5String)
-    for name in (b"lab_feed", b"Jos\xe9 Gil", b"\0\n,=+\\<>", b"\xff" * 8)
-]
-_PEM = serialization.Encoding.PEM
+AUTHORITY = Holder(common_name(b"authority"), is_authority=True)
 
 
-class _Issuer:
-    """An authority that also signs names which `cryptography` refuses to write."""
+def _generated(count: int) -> list[Holder]:
+    random = Random(1)
+    return [Holder(random_name(random), AUTHORITY, has_null_parameter=n % 2 == 0) for n in range(count)]
 
-    def __init__(self) -> None:
-        self._key = rsa.generate_private_key(65_537, 2_048)
-        self._name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "issuer")])
-        builder = self._builder(self._name, self._key.public_key())
-        builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
-        self.certificate = builder.sign(self._key, hashes.SHA256()).public_bytes(_PEM)
 
-    def issue(self, string_type: _ASN1Type, name: bytes) -> bytes:
-        """Return a key and its certificate. `name` has the length of the placeholder."""
-        key = ec.generate_private_key(ec.SECP256R1())
-        subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, _PLACEHOLDER, string_type)])
-        usual = self._builder(subject, key.public_key()).sign(self._key, hashes.SHA256())
-        content = usual.tbs_certificate_bytes.replace(_PLACEHOLDER.encode(), name)
-        odd = usual.public_bytes(serialization.Encoding.DER).replace(usual.tbs_certificate_bytes, content)
-        odd = odd.replace(usual.signature, self._key.sign(content, padding.PKCS1v15(), hashes.SHA256()))
-        private = key.private_bytes(_PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-        return private + ssl.DER_cert_to_PEM_cert(odd).encode()
-
-    def _builder(
-        self, subject: x509.Name, key: rsa.RSAPublicKey | ec.EllipticCurvePublicKey
-    ) -> x509.CertificateBuilder:
-        now, day = datetime.datetime.now(datetime.UTC), datetime.timedelta(days=1)
-        return x509.CertificateBuilder(
-            self._name, subject, key, x509.random_serial_number(), now - day, now + day
+def _context(client: Holder) -> ssl.SSLContext:
+    return client_context(
+        TlsSettings(
+            keystore_key=client.key_pem,
+            keystore_certificate_chain=client.certificate,
+            truststore_certificates=AUTHORITY.certificate,
+            endpoint_identification_algorithm="",
         )
+    )
 
 
-def _ask(port: int, identity: Path, frame: bytes) -> None:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
-    context.load_cert_chain(identity)
-    with (
-        suppress(ssl.SSLError, ConnectionError),
-        context.wrap_socket(socket.create_connection(("127.0.0.1", port), timeout=10)) as client,
-    ):
-        client.sendall(frame)
-        client.recv(1)
-
-
-def test_odd_names_in_certificates_of_a_trusted_authority_do_not_stop_the_node(tmp_path: Path) -> None:
-    issuer, now_ms = _Issuer(), int(time.time() * 1000)
-    port, controller_port, tls_port = free_ports(3)
-    (tmp_path / "node.pem").write_bytes(Authority.create(now_ms).issue("node", ["127.0.0.1"], now_ms))
-    (tmp_path / "issuer.pem").write_bytes(issuer.certificate)
-    overrides = [
-        f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port},"
+def _principals(clients: Sequence[Holder], directory: Path) -> list[str]:
+    """Let each client send a request to a node. Return the principals in its audit log."""
+    (port, controller_port, tls_port), own = free_ports(3), Holder(common_name(b"node"), AUTHORITY)
+    settings = {
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port},"
         f"SSL://127.0.0.1:{tls_port}",
-        f"controller.quorum.bootstrap.servers=127.0.0.1:{controller_port}",
-        f"ssl.keystore.location={tmp_path / 'node.pem'}",
-        f"ssl.truststore.location={tmp_path / 'issuer.pem'}",
-        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
-        "ssl.client.auth=required",
+        "controller.quorum.bootstrap.servers": f"127.0.0.1:{controller_port}",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+        "ssl.keystore.key": own.key_pem,
+        "ssl.keystore.certificate.chain": own.certificate,
+        "ssl.truststore.certificates": AUTHORITY.certificate,
+        "ssl.client.auth": "required",
+        "ottla.audit.log.file": str(directory / "audit.log"),
+    }
+
+    async def run() -> None:
+        async with a_node(**settings):
+            for client in clients:
+                channel = Channel("127.0.0.1", tls_port, "odd", security=Security(partial(_context, client)))
+                await channel.open()
+                channel.abort()
+
+    asyncio.run(run())
+    return [json.loads(line)["principal"] for line in (directory / "audit.log").read_bytes().splitlines()]
+
+
+def test_certificates_that_break_the_rules_of_their_encoding_are_served(tmp_path: Path) -> None:
+    clients = [
+        Holder(common_name(b"lab_feed", PRINTABLE), AUTHORITY),
+        Holder(common_name(b"Jos\xe9", T61), AUTHORITY),
+        Holder(common_name(b"ana"), AUTHORITY, has_null_parameter=True),
     ]
-    with ottla_node(tmp_path, port=port, overrides=overrides), closing(Connection(port)) as bystander:
-        frame = bystander.frame("api_versions", 0, ApiVersionsRequest())
-        for string_type, name in _NAMES:
-            (tmp_path / "client.pem").write_bytes(issuer.issue(string_type, name))
-            _ask(tls_port, tmp_path / "client.pem", frame)
-            bystander.send_raw(frame)
-            assert not bystander.receive("api_versions", 0).error_code
+    assert _principals(clients, tmp_path) == ["User:CN=lab_feed", "User:CN=Jos\ufffd", "User:CN=ana"]
+
+
+@pytest.mark.parametrize("count", [30, pytest.param(1_000, marks=pytest.mark.proof)])
+def test_generated_certificates_are_served_as_their_subjects(count: int, tmp_path: Path) -> None:
+    clients = _generated(count)
+    assert _principals(clients, tmp_path) == [shortened(f"User:{subject_of(each.der)}") for each in clients]
+
+
+@pytest.mark.needs("kafka")
+def test_generated_certificates_have_the_subjects_that_java_reads() -> None:
+    certificates = [each.der for each in _generated(500)]
+    command = java(str(ROOT / "tests/support/java/Subjects.java"), flags=("-Xmx64m",))
+    lines = "".join(f"{each.hex()}\n" for each in certificates)
+    output = subprocess.run(command, input=lines, capture_output=True, text=True, check=True).stdout
+    assert [subject_of(each) for each in certificates] == [
+        bytes.fromhex(line).decode() for line in output.splitlines()
+    ]

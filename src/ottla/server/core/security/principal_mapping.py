@@ -55,7 +55,7 @@ class PrincipalMapping:
                 raise ConfigException(f"Invalid rule: `{self._text[at:]}`", _KEY)
             default, pattern, replacement, case = found.groups()
             if default is not None:
-                self._rules.append(_Rule(re.compile("(.+)"), "$1", ""))
+                self._rules.append(_Rule(re.compile(r"(?s)\A.*"), "$0", ""))
             elif pattern is not None:
                 self._rules.append(_Rule(_compiled(pattern), replacement, case))
             at = found.end()

@@ -1,0 +1,78 @@
+"""Finds the certificates that Java trusts in a PKCS12 file with keys (RFC 7292).
+
+Such a file also has the authorities that signed the keys. Only attributes distinguish them from the trusted
+certificates, and `cryptography` does not return these attributes.
+"""
+
+import hashlib
+from collections.abc import Iterator
+
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+
+from ottla.net.tls.der import Element, elements
+
+_ENCRYPTED_DATA = "1.2.840.113549.1.7.6"
+_CERTIFICATE_BAG = "1.2.840.113549.1.12.10.1.3"
+_KEY_ID = "1.2.840.113549.1.9.21"
+_TRUSTED_BY_JAVA = "2.16.840.1.113894.746875.1.1"
+_PBES2 = "1.2.840.113549.1.5.13"
+_AES_KEY_BYTES = {"2.16.840.1.101.3.4.1.2": 16, "2.16.840.1.101.3.4.1.22": 24, "2.16.840.1.101.3.4.1.42": 32}
+_DIGESTS = {
+    "1.2.840.113549.2.7": "sha1",
+    "1.2.840.113549.2.8": "sha224",
+    "1.2.840.113549.2.9": "sha256",
+    "1.2.840.113549.2.10": "sha384",
+    "1.2.840.113549.2.11": "sha512",
+}
+_SEQUENCE_TAG = 0x30
+_OLD_ENCRYPTION = (
+    "It has a private key and an old kind of encryption, so its trusted certificates can't be distinguished "
+    "from the others. Copy it with `keytool -importkeystore` of Java 17, or use a separate trust store"
+)
+
+
+def trusted_certificates(data: bytes, password: str) -> Iterator[bytes]:
+    """Yield the trusted entries, and the own certificate of each key, in DER format. Raises ValueError.
+
+    The caller must have checked the password.
+    """
+    _version, content, *_ = elements(data)[0].parts()
+    for safe in _wrapped(content).parts():
+        for bag in _open_safe(safe, password).parts():
+            kind, value, *attributes = bag.parts()
+            names = {each.parts()[0].identifier() for group in attributes for each in group.parts()}
+            if kind.identifier() == _CERTIFICATE_BAG and names & {_TRUSTED_BY_JAVA, _KEY_ID}:
+                yield _wrapped(value.parts()[0]).encoded
+
+
+def _wrapped(pair: Element) -> Element:
+    """Return the value in a pair of a type and an octet string."""
+    _kind, value = pair.parts()
+    return elements(value.parts()[0].content)[0]
+
+
+def _open_safe(safe: Element, password: str) -> Element:
+    kind, value = safe.parts()
+    if kind.identifier() != _ENCRYPTED_DATA:
+        return _wrapped(safe)
+    _version, content = value.parts()[0].parts()
+    _kind, encryption, encrypted = content.parts()
+    decryptor = _cipher(encryption, password).decryptor()
+    padded = decryptor.update(encrypted.content) + decryptor.finalize()
+    return elements(padded[: -padded[-1]])[0]
+
+
+def _cipher(encryption: Element, password: str) -> "Cipher[modes.CBC]":
+    """Return the cipher that the parameters of PBES2 describe (RFC 8018 §A.4)."""
+    scheme, parameters = encryption.parts()
+    if scheme.identifier() != _PBES2:
+        raise ValueError(_OLD_ENCRYPTION)
+    derivation, cipher = parameters.parts()
+    salt, iterations, *options = derivation.parts()[1].parts()
+    named = [each.parts()[0].identifier() for each in options if each.tag == _SEQUENCE_TAG]
+    algorithm, vector = cipher.parts()
+    digest, size = _DIGESTS.get(named[0]) if named else "sha1", _AES_KEY_BYTES.get(algorithm.identifier())
+    if digest is None or size is None:
+        raise ValueError(_OLD_ENCRYPTION)
+    key = hashlib.pbkdf2_hmac(digest, password.encode(), salt.content, iterations.number(), size)
+    return Cipher(algorithms.AES(key), modes.CBC(vector.content))
