@@ -1,10 +1,50 @@
-"""`ottla health`: what it prints when it can't find the node."""
+"""`ottla health`: what it says about secure nodes, and when it can't find the node."""
 
+import asyncio
+import time
 from pathlib import Path
 
 import pytest
 
 from ottla.cli.commands.health import run
+from ottla.server.node.certificate_files import AUTHORITY, create_certificate, create_client_properties
+from tests.server.requests.node_with_logins import PLAIN_MODULE, node_with_logins
+
+
+def check_secure_node(directory: Path, protocol: str, *options: str) -> int:
+    """Return the exit code for a listener with TLS. With the protocol SSL it requires a certificate."""
+    settings = {
+        "ssl.keystore.location": create_certificate(
+            str(directory), "node", ["127.0.0.1"], int(time.time() * 1000)
+        ),
+        "ssl.truststore.location": str(directory / AUTHORITY),
+        "ssl.client.auth": "required",
+    }
+
+    async def check() -> int:
+        async with node_with_logins(settings, protocol) as port:
+            return await asyncio.to_thread(run, [f"127.0.0.1:{port}", *options])
+
+    return asyncio.run(check())
+
+
+def test_a_node_with_encryption_and_logins_is_healthy(tmp_path: Path) -> None:
+    assert check_secure_node(tmp_path, "SASL_SSL") == 0
+
+
+def test_a_node_that_requires_a_certificate_gets_the_one_of_the_command_config(tmp_path: Path) -> None:
+    file = create_client_properties(str(tmp_path), "node")
+    assert check_secure_node(tmp_path, "SSL", "--command-config", file) == 0
+
+
+@pytest.mark.parametrize(("password", "exit_code"), [("secret", 0), ("wrong", 1)])
+def test_the_login_of_the_command_config_is_checked(password: str, exit_code: int, tmp_path: Path) -> None:
+    file = tmp_path / "client.properties"
+    file.write_text(
+        f"security.protocol=SASL_SSL\nssl.truststore.location={tmp_path / AUTHORITY}\nsasl.mechanism=PLAIN\n"
+        f'sasl.jaas.config={PLAIN_MODULE} username="ana" password="{password}";\n'
+    )
+    assert check_secure_node(tmp_path, "SASL_SSL", f"--command-config={file}") == exit_code
 
 
 def test_the_error_without_a_properties_file_explains_how_to_name_a_node(

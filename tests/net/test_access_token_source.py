@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from ottla.net.access_token_source import AccessTokenSource
+from ottla.net.provider_endpoint import ProviderEndpoint
 from tests.support.identity_provider import IdentityProvider
 
 PROVIDER = IdentityProvider()
@@ -48,17 +49,17 @@ def endpoint() -> Iterator[tuple[str, type[TokenEndpoint]]]:
 
 def test_a_client_asks_with_its_id_secret_and_scope(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
     url, handler = endpoint
-    assert AccessTokenSource(url, "orders", "secret", "kafka write")().count(".") == 2
+    assert AccessTokenSource(ProviderEndpoint(url), "orders", "secret", "kafka write")().count(".") == 2
     credentials = b64encode(b"orders:secret").decode()
     assert handler.requests == [(f"Basic {credentials}", "grant_type=client_credentials&scope=kafka+write")]
 
 
 def test_a_token_is_used_until_it_expires_soon(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
     url, handler = endpoint
-    source = AccessTokenSource(url, "orders", "secret", None)
+    source = AccessTokenSource(ProviderEndpoint(url), "orders", "secret", None)
     assert source() == source()
     handler.lifetime_s = 0
-    expired = AccessTokenSource(url, "orders", "secret", None)
+    expired = AccessTokenSource(ProviderEndpoint(url), "orders", "secret", None)
     assert expired() != expired()
 
 
@@ -66,17 +67,17 @@ def test_a_refusal_of_the_provider_is_an_error(endpoint: tuple[str, type[TokenEn
     url, handler = endpoint
     handler.status = 401
     with pytest.raises(OSError, match="401"):
-        AccessTokenSource(url, "orders", "wrong", None)()
+        AccessTokenSource(ProviderEndpoint(url), "orders", "wrong", None)()
 
 
 def test_redirects_are_not_followed(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
     url, handler = endpoint
     handler.status = 302
     with pytest.raises(OSError, match="302"):
-        AccessTokenSource(url, "orders", "secret", None)()
+        AccessTokenSource(ProviderEndpoint(url), "orders", "secret", None)()
 
 
 def test_a_file_can_contain_the_token(tmp_path: Path) -> None:
     file = tmp_path / "token"
     file.write_text(PROVIDER.new_token() + "\n")
-    assert AccessTokenSource(file.as_uri(), "", "", None)() == file.read_text().strip()
+    assert AccessTokenSource(ProviderEndpoint(file.as_uri()), "", "", None)() == file.read_text().strip()

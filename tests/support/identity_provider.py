@@ -12,6 +12,11 @@ from jwt.algorithms import ECAlgorithm
 ISSUER, AUDIENCE, KEY_ID = "https://login.example", "kafka", "first"
 
 
+def allowing(file: Path) -> str:
+    """Return the value of KAFKA_OPTS that allows a file with keys or with a token."""
+    return f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={file.as_uri()}"
+
+
 class IdentityProvider:
     """Signs tokens for the user `ana`, and publishes its key."""
 

@@ -1,4 +1,4 @@
-"""Certificates that Java and OpenSSL accept, although `cryptography` refuses to write or read many of them."""
+"""Certificates that Java and OpenSSL accept, although `cryptography` refuses many of them."""
 
 import ssl
 from collections.abc import Sequence

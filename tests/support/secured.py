@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from tests.support.certificates import Certificates, create_certificates
-from tests.support.identity_provider import IdentityProvider
+from tests.support.identity_provider import IdentityProvider, allowing
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
 from tests.support.oracle.ports import free_ports
 from tests.system.e2e.ottla_node import OttlaNode
@@ -52,6 +52,7 @@ def secured_node(directory: Path, implementation: str) -> Iterator[Secured]:
         apache.format()
     else:
         node = OttlaNode(directory, apache.configure())
+        node.environment["KAFKA_OPTS"] = allowing(directory / "keys.json")
         _format(node, scram)
     try:
         node.start()

@@ -14,6 +14,7 @@ from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.net.client_settings import Properties
+from ottla.net.config_providers import PROVIDERS, resolve_variables
 from ottla.net.security_properties import sasl_arguments
 from ottla.protocol.durations import duration_ms
 from ottla.protocol.properties_file import parse_properties
@@ -23,7 +24,13 @@ _NAMES: Final = {
     for class_ in (ProducerSettings, ConsumerSettings, ShareConsumerSettings)
     for field in fields(class_)
 }
-_ALSO_KNOWN: Final = ("sasl.jaas.config", "sasl.oauthbearer.", "ssl.keystore.type", "ssl.truststore.type")
+_ALSO_KNOWN: Final = (
+    PROVIDERS,
+    "sasl.jaas.config",
+    "sasl.oauthbearer.",
+    "ssl.keystore.type",
+    "ssl.truststore.type",
+)
 """Beginnings of properties that have no setting of their own. The type of a store is detected."""
 _log = logging.getLogger("ottla.client")
 
@@ -57,6 +64,7 @@ def with_properties(
         texts = {key: str(value) for key, value in properties.items()}
     else:
         texts = parse_properties(Path(properties).read_bytes())
+    texts = resolve_variables(texts)
     settings, unknown = dict[str, Any](), list[str]()
     for key, text in texts.items():
         if (name := key.replace(".", "_")) in types and name != "properties":

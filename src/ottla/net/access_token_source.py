@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from ottla.net.http_fetch import fetch
+from ottla.net.provider_endpoint import ProviderEndpoint, configured_endpoint
 from ottla.protocol.config_exception import ConfigException
 
 _REFRESH_FACTOR: Final = 0.8
@@ -21,8 +21,10 @@ class AccessTokenSource:
     The provider's address may also be a file:// URL of a file with a token.
     """
 
-    def __init__(self, url: str, client_id: str, client_secret: str, scope: str | None) -> None:
-        self._url, self._client, self._scope = url, (client_id, client_secret), scope
+    def __init__(
+        self, endpoint: ProviderEndpoint, client_id: str, client_secret: str, scope: str | None
+    ) -> None:
+        self._endpoint, self._client, self._scope = endpoint, (client_id, client_secret), scope
         self._token, self._refresh_at_s = "", 0.0
         self._lock = threading.Lock()
 
@@ -36,8 +38,8 @@ class AccessTokenSource:
             return self._token
 
     def _fetch(self) -> str:
-        if self._url.startswith("file://"):
-            return fetch(self._url).decode().strip()
+        if self._endpoint.is_file:
+            return self._endpoint.fetch().decode().strip()
         client = b64encode(":".join(self._client).encode()).decode()
         parameters = {"grant_type": "client_credentials", **({"scope": self._scope} if self._scope else {})}
         headers = {
@@ -45,10 +47,10 @@ class AccessTokenSource:
             "Authorization": f"Basic {client}",
             "Content-Type": "application/x-www-form-urlencoded",
         }
-        answer = json.loads(fetch(self._url, body=urlencode(parameters).encode(), headers=headers))
+        answer = json.loads(self._endpoint.fetch(body=urlencode(parameters).encode(), headers=headers))
         token = answer.get("access_token") or answer.get("id_token") if isinstance(answer, dict) else None
         if not isinstance(token, str):
-            raise ValueError(f"{self._url} did not respond with an access token")
+            raise ValueError(f"{self._endpoint.url} did not respond with an access token")
         return token.strip()
 
 
@@ -65,7 +67,7 @@ def configured_token_source(
         raise ConfigException(f"{prefix}token.endpoint.url is missing. A login with OAUTHBEARER needs it.")
     credentials = f"{prefix}client.credentials.client"
     return AccessTokenSource(
-        url,
+        configured_endpoint(f"{prefix}token.endpoint.url", url, options),
         value(f"{credentials}.id") or options.get("clientId", ""),
         value(f"{credentials}.secret") or options.get("clientSecret", ""),
         value(f"{prefix}scope") or options.get("scope"),

@@ -1,13 +1,12 @@
 """The JAAS file that Kafka's users name in KAFKA_OPTS: `-Djava.security.auth.login.config=FILE`."""
 
-import re
 from collections.abc import Mapping
 from typing import Final
 
 from ottla.net.sasl.jaas import LoginModule, parse_jaas_file
+from ottla.net.system_properties import system_property
 from ottla.protocol.config_exception import ConfigException
 
-_OPTION: Final = re.compile(r"-Djava\.security\.auth\.login\.config=(\"[^\"]*\"|'[^']*'|\S+)")
 _MECHANISMS: Final = {
     "PlainLoginModule": ("plain",),
     "ScramLoginModule": ("scram-sha-256", "scram-sha-512"),
@@ -43,10 +42,9 @@ def client_login_module(environment: Mapping[str, str]) -> str | None:
 
 def _sections(environment: Mapping[str, str]) -> dict[str, list[LoginModule]]:
     """Return the login modules of the file by section."""
-    found = _OPTION.search(environment.get("KAFKA_OPTS", ""))
-    if found is None:
+    path = system_property("java.security.auth.login.config", environment)
+    if not path:
         return {}
-    path = found[1].strip("\"'")
     try:
         with open(path, encoding="utf-8") as file:
             return parse_jaas_file(file.read())

@@ -2,24 +2,12 @@
 
 import os
 from collections.abc import Mapping
-from typing import Any, Final, get_args
+from typing import Any, get_args
 
 from ottla.net.client_settings import SaslMechanism, SecurityProtocol
 from ottla.net.jaas_file import client_login_module
 from ottla.net.sasl.jaas import parse_jaas
 from ottla.protocol.config_exception import ConfigException
-
-_SAME_MEANING: Final = (
-    "ssl.truststore.location",
-    "ssl.truststore.password",
-    "ssl.truststore.certificates",
-    "ssl.keystore.location",
-    "ssl.keystore.password",
-    "ssl.keystore.key",
-    "ssl.keystore.certificate.chain",
-    "ssl.key.password",
-    "ssl.endpoint.identification.algorithm",
-)
 
 
 def security_arguments(given: Mapping[str, str]) -> dict[str, Any]:
@@ -53,15 +41,14 @@ def sasl_arguments(given: Mapping[str, str]) -> dict[str, Any]:
 
 def _tls(given: Mapping[str, str]) -> dict[str, str]:
     from ottla.net.tls.contexts import client_context
-    from ottla.net.tls.settings import TlsError, TlsSettings
+    from ottla.net.tls.settings import CLIENT_KEYS, TlsError, TlsSettings
 
-    arguments = {name.replace(".", "_"): given[name] for name in _SAME_MEANING if name in given}
-    settings: dict[str, Any] = {name.removeprefix("ssl_"): value for name, value in arguments.items()}
+    settings: dict[str, Any] = {field: given[name] for name, field in CLIENT_KEYS.items() if name in given}
     try:
         client_context(TlsSettings(**settings))
     except TlsError as error:
         raise ConfigException(str(error)) from None
-    return arguments
+    return {f"ssl_{field}": value for field, value in settings.items()}
 
 
 def _sasl(given: Mapping[str, str]) -> dict[str, Any]:

@@ -11,9 +11,9 @@ _DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
 
-def parse_properties(content: bytes) -> dict[str, str]:
+def parse_properties(content: bytes, encoding: str = "latin-1") -> dict[str, str]:
     """Parse a properties file. If a key is repeated, the last value applies. Raises ValueError."""
-    return dict(_split(line) for line in _logical_lines(content.decode("latin-1")))
+    return dict(_split(line) for line in _logical_lines(content.decode(encoding)))
 
 
 def properties_text(properties: Mapping[str, str], wall_ms: int) -> bytes:

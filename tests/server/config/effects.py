@@ -10,6 +10,9 @@ _DECOMPRESSED_LIMIT = (
 )
 
 BROKER_EFFECTS: Final[Effects] = {
+    "net/test_config_providers.py::test_a_node_uses_a_provided_password_and_shows_it_nowhere": (
+        "config.providers",
+    ),
     "server/node/test_certificate_changes.py::test_a_new_certificate_must_be_for_the_same_node": (
         "ssl.allow.dn.changes",
         "ssl.allow.san.changes",

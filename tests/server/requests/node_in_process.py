@@ -157,8 +157,8 @@ async def a_node(**overrides: str) -> AsyncIterator[RunningNode]:
         ports = choose_ports(0)
         given = {key.replace("_", "."): value for key, value in overrides.items()}
         node = new_node(alone_properties(directory, ports) | given)
-        await node.start()
         try:
+            await node.start()
             yield RunningNode(node, ports.broker)
         finally:
             await node.stop()

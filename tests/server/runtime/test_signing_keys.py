@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from ottla.net.provider_endpoint import ProviderEndpoint
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.signing_keys import SigningKeys
@@ -21,7 +22,7 @@ def test_a_new_key_is_found_when_a_token_needs_it(tmp_path: Path) -> None:
         file, tasks = tmp_path / "keys.json", Tasks(fail)
         before, after = IdentityProvider(), IdentityProvider()
         before.properties(file)
-        keys = SigningKeys(file.as_uri(), 3_600_000, Clock(), tasks)
+        keys = SigningKeys(ProviderEndpoint(file.as_uri()), 3_600_000, Clock(), tasks)
         await keys.start()
         assert keys.find(KEY_ID) == before.public_key
         after.properties(file, key_id="second")
@@ -37,7 +38,7 @@ def test_invented_key_ids_cause_at_most_one_request_per_minute(tmp_path: Path) -
     async def story() -> None:
         file, tasks = tmp_path / "keys.json", Tasks(fail)
         IdentityProvider().properties(file)
-        keys = SigningKeys(file.as_uri(), 3_600_000, Clock(), tasks)
+        keys = SigningKeys(ProviderEndpoint(file.as_uri()), 3_600_000, Clock(), tasks)
         await keys.start()
         second = IdentityProvider()
         second.properties(file)
@@ -59,7 +60,7 @@ def test_keys_are_fetched_again_after_an_interval(tmp_path: Path) -> None:
     async def story() -> None:
         file, tasks = tmp_path / "keys.json", Tasks(fail)
         IdentityProvider().properties(file)
-        keys = SigningKeys(file.as_uri(), 10, Clock(), tasks)
+        keys = SigningKeys(ProviderEndpoint(file.as_uri()), 10, Clock(), tasks)
         await keys.start()
         after = IdentityProvider()
         after.properties(file)
@@ -74,6 +75,6 @@ def test_a_file_without_keys_is_refused(tmp_path: Path) -> None:
         file = tmp_path / "keys.json"
         file.write_text("{}")
         with pytest.raises(ValueError, match="has no usable keys"):
-            await SigningKeys(file.as_uri(), 10, Clock(), Tasks(fail)).start()
+            await SigningKeys(ProviderEndpoint(file.as_uri()), 10, Clock(), Tasks(fail)).start()
 
     asyncio.run(story())

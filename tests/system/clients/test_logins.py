@@ -9,6 +9,7 @@ from uuid import uuid4
 
 import pytest
 
+from tests.support.identity_provider import allowing
 from tests.support.oracle.apache_kafka import run_tool
 from tests.support.paths import ROOT
 from tests.support.secured import SCRAM, Secured, secured_node
@@ -81,7 +82,8 @@ def write_properties(node: Secured, mechanism: str, directory: Path) -> str:
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
-def test_tools_log_in(node: Secured, mechanism: str, tmp_path: Path) -> None:
+def test_tools_log_in(node: Secured, mechanism: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KAFKA_OPTS", allowing(tmp_path / "token"))
     config, topic = write_properties(node, mechanism, tmp_path), f"logins-{uuid4()}"
     command = [sys.executable, "-m", "ottla", "topics", "--bootstrap-server", node.sasl]
     done = subprocess.run(

@@ -19,7 +19,7 @@ from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthentic
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 from tests.cli.kafka import our_tools
 from tests.support.certificates import create_certificates
-from tests.support.identity_provider import IdentityProvider
+from tests.support.identity_provider import IdentityProvider, allowing
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
@@ -71,8 +71,8 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[OttlaNode]:
         "ottla.audit.log.file": str(directory / "audit.log"),
     }
     overrides = [f"{name}={value}" for name, value in properties.items()]
-    everything = {"KAFKA_LOG4J_ROOT_LOGLEVEL": "ALL"}
-    with ottla_node(directory, port=clients, overrides=overrides, environment=everything) as running:
+    environment = {"KAFKA_LOG4J_ROOT_LOGLEVEL": "ALL", "KAFKA_OPTS": allowing(directory / "keys.json")}
+    with ottla_node(directory, port=clients, overrides=overrides, environment=environment) as running:
         yield running
 
 

@@ -1,78 +1,130 @@
 """`ottla health`: check whether a node accepts clients, for health checks and readiness probes."""
 
 import asyncio
+import ssl
 import sys
+from collections.abc import Sequence
 
-from ottla.net.channel import Channel, Disconnected
+from ottla.cli.shared.files import UnreadableFile
+from ottla.net.channel import Channel, Disconnected, ResponseTimedOut, Unreachable
 from ottla.net.connection_security import PLAINTEXT, Security
 from ottla.ottla_command import ottla_command, with_runnable_commands
 from ottla.protocol.config_exception import ConfigException
-from ottla.server.config.broker_values import BrokerValues
+from ottla.protocol.errors import AuthenticationFailed
+from ottla.server.config.listener_values import listener_values
 from ottla.server.node.config import node_config
 from ottla.server.node.config_files import file_properties
-from ottla.server.requests.listener import Listener
 from ottla.server.runtime.loop.clock import Clock
 
 HELP = """\
 Check whether a node accepts clients. Exits with 0 if it does, and with 1 if it does not.
 
-usage: ottla health [FILE | HOST:PORT]
+usage: ottla health [FILE | HOST:PORT] [--command-config FILE]
 
-  FILE         the node's properties file, which has its address (/opt/kafka/config/server.properties)
-  HOST:PORT    a listener of any node
+  FILE                   the node's properties, with its address (/opt/kafka/config/server.properties)
+  HOST:PORT              a listener of any node
+  --command-config FILE  connect as the client with these properties, and check its certificates and login
 
 A broker opens its listeners after it has registered with the controller and was unfenced.
 """
 _CONFIG = "/opt/kafka/config/server.properties"
+_COMMAND_CONFIG = "--command-config"
 _TIMEOUT_S = 5.0
 
 
 def run(arguments: list[str]) -> int:
     """Return 0 if the node responds, 1 if it does not or if the arguments are invalid."""
-    if arguments[:1] in (["-h"], ["--help"]):
+    if "-h" in arguments or "--help" in arguments:
         sys.stdout.write(with_runnable_commands(HELP))
         return 0
     try:
-        host, port, security = _address(arguments[0] if arguments else _CONFIG)
-        took_ms = asyncio.run(_measure_response_ms(host, port, security))
-    except ConfigException as error:
+        node, client_file = _parse(arguments)
+        host, port, securities = _address(node)
+        if client_file is not None:
+            securities = [_client_security(client_file)]
+        took_ms = asyncio.run(_measure_first_response_ms(host, port, securities))
+    except (ConfigException, UnreadableFile) as error:
         by_address = ottla_command("health", "HOST:PORT")
         sys.stderr.write(f"unhealthy: {error.sentence}\nTo name a node by its address: {by_address}\n")
         return 1
-    except Disconnected as error:
+    except (Disconnected, AuthenticationFailed) as error:
         sys.stderr.write(f"unhealthy: {error}\n")
         return 1
     sys.stdout.write(f"healthy: {host}:{port} answered in {took_ms} ms\n")
     return 0
 
 
-def _address(asked: str) -> tuple[str, int, Security]:
+def _parse(arguments: list[str]) -> tuple[str, str | None]:
+    """Return the node and the client's properties file. Raises ConfigException."""
+    node, client_file, words = None, None, iter(arguments)
+    for word in words:
+        option, _, value = word.partition("=")
+        if option == _COMMAND_CONFIG:
+            client_file = value or next(words, None)
+            if client_file is None:
+                raise ConfigException(f"{_COMMAND_CONFIG} needs a file.")
+        elif node is None and not word.startswith("-"):
+            node = word
+        else:
+            raise ConfigException(f"Unexpected argument: {word}")
+    return node or _CONFIG, client_file
+
+
+def _address(asked: str) -> tuple[str, int, list[Security]]:
+    """Return the address of a node, and the ways in which it may accept connections.
+
+    No login is needed, because any client may ask for versions. The node's certificate is not checked,
+    because nothing secret is sent, and the certificate may not be for localhost.
+    """
     host, colon, port = asked.rpartition(":")
     if colon and port.isdecimal():
-        return host.strip("[]"), int(port), PLAINTEXT
+        return host.strip("[]"), int(port), [PLAINTEXT, Security(_unverified)]
     config = node_config(file_properties(asked))
     listener = config.listeners[0]
     # A listener on all interfaces can be reached as localhost.
     host = "localhost" if listener.host in ("", "0.0.0.0") else listener.host
-    return host, listener.port, _security(listener, config.values)
-
-
-def _security(listener: Listener, values: BrokerValues) -> Security:
-    """Return the encryption of a listener. No login is needed, because any client may ask for versions."""
     if not listener.security_protocol.is_encrypted:
-        return PLAINTEXT
+        return host, listener.port, [PLAINTEXT]
     from ottla.net.tls.contexts import client_context
-    from ottla.server.node.listener_tls import listener_tls
+    from ottla.net.tls.settings import TlsError, TlsSettings
 
-    # Certificates are for the name that clients use, which may not be localhost.
-    without_name = BrokerValues({**values.given, "ssl.endpoint.identification.algorithm": ""})
-    return Security(listener_tls(client_context, listener.name, lambda: without_name))
+    try:
+        own = client_context(TlsSettings.read(listener_values(config.values, listener.name).value))
+    except TlsError as error:
+        raise ConfigException(f"Listener {listener.name} can't use TLS. {error}") from None
+    return host, listener.port, [Security(lambda: _unverified(own))]
 
 
-async def _measure_response_ms(host: str, port: int, security: Security) -> int:
-    """Return the time in ms until the node's first response, which opening a channel waits for."""
+def _unverified(context: ssl.SSLContext | None = None) -> ssl.SSLContext:
+    context = context or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
+def _client_security(path: str) -> Security:
+    from ottla.cli.shared.client_properties import ClientProperties, read_properties
+    from ottla.net.client_security import security_of
+    from ottla.net.system_entropy import SystemEntropy
+
+    return security_of(ClientProperties(read_properties(path)).settings("health"), SystemEntropy())
+
+
+async def _measure_first_response_ms(host: str, port: int, securities: Sequence[Security]) -> int:
+    """Return the time in ms until the node's first response, which opening a channel waits for.
+
+    The next of `securities` is tried if the node closes the connection.
+    """
+    security, *others = securities
     clock, channel = Clock(), Channel(host, port, "health", security=security)
     began = clock.mono_ms()
-    await channel.open(_TIMEOUT_S)
+    try:
+        await channel.open(_TIMEOUT_S)
+    except (Unreachable, ResponseTimedOut):
+        raise
+    except Disconnected:
+        if not others:
+            raise
+        return await _measure_first_response_ms(host, port, others)
     channel.close()
     return clock.mono_ms() - began

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from ottla.cli.shared.files import read_bytes
 from ottla.net.client_settings import ClientSettings
+from ottla.net.config_providers import resolve_variables
 from ottla.net.security_properties import security_arguments
 from ottla.server.config.definitions import ConfigKey
 
@@ -35,10 +36,10 @@ class ClientProperties:
         given: Mapping[str, str],
         definitions: Mapping[str, Definition] | None = None,
     ) -> None:
-        self.given = dict(given)
+        self.given = resolve_variables(given)
         self._definitions = {**_DEFINITIONS, **(definitions or {})}
         self._values = {name: self._parse(name) for name in self._definitions}
-        self._security = security_arguments(given)
+        self._security = security_arguments(self.given)
 
     def _parse(self, name: str) -> Any:
         type_, default, validator = self._definitions[name]

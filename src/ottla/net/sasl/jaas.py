@@ -12,6 +12,7 @@ _TOKEN = re.compile(
     re.DOTALL,
 )
 _ESCAPED = re.compile(r"\\(.)", re.DOTALL)
+_SECRET_OPTION = re.compile("password|secret|^user_", re.IGNORECASE)
 _FLAGS = ("REQUIRED", "REQUISITE", "SUFFICIENT", "OPTIONAL")
 _Token = tuple[str, bool]
 """Text, and whether it is a symbol such as `;`."""
@@ -82,7 +83,9 @@ def _module(name: str, tokens: Iterator[_Token]) -> LoginModule:
             return LoginModule(name, options)
         key, equals, (value, is_symbol) = token[0], next(tokens, _END), next(tokens, _END)
         if equals != _EQUALS or is_symbol:
-            raise ConfigException(f"Value not specified for key '{key}' in JAAS config")
+            # After a password with a quotation mark in it, the key is the rest of this password.
+            shown = "[hidden]" if any(map(_SECRET_OPTION.search, options)) else key
+            raise ConfigException(f"Value not specified for key '{shown}' in JAAS config")
         options[key] = value
     raise ConfigException("JAAS config entry not terminated by semi-colon")
 

@@ -1,7 +1,23 @@
 """Kafka's settings for TLS."""
 
 from collections.abc import Callable
-from typing import Any, NamedTuple, Self
+from typing import Any, Final, NamedTuple, Self
+
+CLIENT_KEYS: Final = {
+    f"ssl.{name}": name.replace(".", "_")
+    for name in (
+        "truststore.location",
+        "truststore.password",
+        "truststore.certificates",
+        "keystore.location",
+        "keystore.password",
+        "keystore.key",
+        "keystore.certificate.chain",
+        "key.password",
+        "endpoint.identification.algorithm",
+    )
+}
+"""The properties of clients whose values are texts, each with its field of `TlsSettings`."""
 
 
 class TlsSettings(NamedTuple):

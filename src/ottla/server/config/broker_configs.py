@@ -26,6 +26,7 @@ from ottla.server.config.synonyms import synonyms, without_listener
 ChangeListener = Callable[[BrokerValues], None]
 ChangeValidator = Callable[[BrokerValues, BrokerValues], None]
 ALTERED_AT_A_RESTART: Final = (
+    "config.providers",
     "listeners",
     "listener.security.protocol.map",
     "group.consumer.assignment.interval.ms",

@@ -17,6 +17,8 @@ def _is_known(name: str, known: Container[str]) -> bool:
     base = without_listener(name)
     if base != name and base.startswith(OF_OAUTHBEARER):
         base = base.partition(".")[2]
+    if name.startswith("config.providers."):
+        return True
     return base in known or base.endswith(tuple(f".{key}" for key in OF_MECHANISMS))
 
 

@@ -28,6 +28,7 @@ BROKER_SUPPORTED: Final = (
     "compression.lz4.level",
     "compression.type",
     "compression.zstd.level",
+    "config.providers",
     "connection.failed.authentication.delay.ms",
     "connections.max.idle.ms",
     "connections.max.reauth.ms",
@@ -279,7 +280,6 @@ BROKER_UNSUPPORTED: Final[Reasons] = {
     "Java classes can't be loaded": (
         "alter.config.policy.class.name",
         "client.quota.callback.class",
-        "config.providers",
         "create.topic.policy.class.name",
         "group.share.dlq.manager.class.name",
         "group.share.persister.class.name",

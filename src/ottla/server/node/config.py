@@ -63,7 +63,7 @@ def node_config(properties: Mapping[str, str]) -> NodeConfig:
 
 
 def _node_config(properties: Mapping[str, str]) -> NodeConfig:
-    given = _with_synonyms(properties)
+    given = _with_synonyms(_resolved(properties))
     BROKER.check(given)
     OWN_BROKER.check(given)
     values = BrokerValues(given)
@@ -97,6 +97,14 @@ def with_overrides(properties: Mapping[str, str], overrides: Iterable[str]) -> d
             raise ConfigException(f"--override takes key=value, not '{override}'")
         found[key.strip()] = value
     return found
+
+
+def _resolved(properties: Mapping[str, str]) -> Mapping[str, str]:
+    if "config.providers" not in properties:
+        return properties
+    from ottla.net.config_providers import resolve_variables  # most nodes start without its imports
+
+    return resolve_variables(properties)
 
 
 def _with_synonyms(properties: Mapping[str, str]) -> dict[str, str]:

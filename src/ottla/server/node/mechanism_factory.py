@@ -4,6 +4,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from ottla.net.sasl.jaas import parse_jaas
 from ottla.protocol.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listener_values import login_module, mechanism_text
@@ -88,6 +89,7 @@ class MechanismFactory:
         return lambda: GssapiServer(service.new_check(), names.user)
 
     async def _oauth_bearer(self) -> Callable[[], SaslServer]:
+        from ottla.net.provider_endpoint import configured_endpoint
         from ottla.server.core.security.access_tokens import AccessTokens
         from ottla.server.core.security.sasl.oauth_bearer import OauthBearerServer
         from ottla.server.runtime.signing_keys import SigningKeys
@@ -96,7 +98,10 @@ class MechanismFactory:
         rules, url = token_rules(values), required_url(values)
         clock = self._node.platform.clock
         refresh_ms = values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms")
-        keys = SigningKeys(url, refresh_ms, clock, self._node.tasks)
+        jaas = mechanism_text(values, "OAUTHBEARER", "sasl.jaas.config")
+        options = {} if jaas is None else parse_jaas(jaas).options
+        endpoint = configured_endpoint("sasl.oauthbearer.jwks.endpoint.url", url, options)
+        keys = SigningKeys(endpoint, refresh_ms, clock, self._node.tasks)
         try:
             await keys.start()
         except (OSError, ValueError) as error:

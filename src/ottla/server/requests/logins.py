@@ -9,7 +9,7 @@ from ottla.protocol.authorization import ANONYMOUS, Principal, Session
 from ottla.protocol.wire.index import BY_KEY
 from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.security.sasl.login import LoginStep, SaslLogin
-from ottla.server.core.security.sasl.mechanism import Identity, LoginFailed
+from ottla.server.core.security.sasl.mechanism import Identity, LoginFailed, LoginRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.connection import Connection, ResponseFrame
 from ottla.server.requests.context import Services
@@ -111,6 +111,10 @@ class Logins:
         repeat = "" if login.identity is None else "re-"
         try:
             step = login.respond(message, self._services.clock.now().wall_ms)
+        except LoginRefused as refusal:
+            self._log_failed_login(refusal, login, connection)  # the client may never send another message
+            login.is_refused = True
+            return LoginStep(str(refusal).encode())
         except LoginFailed as failure:
             reason = str(failure) or (
                 f"Authentication failed during {repeat}authentication due to invalid credentials with SASL "
@@ -141,13 +145,8 @@ class Logins:
         """Return the response to a failed login after a pause, and then close the connection."""
         login = connection.login
         assert login is not None, "this listener has logins"
-        self.log_failure(
-            connection.client_host,
-            login.mechanism,
-            f"{failure}: {failure.detail}" if failure.detail else str(failure),
-            user=login.claimed_user,
-            is_repeated=login.identity is not None,
-        )
+        if not login.is_refused:
+            self._log_failed_login(failure, login, connection)
         deferred: Deferred[Response] = Deferred()
 
         def respond() -> None:
@@ -156,6 +155,15 @@ class Logins:
 
         self._services.deadlines.after(self._security.failed_login_delay_ms, respond)
         return deferred
+
+    def _log_failed_login(self, failure: LoginFailed, login: SaslLogin, connection: Connection) -> None:
+        self.log_failure(
+            connection.client_host,
+            login.mechanism,
+            f"{failure}: {failure.detail}" if failure.detail else str(failure),
+            user=login.claimed_user,
+            is_repeated=login.identity is not None,
+        )
 
 
 def _expire(login: SaslLogin, connection: Connection) -> None:

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import jwt
 
-from ottla.net.http_fetch import fetch
+from ottla.net.provider_endpoint import ProviderEndpoint
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
 
@@ -19,15 +19,16 @@ _MISSING_PAUSE_MS: Final = 60_000
 class SigningKeys:
     """Keys by id. They are fetched again after an interval, and when a token has an unknown one."""
 
-    def __init__(self, url: str, refresh_ms: int, clock: Clock, tasks: Tasks) -> None:
-        self._url, self._refresh_s, self._clock, self._tasks = url, refresh_ms / 1000, clock, tasks
+    def __init__(self, endpoint: ProviderEndpoint, refresh_ms: int, clock: Clock, tasks: Tasks) -> None:
+        self._endpoint, self._refresh_s = endpoint, refresh_ms / 1000
+        self._clock, self._tasks = clock, tasks
         self._keys: dict[str | None, Any] = {}
         self._is_missing = asyncio.Event()
         self._next_search_ms = 0
 
     async def start(self) -> None:
         """Fetch the keys, and then keep them up to date. Raises OSError, ValueError."""
-        self._keys = await asyncio.to_thread(_fetch, self._url)
+        self._keys = await asyncio.to_thread(_fetch, self._endpoint)
         self._tasks.start(self._refresh())
 
     def find(self, key_id: str | None) -> Any:
@@ -50,16 +51,16 @@ class SigningKeys:
                 pass  # the interval has passed
             self._is_missing.clear()
             try:
-                self._keys, wait_s = await asyncio.to_thread(_fetch, self._url), self._refresh_s
+                self._keys, wait_s = await asyncio.to_thread(_fetch, self._endpoint), self._refresh_s
             except (OSError, ValueError) as error:
-                _log.warning("OAuth JWKS refresh of %s encountered an error: %s", self._url, error)
+                _log.warning("OAuth JWKS refresh of %s encountered an error: %s", self._endpoint.url, error)
                 wait_s = min(_RETRY_S, self._refresh_s)
 
 
-def _fetch(url: str) -> dict[str | None, Any]:
+def _fetch(endpoint: ProviderEndpoint) -> dict[str | None, Any]:
     """Return the keys at a URL. Raises OSError, ValueError."""
     try:
-        found = jwt.PyJWKSet.from_json(fetch(url).decode())
+        found = jwt.PyJWKSet.from_json(endpoint.fetch().decode())
     except jwt.PyJWTError as error:
-        raise ValueError(f"{url} has no usable keys: {error}") from None
+        raise ValueError(f"{endpoint.url} has no usable keys: {error}") from None
     return {each.key_id: each.key for each in found.keys}

@@ -10,7 +10,7 @@ import pytest
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from ottla.server.core.security.access_tokens import AccessTokens, TokenRules
-from ottla.server.core.security.sasl.mechanism import LoginFailed
+from ottla.server.core.security.sasl.mechanism import LoginFailed, LoginRefused
 from ottla.server.core.security.sasl.oauth_bearer import InvalidToken, OauthBearerServer
 from tests.support.identity_provider import AUDIENCE, ISSUER, KEY_ID, IdentityProvider
 from tests.support.secured import unsigned_token
@@ -93,7 +93,8 @@ def test_a_client_logs_in_with_a_token() -> None:
 
 def test_an_invalid_token_is_refused_after_the_acknowledgement_of_the_client() -> None:
     started = server()
-    assert started.respond(b"n,,\x01auth=Bearer x.y.z\x01\x01") == b'{"status":"invalid_token"}'
+    with pytest.raises(LoginRefused, match="invalid_token"):
+        started.respond(b"n,,\x01auth=Bearer x.y.z\x01\x01")
     with pytest.raises(LoginFailed, match="invalid_token") as refusal:
         started.respond(b"\x01")
     assert "DecodeError" in refusal.value.detail

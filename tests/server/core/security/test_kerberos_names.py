@@ -44,3 +44,8 @@ def test_a_user_cannot_contain_a_realm() -> None:
 def test_invalid_rules_are_refused(rule: str) -> None:
     with pytest.raises(ConfigException, match="Invalid rule"):
         KerberosNames([rule], "REALM.COM")
+
+
+def test_rules_have_the_character_classes_of_java() -> None:
+    names = KerberosNames([r"RULE:[1:$1](\w+)s/^/ascii-/", r"RULE:[1:$1](\p{L}+)"], "REALM")
+    assert [names.user("jose@REALM"), names.user("josé@REALM")] == ["ascii-jose", "josé"]

@@ -26,6 +26,10 @@ EXAMPLE = (
         (r"RULE:CN=(.*)/\$1/", "CN=Ana", "$1"),
         ("RULE:CN=(.*)/$1/L , DEFAULT", "CN=Ana", "ana"),
         ("RULE:CN=.*/ana/", "CN=Ana", "ana"),
+        (r"RULE:^CN=(\w+)$/$1/,DEFAULT", "CN=José", "CN=José"),
+        (r"RULE:^CN=(\p{L}+)$/$1/", "CN=José", "José"),
+        ("RULE:CN=(?<user>.*)/${user}/", "CN=Ana", "Ana"),
+        ("DEFAULT", "CN=a\nb", "CN=a\nb"),
         ("RULE:.*/x/", "CN=Ana", "xx"),
     ],
 )

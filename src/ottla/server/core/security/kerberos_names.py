@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.java_regex import compile_java
 from ottla.server.core.security.principal_mapping import expand_groups
 from ottla.server.core.security.sasl.mechanism import LoginFailed
 
@@ -83,9 +84,9 @@ def _parse(text: str) -> _Rule:
     if any(int(number) > components for number in _PARAMETER.findall(found["format"])):
         raise ConfigException(f"Invalid rule: {text}: there are only {components} names", _KEY)
     try:
-        condition = re.compile(".*" if found["condition"] is None else found["condition"])
-        pattern = re.compile("(?!)" if found["pattern"] is None else found["pattern"])
-    except re.error as error:
+        condition = compile_java(".*" if found["condition"] is None else found["condition"])
+        pattern = compile_java("(?!)" if found["pattern"] is None else found["pattern"])
+    except ValueError as error:
         raise ConfigException(f"Invalid rule: {text}: {error}", _KEY) from None
     replacement, replacements = found["replacement"] or "", 0 if found["all"] else 1
     return _Rule(

@@ -4,12 +4,13 @@ import re
 from typing import NamedTuple
 
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.java_regex import compile_java
 from ottla.server.core.security.sasl.mechanism import LoginFailed
 
 _KEY = "ssl.principal.mapping.rules"
 _PART = r"((?:\\.|[^\\/])*)"
 _RULES = re.compile(rf"(?:(DEFAULT)|RULE:{_PART}/{_PART}/([LU]?)|)\s*(?:,\s*|$)")
-_REFERENCE = re.compile(r"\\(.)|\$([0-9]+)")
+_REFERENCE = re.compile(r"\\(.)|\$([0-9]+)|\$\{(\w+)\}")
 
 
 def expand_groups(replacement: str, found: re.Match[str]) -> str:
@@ -18,6 +19,8 @@ def expand_groups(replacement: str, found: re.Match[str]) -> str:
     def value(reference: re.Match[str]) -> str:
         if reference[1] is not None:
             return reference[1]
+        if (name := reference[3]) is not None:
+            return (found[name] or "") if name in found.re.groupindex else reference[0]
         number, rest = reference[2], ""
         while int(number) > found.re.groups:
             if len(number) == 1:
@@ -71,6 +74,6 @@ class PrincipalMapping:
 
 def _compiled(pattern: str) -> re.Pattern[str]:
     try:
-        return re.compile(pattern)
-    except re.error as error:
+        return compile_java(pattern)
+    except ValueError as error:
         raise ConfigException(f"Invalid rule: `{pattern}`: {error}", _KEY) from None

@@ -18,7 +18,12 @@ from ottla.protocol.wire.messages.fetch_response import FetchableTopicResponse, 
 from ottla.protocol.wire.primitives import Bytes, put_unsigned_varint
 from ottla.server.core.log.partition_log import OffsetOutOfRange, Slice
 from ottla.server.core.log.readable_log import UNREADABLE
-from ottla.server.core.replication.fetch_sessions import FINAL_EPOCH, INVALID_SESSION, FetchResult
+from ottla.server.core.replication.fetch_sessions import (
+    FINAL_EPOCH,
+    INVALID_SESSION,
+    FetchResult,
+    RequestedPartition,
+)
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.connection import ResponseFrame
 from ottla.server.requests.context import RequestContext
@@ -141,7 +146,12 @@ class RepeatedFetch:
         """Wait for records like any other fetch request, and count this one."""
         context, started_s = self._context, self._clock.mono_s()
         fetch = PendingFetch(
-            context.broker.partitions, context.deadlines, [self._requested], self._params, memory=self._memory
+            context.broker.partitions,
+            context.deadlines,
+            [self._requested],
+            self._params,
+            may_read=None if self._authorizer is None else self._may_read,
+            memory=self._memory,
         )
         results = fetch.begin(self._clock.now_at(started_s))
         if not isinstance(results, Deferred):
@@ -149,6 +159,12 @@ class RepeatedFetch:
         context.on_close(fetch.cancel)
         response: Deferred[ResponseFrame] = results.then(partial(self._respond, correlation))
         return self._counts.record_pending(response, self._parts.size, started_s)
+
+    def _may_read(self, requested: RequestedPartition) -> bool:
+        """Return whether the client still has its permission. The ACLs may change while a request waits."""
+        if self._authorizer is None or self._authorizer.version == self._acl_version:
+            return True
+        return self._context.authorize_topic(Operation.READ, requested.topic, requested.topic_id)
 
     def _respond(self, correlation: bytes, results: list[FetchResult]) -> Bytes:
         (result,) = results

@@ -1,7 +1,7 @@
 """Serves ShareFetch requests, and waits until there are records for the member."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from ottla.protocol.errors import ErrorCode
@@ -37,8 +37,14 @@ class PendingShareFetch:
     """One request, from its arrival until its results are complete."""
 
     def __init__(
-        self, leaders: Sequence[SharePartitionLeader], params: ShareFetchParams, deadlines: Deadlines
+        self,
+        leaders: Sequence[SharePartitionLeader],
+        params: ShareFetchParams,
+        deadlines: Deadlines,
+        check_permission: Callable[[SharePartitionKey], ErrorCode],
     ) -> None:
+        """`check_permission` returns the error if the member may no longer read a partition."""
+        self._check_permission = check_permission
         self._leaders, self._params, self._deadlines = leaders, params, deadlines
         self._fetched: Deferred[list[ShareFetched]] = Deferred()
         self._deadline: Deadline | None = None
@@ -79,7 +85,7 @@ class PendingShareFetch:
         has_failed = any(leader.failure is not None for leader in self._leaders)
         if has_failed or (found and sum(each.size for each in found.values()) >= self._params.min_bytes):
             results = self._acquire(found)
-            if has_failed or any(each.found is not None for each in results):
+            if has_failed or any(each.found is not None or each.failure is not None for each in results):
                 self._complete(results)
             else:
                 self._read_soon()  # these were aborted transactions, and other records may follow
@@ -102,6 +108,9 @@ class PendingShareFetch:
         results, params, wanted = [], self._params, self._params.max_records
         for leader in self._leaders:
             records = found.get(leader)
+            if records is not None and (error := self._check_permission(leader.key)):
+                results.append(refused(leader.key, error))
+                continue
             if records is not None and wanted > 0:
                 records = leader.acquire(
                     params.member_id, records, wanted, params.batch_size, is_strict=params.is_strict

@@ -40,6 +40,8 @@ class SaslLogin:
         """Whether the client sends the messages of the mechanism without Kafka's header (SaslHandshake 0)."""
         self.early_requests = 0
         """Number of requests before the first login."""
+        self.is_refused = False
+        """Whether the client has got a refusal that it should acknowledge. The refusal is logged."""
         self._server: SaslServer | None = None
         self._first_mechanism = ""
         self._is_limited = False
@@ -87,7 +89,7 @@ class SaslLogin:
                 f"User.{before.user}: User.{identity.user}"
             )
         self.identity, self._first_mechanism, self._server = identity, self.mechanism, None
-        self.is_open, self.takes_raw_tokens = True, False
+        self.is_open, self.takes_raw_tokens, self.is_refused = True, False, False
         session_ms = self._session_ms(identity, wall_ms)
         self._is_limited = session_ms is not None
         return LoginStep(response, session_ms)

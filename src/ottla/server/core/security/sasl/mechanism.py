@@ -18,6 +18,10 @@ class LoginFailed(Exception):
         self.detail = detail
 
 
+class LoginRefused(LoginFailed):
+    """A failure whose text is a message of the mechanism. The login ends when the client acknowledges it."""
+
+
 class Identity(NamedTuple):
     """The user of a client that has logged in."""
 

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable
 
-from ottla.server.core.security.sasl.mechanism import SASL_NAME, Identity, LoginFailed
+from ottla.server.core.security.sasl.mechanism import SASL_NAME, Identity, LoginFailed, LoginRefused
 
 _PAIR = "[A-Za-z]+=[\x21-\x7e \t\r\n]+\x01"
 _MESSAGE = re.compile(rf"n,(?:a=(?P<authorization_id>{SASL_NAME}))?,\x01(?P<pairs>(?:{_PAIR})*)\x01")
@@ -38,7 +38,7 @@ class OauthBearerServer:
             identity = self._validate(token["token"])
         except InvalidToken as refusal:
             self._refusal = refusal
-            return _REFUSAL.encode()
+            raise LoginRefused(_REFUSAL, detail=str(refusal)) from None
         authorization_id = found["authorization_id"] or ""
         if authorization_id not in ("", identity.user):
             raise LoginFailed(

@@ -34,4 +34,4 @@ def create_delegation_token(
         return no_token(ErrorCode.INVALID_PRINCIPAL_TYPE, owner, requester, context.version)
     if context.listener.kind == "broker":
         return forward_request(request, context)
-    return context.controller.submit(CreateDelegationToken(request, owner, requester, context.version))
+    return context.submit(CreateDelegationToken(request, owner, requester, context.version))

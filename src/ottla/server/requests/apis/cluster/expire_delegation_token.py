@@ -28,4 +28,4 @@ def expire_delegation_token(
         )
     if context.listener.kind == "broker":
         return forward_request(request, context)
-    return context.controller.submit(ExpireDelegationToken(request, context.session.principal))
+    return context.submit(ExpireDelegationToken(request, context.session.principal))

@@ -28,4 +28,4 @@ def renew_delegation_token(
         )
     if context.listener.kind == "broker":
         return forward_request(request, context)
-    return context.controller.submit(RenewDelegationToken(request, context.session.principal))
+    return context.submit(RenewDelegationToken(request, context.session.principal))

@@ -55,7 +55,7 @@ def fetch(
     known = session if request.session_epoch != INITIAL_EPOCH else None
     params = fetch_params(request, context)
     partitions = named.values()
-    may_read = _check(partitions, params.follower, context) if context.authorizer is not None else None
+    may_read = _check(partitions, params.follower, context)
     fetch = PendingFetch(
         context.broker.partitions,
         context.deadlines,
@@ -119,20 +119,27 @@ def _error_response(request: FetchRequest, error: ErrorCode, version: int) -> Fe
 
 def _check(
     partitions: Iterable[RequestedPartition], follower: FetchingFollower | None, context: RequestContext
-) -> Callable[[RequestedPartition], bool]:
-    """Return a function that returns whether the client may read a partition."""
+) -> Callable[[RequestedPartition], bool] | None:
+    """Return a function that returns whether the client may read a partition now.
+
+    Decisions are cached for each version of the ACLs, which may change while the request waits.
+    """
+    authorizer = context.authorizer
+    if authorizer is None:
+        return None
     if follower is not None:
-        may_copy = context.authorize(Operation.CLUSTER_ACTION, CLUSTER)
-        return lambda requested: may_copy
+        may_copy = cache(lambda acl_version: context.authorize(Operation.CLUSTER_ACTION, CLUSTER))
+        may_copy(authorizer.version)  # a denial is logged even if the request has no partitions
+        return lambda requested: may_copy(authorizer.version)
     references = Counter((partition.topic, partition.topic_id) for partition in partitions)
 
     @cache
-    def may_read_topic(name: str, topic_id: bytes) -> bool:
+    def may_read_topic(name: str, topic_id: bytes, acl_version: int) -> bool:
         # A topic that the request does not name is in its session.
         count = references[name, topic_id] or 1
         return context.authorize_topic(Operation.READ, name, topic_id, references=count)
 
-    return lambda requested: may_read_topic(requested.topic, requested.topic_id)
+    return lambda requested: may_read_topic(requested.topic, requested.topic_id, authorizer.version)
 
 
 def _session(

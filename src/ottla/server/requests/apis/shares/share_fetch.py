@@ -8,9 +8,11 @@ of ShareAcknowledge.
 Permissions: READ on the group and the topics.
 """
 
+from collections.abc import Callable
 from functools import partial
 from typing import Final
 
+from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.share_fetch_request import ShareFetchRequest
 from ottla.protocol.wire.messages.share_fetch_response import (
@@ -148,9 +150,25 @@ def _fetch(
         batch_size=request.batch_size,
         is_strict=request.share_acquire_mode == _STRICT_MODE,
     )
-    pending = PendingShareFetch(leaders, params, context.deadlines)
+    pending = PendingShareFetch(leaders, params, context.deadlines, _permission_check(context))
     context.on_close(pending.cancel)
     return pending.begin(context.now.mono_ms).then(lambda fetched: refused + fetched)
+
+
+def _permission_check(context: RequestContext) -> Callable[[SharePartitionKey], ErrorCode]:
+    """Return a function that repeats the checks of the request if the ACLs have changed while it waited."""
+    authorizer = context.authorizer
+    checked_version = 0 if authorizer is None else authorizer.version
+
+    def check(key: SharePartitionKey) -> ErrorCode:
+        if authorizer is None or authorizer.version == checked_version:
+            return ErrorCode.NONE
+        if not context.authorize_group(Operation.READ, key.group_id):
+            # Clients know no error of a group for a partition. Their next request gets the exact error.
+            return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        return partition_error(key, context)
+
+    return check
 
 
 def _throttle_ms(fetched: list[ShareFetched], context: RequestContext) -> int:

@@ -1,0 +1,77 @@
+"""The URL at which an identity provider has its tokens or its keys."""
+
+import os
+import ssl
+from collections.abc import Mapping
+from typing import Any, Final
+from urllib.error import HTTPError
+from urllib.request import HTTPRedirectHandler, HTTPSHandler, Request, build_opener
+
+from ottla.net.system_properties import system_property
+from ottla.net.tls.contexts import client_context
+from ottla.net.tls.settings import CLIENT_KEYS, TlsError, TlsSettings
+from ottla.protocol.config_exception import ConfigException, invalid
+
+ALLOWED_URLS: Final = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
+_BYTES_MAX: Final = 1024 * 1024
+_TIMEOUT_S: Final = 10.0
+
+
+class _NoRedirects(HTTPRedirectHandler):
+    """Refuses redirects, which could lead to an address without encryption."""
+
+    def redirect_request(self, *arguments: Any) -> None:
+        return None
+
+
+class ProviderEndpoint:
+    """An http, https or file URL. Without `tls`, the authorities of the operating system are trusted."""
+
+    def __init__(self, url: str, tls: ssl.SSLContext | None = None) -> None:
+        self.url, self._tls = url, tls
+
+    @property
+    def is_file(self) -> bool:
+        return self.url.lower().startswith("file:")
+
+    def fetch(self, *, body: bytes | None = None, headers: Mapping[str, str] | None = None) -> bytes:
+        """Return the content. Blocks, so call it in a thread. A `body` is sent with POST. Raises OSError."""
+        if not self.url.lower().startswith(("http://", "https://", "file:")):
+            raise OSError(f"{self.url} has no protocol that can be used: http, https or file")
+        request = Request(self.url, body, dict(headers or {}))  # noqa: S310  checked above
+        opener = build_opener(_NoRedirects, HTTPSHandler(context=self._tls))
+        try:
+            with opener.open(request, timeout=_TIMEOUT_S) as response:
+                content: bytes = response.read(_BYTES_MAX)
+        except HTTPError as error:
+            error.close()  # it holds the connection
+            raise
+        return content
+
+
+def configured_endpoint(key: str, url: str, options: Mapping[str, str]) -> ProviderEndpoint:
+    """Return the endpoint in the property `key`. Raises ConfigException.
+
+    `options` are those of the login module. Its `ssl.*` options are for connections to the provider.
+    """
+    given: dict[str, Any] = {field: options[name] for name, field in CLIENT_KEYS.items() if name in options}
+    try:
+        endpoint = ProviderEndpoint(url.strip(), client_context(TlsSettings(**given)) if given else None)
+    except TlsError as error:
+        raise ConfigException(f"The ssl options in sasl.jaas.config can't be used. {error}") from None
+    if not _is_allowed(endpoint):
+        raise invalid(
+            key,
+            url,
+            f"The URL cannot be accessed due to restrictions. Update the system property '{ALLOWED_URLS}' to "
+            f"allow the URL to be accessed. Add -D{ALLOWED_URLS}={endpoint.url} to KAFKA_OPTS.",
+        )
+    return endpoint
+
+
+def _is_allowed(endpoint: ProviderEndpoint) -> bool:
+    """Properties alone must not be able to send the content of a file to a broker (CVE-2025-27817)."""
+    listed = system_property(ALLOWED_URLS, os.environ)
+    if listed is None:
+        return not endpoint.is_file
+    return endpoint.url in map(str.strip, listed.split(","))

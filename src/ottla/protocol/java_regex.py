@@ -1,0 +1,212 @@
+"""Compiles regular expressions of a configuration with the meaning that they have in `java.util.regex`.
+
+Each character and each class becomes one Python expression that matches one character. Syntax without a
+translation is refused, so that an expression never matches other texts than in Java.
+"""
+
+import re
+import sys
+from functools import cache
+from typing import Final
+
+_ANY: Final = r"[\s\S]"
+_LINE_BREAKS: Final = r"\n\r\x85\u2028\u2029"
+_END: Final = rf"(?=(?:\r\n|[{_LINE_BREAKS}])?\Z)(?!(?<=\r)\n)"
+_POSITIONS: Final = {"A": r"\A", "z": r"\Z", "Z": _END, "b": r"\b", "B": r"(?!\b)"}
+_CONTROLS: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f", "a": "\a", "e": "\x1b"}
+_CLASSES: Final = {
+    "d": "0-9",
+    "w": "a-zA-Z0-9_",
+    "s": r" \t-\r",
+    "h": r" \t\xa0\u1680\u180e\u2000-\u200a\u202f\u205f\u3000",
+    "v": rf"{_LINE_BREAKS}\x0b\f",
+    "Lower": "a-z",
+    "Upper": "A-Z",
+    "Alpha": "a-zA-Z",
+    "Digit": "0-9",
+    "Alnum": "a-zA-Z0-9",
+    "Punct": r"!-/:-@\[-`{-~",
+    "Graph": "!-~",
+    "Print": " -~",
+    "Blank": r" \t",
+    "Space": r" \t-\r",
+    "Cntrl": r"\x00-\x1f\x7f",
+    "XDigit": "0-9a-fA-F",
+    "ASCII": r"\x00-\x7f",
+}
+_UNICODE_CLASSES: Final = {
+    "d": r"\p{Nd}",
+    "w": r"\pL\p{Nl}\pM\p{Nd}\p{Pc}\x{200c}\x{200d}\x{24b6}-\x{24e9}",
+    "s": r"\pZ\t-\r\x85",
+}
+"""With the flag `U`, in the syntax of RE2."""
+_CATEGORIES: Final = {"Letter": "L", "javaLetter": "L", "Digit": "Nd", "javaDigit": "Nd", "Punctuation": "P"}
+_CASED: Final = ("Lu", "Ll", "Lt")
+_PROPERTY: Final = re.compile(r"\\([pP])(?:\{(Is|gc=|general_category=|sc=|script=)?(\w+)\}|()(\w))")
+_NUMBERED: Final = re.compile(
+    r"\\(?:x([0-9a-fA-F]{2})|x\{([0-9a-fA-F]{1,5})\}|u([0-9a-fA-F]{4})|0([0-3]?[0-7]{1,2}))"
+)
+_QUOTED: Final = re.compile(r"\\Q(.*?)(?:\\E|\Z)|\\.", re.DOTALL)
+_FLAGS: Final = re.compile(r"\(\?([isuU]*)(?:-([isuU]*))?([:)])")
+_GROUP: Final = re.compile(r"\((?:\?(?:[=!>]|<[=!]|<([a-zA-Z][a-zA-Z0-9]*)>)|(?!\?))")
+_REFERENCE: Final = re.compile(r"\\(?:([1-9])(?![0-9])|k<([a-zA-Z][a-zA-Z0-9]*)>)")
+_OPERATOR: Final = re.compile(r"[|*+?]|\{[0-9]+(?:,[0-9]*)?\}")
+
+
+def compile_java(expression: str) -> re.Pattern[str]:
+    """Compile an expression. Raises ValueError with the reason if it is invalid or can't be translated."""
+    try:
+        return re.compile(_Translator(expression).translate(), re.ASCII)
+    except re.error as error:
+        raise ValueError(error.msg) from None
+
+
+class _Translator:
+    """Reads one expression from left to right."""
+
+    def __init__(self, expression: str) -> None:
+        self._text, self._at = _QUOTED.sub(_unquote, expression), 0
+        self._flags = frozenset[str]()
+
+    def translate(self) -> str:
+        translated = self._sequence()
+        if self._at < len(self._text):
+            raise ValueError("Unmatched closing ')'")
+        return translated
+
+    def _match(self, pattern: re.Pattern[str]) -> re.Match[str] | None:
+        found = pattern.match(self._text, self._at)
+        if found is not None:
+            self._at = found.end()
+        return found
+
+    def _is_at(self, *texts: str) -> bool:
+        return self._text.startswith(texts, self._at)
+
+    def _skip(self, text: str) -> bool:
+        is_found = self._is_at(text)
+        self._at += len(text) if is_found else 0
+        return is_found
+
+    def _sequence(self) -> str:
+        parts = []
+        while self._at < len(self._text) and not self._is_at(")"):
+            parts.append(self._part())
+        return "".join(parts)
+
+    def _part(self) -> str:
+        if found := self._match(_OPERATOR):
+            return found[0]
+        if self._is_at("("):
+            return self._group()
+        if found := self._match(_REFERENCE):
+            return self._with_case(f"(?:\\{found[1]})" if found[1] else f"(?P={found[2]})")
+        anchors = {"^": r"\A", "$": _END, ".": _ANY if "s" in self._flags else f"[^{_LINE_BREAKS}]"}
+        for text, translated in (anchors | {f"\\{name}": each for name, each in _POSITIONS.items()}).items():
+            if self._skip(text):
+                return f"(?:{translated})"
+        if self._is_at("{"):
+            raise ValueError("Illegal repetition")
+        return self._set() or self._with_case(re.escape(self._character()))
+
+    def _group(self) -> str:
+        outer = self._flags
+        if found := self._match(_FLAGS):
+            self._flags = outer.union(found[1]).difference(found[2] or "")
+            if found[3] == ")":
+                return ""  # the flags apply until the enclosing group ends
+            start = "(?:"
+        elif found := self._match(_GROUP):
+            start = f"(?P<{found[1]}>" if found[1] else found[0]
+        else:
+            raise ValueError("Only the flags i, s, u and U are supported")
+        content = self._sequence()
+        if not self._skip(")"):
+            raise ValueError("Unclosed group")
+        self._flags = outer
+        return f"{start}{content})"
+
+    def _with_case(self, translated: str) -> str:
+        if "i" not in self._flags:
+            return translated
+        return f"(?iu:{translated})" if self._flags & {"u", "U"} else f"(?i:{translated})"
+
+    def _set(self) -> str | None:
+        r"""Translate a class such as `[a-z]` or `\w`. Return None if no class follows."""
+        if self._skip("["):
+            return self._brackets()
+        if found := self._match(_PROPERTY):
+            ranges = self._property(found[3] or found[5], has_prefix=bool(found[2]))
+            return f"[^{ranges}]" if found[1] == "P" else f"[{ranges}]"
+        for letter in "dwshvDWSHV":
+            if self._skip(f"\\{letter}"):
+                name = letter.lower()
+                is_wide = "U" in self._flags and name in _UNICODE_CLASSES
+                ranges = _unicode_ranges(_UNICODE_CLASSES[name]) if is_wide else _CLASSES[name]
+                return f"[^{ranges}]" if letter.isupper() else f"[{ranges}]"
+        return None
+
+    def _property(self, name: str, *, has_prefix: bool) -> str:
+        ignores_case = "i" in self._flags
+        if len(name) > 1 and name in _CLASSES and not has_prefix:
+            if "U" in self._flags:
+                raise ValueError(f"The property {name} is not supported with the flag U")
+            return _CLASSES["Alpha" if ignores_case and name in ("Lower", "Upper") else name]
+        category = _CATEGORIES.get(name, name)
+        if category == "C" or (len(category) > 2 and not has_prefix):  # RE2's C lacks unassigned characters
+            raise ValueError(f"The property {name} is not supported")
+        names = _CASED if ignores_case and category in _CASED else [category.title()]
+        return _unicode_ranges("".join(rf"\p{{{each}}}" for each in names))
+
+    def _brackets(self) -> str:
+        """Translate a class after its `[`. It is an intersection (`&&`) of unions."""
+        is_negated, unions = self._skip("^"), [[self._member()]]
+        while not self._skip("]"):
+            if self._skip("&&"):
+                unions.append([])
+            else:
+                unions[-1].append(self._member())
+        condition = "".join(f"(?={'|'.join(members)})" for members in unions)
+        return f"(?:(?!{condition}){_ANY})" if is_negated else f"(?:{condition}{_ANY})"
+
+    def _member(self) -> str:
+        if (found := self._set()) is not None:
+            return found
+        first = last = self._character()
+        if not self._is_at("-]", "-[") and self._skip("-"):
+            last = self._character()
+        return self._with_case(f"[{re.escape(first)}-{re.escape(last)}]")
+
+    def _character(self) -> str:
+        if found := self._match(_NUMBERED):
+            return chr(int(found[4], 8) if found[4] else int(found[1] or found[2] or found[3], 16))
+        is_escaped = self._skip("\\")
+        if self._at == len(self._text):
+            raise ValueError("The expression is incomplete")
+        character = self._text[self._at]
+        self._at += 1
+        if not (is_escaped and character.isascii() and character.isalnum()):
+            return character
+        if character not in _CONTROLS:
+            raise ValueError(f"The escape sequence \\{character} is not supported")
+        return _CONTROLS[character]
+
+
+def _unquote(found: re.Match[str]) -> str:
+    return found[0] if found[1] is None else "".join(rf"\x{{{ord(each):x}}}" for each in found[1])
+
+
+@cache
+def _unicode_ranges(classes: str) -> str:
+    """Return the characters in classes of RE2 as ranges for `re`, which has no Unicode properties."""
+    import re2
+
+    options = re2.Options()
+    options.log_errors = False
+    try:
+        pattern = re2.compile(f"[{classes}]+".encode(), options)
+    except re2.error:
+        raise ValueError(f"The property {classes} is not supported") from None
+    characters = "".join(map(chr, range(0xD800))) + "".join(map(chr, range(0xE000, sys.maxunicode + 1)))
+    runs = (run.decode() for run in pattern.findall(characters.encode()))
+    return "".join(f"{re.escape(run[0])}-{re.escape(run[-1])}" for run in runs)
