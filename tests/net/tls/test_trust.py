@@ -113,6 +113,20 @@ def test_several_trusted_certificates_may_have_one_subject() -> None:
     assert [admits(trusting(*trusted), client) for client in (*trusted, stranger)] == [True] * 3 + [False]
 
 
+def test_a_node_starts_with_a_certificate_that_has_the_subject_of_its_authority() -> None:
+    own = Holder(AUTHORITY.subject, AUTHORITY)
+    check_start(keys_of(own)._replace(truststore_certificates=AUTHORITY.certificate))
+
+
+def test_a_node_starts_if_another_trusted_authority_has_the_subject_of_its_own() -> None:
+    check_start(trusting(Holder(AUTHORITY.subject, is_authority=True), AUTHORITY))
+
+
+def test_a_node_does_not_trust_its_certificate_because_of_the_name_of_the_issuer_alone() -> None:
+    with pytest.raises(TlsError, match="can't connect to each other"):
+        check_start(trusting(*(Holder(AUTHORITY.subject, is_authority=True) for _ in range(2))))
+
+
 def test_one_self_signed_store_serves_for_key_and_trust(tmp_path: Path) -> None:
     path = str(write_store(tmp_path / "store", Holder(common_name(b"node"))))
     check_start(TlsSettings(path, "secret", truststore_location=path, truststore_password="secret"))

@@ -4,6 +4,7 @@ import os
 import ssl
 from tempfile import NamedTemporaryFile
 
+from ottla.net.tls.ambiguous_issuer import with_own_issuer_first
 from ottla.net.tls.settings import TlsError, TlsSettings
 from ottla.net.tls.stores import KeyPair, read_authorities, read_key_pair
 
@@ -42,7 +43,9 @@ def _configure(context: ssl.SSLContext, settings: TlsSettings, key_pair: KeyPair
         if authorities is None:
             context.load_default_certs(ssl.Purpose.SERVER_AUTH)
         else:
-            context.load_verify_locations(cadata=authorities)
+            context.load_verify_locations(
+                cadata=with_own_issuer_first(authorities, key_pair.pem if key_pair else b"")
+            )
     except (ssl.SSLError, ValueError) as error:
         source = settings.truststore_location or "ssl.truststore.certificates"
         raise TlsError(f"The trusted certificates in {source} can't be used: {error}") from None

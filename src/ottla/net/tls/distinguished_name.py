@@ -28,12 +28,27 @@ _SURROGATE = re.compile(rb"\xed[\xa0-\xbf][\x80-\xbf]?")
 
 def subject_of(certificate: bytes) -> str:
     """Return the subject of a certificate in DER format, such as `CN=ana,O=Clinic`. Raises ValueError."""
-    (whole,) = elements(certificate)
+    _, subject = _issuer_and_subject(certificate)
+    return _name(subject)
+
+
+def issuer_of(certificate: bytes) -> str:
+    """Return the subject of the authority that signed a certificate in DER format. Raises ValueError."""
+    issuer, _ = _issuer_and_subject(certificate)
+    return _name(issuer)
+
+
+def _issuer_and_subject(certificate: bytes) -> tuple[Element, Element]:
+    whole, *_ = elements(certificate)
     signed, *_ = whole.parts()
-    _serial, _algorithm, _issuer, _validity, subject, *_ = (
+    _serial, _algorithm, issuer, _validity, subject, *_ = (
         field for field in signed.parts() if field.tag != _VERSION_TAG
     )
-    return ",".join("+".join(map(_text, part.parts())) for part in reversed(subject.parts()))
+    return issuer, subject
+
+
+def _name(name: Element) -> str:
+    return ",".join("+".join(map(_text, part.parts())) for part in reversed(name.parts()))
 
 
 def _text(attribute: Element) -> str:

@@ -1,0 +1,48 @@
+"""Helps OpenSSL to verify nodes if several certificates have the name of their authority.
+
+Java tries each trusted certificate with that name. OpenSSL tries only the first, and takes a certificate that
+has the name of its authority for a self-signed one. Many scripts for test clusters create such certificates.
+"""
+
+import re
+import ssl
+from contextlib import suppress
+
+from ottla.net.tls.distinguished_name import issuer_of, subject_of
+
+_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----")
+
+
+def with_own_issuer_first(authorities: str, key_pair: bytes) -> str:
+    """Return the trusted certificates, beginning with the one that signed the own one. Raises ValueError.
+
+    If that one has the same subject as the own certificate, the own certificate is trusted directly too.
+    All arguments and the result are in PEM format.
+    """
+    chain = _certificates(key_pair.decode(errors="replace"))
+    if not chain:
+        return authorities
+    own, name = chain[0], issuer_of(chain[0])
+    candidates = [each for each in _certificates(authorities) if subject_of(each) == name]
+    looks_self_signed = subject_of(own) == name
+    if len(candidates) > 1 or looks_self_signed:
+        for issuer in candidates:
+            if _has_signed(issuer, own):
+                first = [issuer, own] if looks_self_signed else [issuer]
+                return "".join(map(ssl.DER_cert_to_PEM_cert, first)) + authorities
+    return authorities
+
+
+def _certificates(pem: str) -> list[bytes]:
+    return [ssl.PEM_cert_to_DER_cert(each) for each in _CERTIFICATE.findall(pem)]
+
+
+def _has_signed(issuer: bytes, certificate: bytes) -> bool:
+    from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+    from cryptography.x509 import load_der_x509_certificate as load
+
+    # If `cryptography` can't read a certificate or its kind of key, OpenSSL alone decides.
+    with suppress(InvalidSignature, UnsupportedAlgorithm, ValueError, TypeError):
+        load(certificate).verify_directly_issued_by(load(issuer))
+        return True
+    return False
