@@ -52,3 +52,26 @@ def test_the_error_without_a_properties_file_explains_how_to_name_a_node(
 ) -> None:
     assert run([str(tmp_path / "server.properties")]) == 1
     assert "health HOST:PORT" in capsys.readouterr().err
+
+
+def test_a_node_that_does_not_trust_its_own_certificate_is_healthy_by_its_properties_file(
+    tmp_path: Path,
+) -> None:
+    now_ms, file = int(time.time() * 1000), tmp_path / "server.properties"
+    settings = {"ssl.keystore.location": create_certificate(str(tmp_path), "node", ["kafka.example"], now_ms)}
+
+    async def check() -> int:
+        async with node_with_logins(settings, "SASL_SSL") as port:
+            own = {
+                "process.roles": "broker",
+                "node.id": "1",
+                "listeners": f"SASL_SSL://127.0.0.1:{port}",
+                "inter.broker.listener.name": "SASL_SSL",
+                "listener.security.protocol.map": "SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+                "controller.listener.names": "CONTROLLER",
+                "controller.quorum.bootstrap.servers": "127.0.0.1:1",
+            }
+            file.write_text("".join(f"{key}={value}\n" for key, value in (settings | own).items()))
+            return await asyncio.to_thread(run, [str(file)])
+
+    assert asyncio.run(check()) == 0
