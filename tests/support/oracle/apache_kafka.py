@@ -29,8 +29,6 @@ def jars(version: str) -> Path:
 
 KAFKA_LIB = jars(LATEST)
 CLUSTER_ID = "T0ttlaTestClusterIdAAA"
-WITHOUT_NEW_GROUPS = ("--feature", "share.version=0", "--feature", "streams.version=0")
-"""Arguments of `kafka-storage format` for a cluster without share groups and streams groups."""
 _FAST_START = (
     "-XX:TieredStopAtLevel=1",
     "-XX:+UseSerialGC",

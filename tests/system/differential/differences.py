@@ -32,6 +32,12 @@ DIFFERENCES = [
         "Kafka fails with UNKNOWN_SERVER_ERROR; Ottla treats it as 0",
     ),
     Difference("fetch", r"v\d+ one and a half batches", "only whole batches are sent"),
+    Difference(
+        "every_api", "broker: share_group_heartbeat v1 (good|wrong)", "partitions are assigned at once"
+    ),
+    Difference(
+        "every_api", "broker: share_group_describe v1 good", "a change of offsets increases the epoch"
+    ),
 ]
 
 

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Protocol
 
+from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
 from tests.system.differential.recorder import Recorder
 from tests.system.differential.sections import (
     administration,
@@ -61,6 +62,7 @@ SETTINGS = {
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
     "share.coordinator.state.topic.num.partitions": "3",
+    "group.streams.topology.description.plugin.class": TOPOLOGY_DESCRIPTIONS,  # as with `ottla start`
     "group.initial.rebalance.delay.ms": "0",
     "group.consumer.heartbeat.interval.ms": "5000",  # brokers for tests have a shorter one
 }
@@ -81,13 +83,9 @@ class Node(Protocol):
     def stop(self) -> None: ...
 
 
-def record_responses(node: Node, prepare: Callable[[], None] = lambda: None) -> dict[str, dict[str, Any]]:
-    """Send all requests and return the responses by section and label. Leaves the broker running.
-
-    `prepare` is called when the broker has started.
-    """
+def record_responses(node: Node) -> dict[str, dict[str, Any]]:
+    """Send all requests and return the responses by section and label. Leaves the broker running."""
     node.start()
-    prepare()
     responses = {name: run_section(section, node) for name, section in SECTIONS.items()}
     node.stop()
     node.start()

@@ -5,14 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.oracle.apache_kafka import WITHOUT_NEW_GROUPS, ApacheKafka
+from tests.support.oracle.apache_kafka import ApacheKafka
 from tests.system.differential.recording import SETTINGS, load, record_responses, save
 
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
 
 
 def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
-    node = ApacheKafka(tmp_path / "kafka", overrides=SETTINGS, format_arguments=WITHOUT_NEW_GROUPS)
+    node = ApacheKafka(tmp_path / "kafka", overrides=SETTINGS)
     node.format()
     try:
         responses = record_responses(node)

@@ -9,7 +9,6 @@ import pytest
 
 from tests.system.differential.differences import reason
 from tests.system.differential.recording import AFTER_RESTART, SECTIONS, SETTINGS, load, record_responses
-from tests.system.e2e.features import disable_new_groups
 from tests.system.e2e.ottla_node import OttlaNode, both_listeners
 
 
@@ -19,7 +18,7 @@ def ours(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, Any]]:
     settings = [f"{key}={value}" for key, value in SETTINGS.items()]
     node.overrides = [*settings, *both_listeners(node.port, node.controller_port)]
     try:
-        return record_responses(node, lambda: disable_new_groups(node.port))
+        return record_responses(node)
     finally:
         node.kill()
 

@@ -1,7 +1,4 @@
-"""Members of Kafka Streams applications get the same responses as from Apache Kafka 4.4.0 (KIP-1071).
-
-These requests need a cluster of their own, because the other recordings disable `streams.version`.
-"""
+"""Members of Kafka Streams applications get the same responses as from Apache Kafka 4.4.0 (KIP-1071)."""
 
 import os
 from pathlib import Path

@@ -144,7 +144,8 @@ class RequestContext:
         decision = authorizer.decide(self.session, operation, resource)
         level = if_allowed if decision.is_allowed else if_denied
         if permission_log.LOG.isEnabledFor(level) and (
-            level < logging.INFO or self._services.denials.admits(self._services.clock.mono_ms())
+            permission_log.LOG.isEnabledFor(logging.DEBUG)  # the operator has asked for every decision
+            or self._services.denials.admits(self._services.clock.mono_ms())
         ):
             permission_log.log_decision(
                 level, decision, self.session, operation, resource, self.title, references

@@ -33,7 +33,7 @@ def consumer_group_describe(resources: Resources) -> Examples:
     resources.send_until_accepted("consumer_group_heartbeat", 0, _assigned(group, "a", 0, [TOPIC]))
     resources.commit("simple")
     return Examples(
-        *(ConsumerGroupDescribeRequest(group_ids=names) for names in ([group], ["absent"], ["simple"]))
+        *(ConsumerGroupDescribeRequest(group_ids=names) for names in ([group], ["absent"], ["simple", ""]))
     )
 
 
@@ -43,11 +43,13 @@ def consumer_group_heartbeat(resources: Resources) -> Examples:
 
 
 def streams_group_describe(resources: Resources) -> Examples:
-    return Examples(*(StreamsGroupDescribeRequest(group_ids=names) for names in (["absent"], [], ["simple"])))
+    return Examples(
+        *(StreamsGroupDescribeRequest(group_ids=names) for names in (["absent"], [], ["simple", ""]))
+    )
 
 
 def streams_group_heartbeat(resources: Resources) -> Examples:
-    """Requests in a cluster in which `streams.version` is 0. `test_streams_groups.py` covers others."""
+    """Return incomplete heartbeats. `test_streams_groups.py` has those of real applications."""
     return Examples(
         *(
             StreamsGroupHeartbeatRequest(group_id="g", member_id="a", member_epoch=epoch)
@@ -57,7 +59,6 @@ def streams_group_heartbeat(resources: Resources) -> Examples:
 
 
 def streams_group_topology_description_update(resources: Resources) -> Examples:
-    """Requests in a cluster without streams groups, as for `streams_group_heartbeat`."""
     return Examples(
         *(
             StreamsGroupTopologyDescriptionUpdateRequest(group_id=group, member_id="a")

@@ -185,6 +185,8 @@ def _registration(resources: Resources) -> registration.BrokerRegistrationReques
         "transaction.version": (0, 2),
         "eligible.leader.replicas.version": (0, 1),
         "group.version": (0, 1),
+        "share.version": (0, 2),
+        "streams.version": (0, 1),
     }
     features = [
         registration.Feature(name=name, min_supported_version=low, max_supported_version=high)

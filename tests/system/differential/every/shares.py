@@ -130,9 +130,6 @@ def _initialize(resources: Resources, group: str, state_epoch: int = 1) -> Initi
     return InitializeShareGroupStateRequest(group_id=group, topics=[topic])
 
 
-# A new cluster of Ottla has no share groups until an administrator enables them, so these are refused.
-
-
 def share_group_heartbeat(resources: Resources) -> Examples:
     def of(member_id: str, epoch: int = 0) -> ShareGroupHeartbeatRequest:
         return ShareGroupHeartbeatRequest(
@@ -150,17 +147,22 @@ def share_group_describe(resources: Resources) -> Examples:
 
 
 def share_fetch(resources: Resources) -> Examples:
-    def of(group: str, epoch: int = 0) -> ShareFetchRequest:
-        partitions = [FetchPartition()]
+    group = _initialized(resources, "share.fetched")
+
+    def of(partition: int = 0, epoch: int = 0) -> ShareFetchRequest:
+        partitions = [FetchPartition(partition_index=partition)]
         return ShareFetchRequest(
             group_id=group,
             member_id="m",
             share_session_epoch=epoch,
+            max_wait_ms=5_000,
+            min_bytes=1,
             max_records=1,
+            batch_size=1,
             topics=[FetchTopic(topic_id=resources.topic_id, partitions=partitions)],
         )
 
-    return Examples(of("g"), of(""), of("g", 9))
+    return Examples(of(), of(partition=9), of(epoch=9))
 
 
 def share_acknowledge(resources: Resources) -> Examples:

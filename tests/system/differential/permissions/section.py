@@ -25,6 +25,8 @@ from tests.system.differential.sections.every import (
 from tests.system.differential.sections.requests import append
 
 _EVERYBODY = ("administrator", "stranger", "viewer", "tenant", "neighbour", "team")
+_DIFFERENT_IN_SHARE_GROUPS = ("group_epoch", "member_epoch", "assignment")
+"""See `differences.py`."""
 CallsFor = Callable[[str], list[str]]
 """Return the authorizer calls for the client at an address since the last call of this function."""
 
@@ -32,7 +34,7 @@ CallsFor = Callable[[str], list[str]]
 def record_responses(recorder: Recorder, calls_for: CallsFor) -> dict[str, Any]:
     """Send all requests. Returns responses and authorizer calls by label."""
     resources = Resources(recorder)
-    recorder.mask(*VARYING_ON_BROKERS, *VARYING_ON_CONTROLLERS)
+    recorder.mask(*VARYING_ON_BROKERS, *VARYING_ON_CONTROLLERS, *_DIFFERENT_IN_SHARE_GROUPS)
     for name in (OPEN, SECRET):
         recorder.create(name)
         append(recorder, name, batch("a", "b"))

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.oracle.apache_kafka import WITHOUT_NEW_GROUPS, apache_kafka
+from tests.support.oracle.apache_kafka import apache_kafka
 from tests.system.differential import recording
 from tests.system.differential.permissions.audited_node import SETTINGS, AuthorizerLog, create_acls
 from tests.system.differential.permissions.section import record_responses
@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
 
 def test_the_recorded_decisions_and_responses_are_those_of_kafka(tmp_path: Path) -> None:
     settings = recording.SETTINGS | SETTINGS
-    with apache_kafka(tmp_path / "kafka", overrides=settings, format_arguments=WITHOUT_NEW_GROUPS) as node:
+    with apache_kafka(tmp_path / "kafka", overrides=settings) as node:
         recorder = Recorder(node.port, node.controller_port)
         create_acls(recorder)
         responses = record_responses(recorder, AuthorizerLog(node.output.read_text).decisions_for)

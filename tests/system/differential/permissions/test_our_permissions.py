@@ -21,7 +21,6 @@ from tests.system.differential.permissions.section import record_responses
 from tests.system.differential.recorder import Recorder
 from tests.system.differential.recording import SETTINGS as COMMON
 from tests.system.differential.recording import load
-from tests.system.e2e.features import disable_new_groups
 
 RECORDED = load("permissions")
 
@@ -30,7 +29,6 @@ RECORDED = load("permissions")
 def ours() -> dict[str, Any]:
     settings = {key.replace(".", "_"): value for key, value in (COMMON | SETTINGS).items()}
     with running_node(**settings) as (_, ports, _), _captured(LOG) as read:
-        disable_new_groups(ports.broker)
         recorder = Recorder(ports.broker, ports.controller)
         create_acls(recorder)
         return record_responses(recorder, AuthorizerLog(read).decisions_for)

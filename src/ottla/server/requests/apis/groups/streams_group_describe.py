@@ -2,7 +2,7 @@
 
 Versions: 1 returns the assignor, and the description of the topology if the request asks for it (KIP-1331).
 Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `streams.version` 1),
-COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
 Permissions: DESCRIBE on the group and on all topics of the topology.
 """
 
@@ -78,6 +78,8 @@ def _describe(
         return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
     if not context.authorize_group(Operation.DESCRIBE, group_id):
         return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
+    if not group_id:
+        return settled(DescribedGroup(error_code=ErrorCode.INVALID_GROUP_ID))
     return context.broker.groups.submit(group_id, DescribeStreamsGroup(group_id)).then(translate)
 
 

@@ -2,7 +2,7 @@
 
 Versions: 1.
 Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `share.version` 1),
-COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
 Permissions: DESCRIBE on the group and on all topics in its assignments.
 """
 
@@ -54,6 +54,8 @@ def _describe(
         return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
     if not context.authorize_group(Operation.DESCRIBE, group_id):
         return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
+    if not group_id:
+        return settled(DescribedGroup(error_code=ErrorCode.INVALID_GROUP_ID))
     return context.broker.groups.submit(group_id, DescribeShareGroup(group_id)).then(translate)
 
 

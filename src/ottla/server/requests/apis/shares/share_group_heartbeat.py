@@ -37,7 +37,7 @@ def share_group_heartbeat(
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
     check_group(Operation.READ, request.group_id, context)
     if not request.member_id or len(request.member_id) > 36:
-        raise ApiError(ErrorCode.INVALID_REQUEST, "Invalid member id in the request.")
+        raise ApiError(ErrorCode.INVALID_REQUEST)
     topics = frozenset(request.subscribed_topic_names or ())
     if topics and permitted_topics(Operation.DESCRIBE, topics, context) != topics:
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
