@@ -12,10 +12,11 @@ class Background:
         self._on_error = on_error
         self._tasks: dict[asyncio.Task[None], None] = {}
 
-    def start(self, work: Coroutine[Any, Any, None]) -> None:
+    def start(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
         task = asyncio.create_task(work)
         self._tasks[task] = None
         task.add_done_callback(self._on_end)
+        return task
 
     async def stop(self) -> None:
         """Cancel all tasks and wait until they have ended."""

@@ -179,6 +179,7 @@ class ShareConsumer(Generic[Key, Value]):
         Raises:
             ApiError: A broker has refused acknowledgements. Their records may be delivered again.
         """
+        self.cluster.check_open()
         self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
         await self._deliveries.send_acknowledgements()
 
@@ -195,7 +196,8 @@ class ShareConsumer(Generic[Key, Value]):
 
         A record is accepted when `handler` returns, unless `handler` has released or rejected it with
         `acknowledge`. The broker delivers a record again if that takes longer than the group's
-        `share.record.lock.duration.ms` since the fetch. So choose a small `max_poll_records` for slow work.
+        `share.record.lock.duration.ms` since the fetch. So choose a small `max_poll_records` for slow work,
+        or let `handler` renew its record.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.

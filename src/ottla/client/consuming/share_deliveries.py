@@ -23,6 +23,7 @@ from ottla.protocol.wire.messages.share_acknowledge_response import ShareAcknowl
 
 _log = logging.getLogger("ottla.client")
 _ACKNOWLEDGE_INTERVAL_S = 1
+_CLOSED = "The consumer is closed. Create another one."
 _SESSION_LOST = frozenset(
     {
         ErrorCode.SHARE_SESSION_NOT_FOUND,
@@ -47,6 +48,8 @@ class _Delivery(NamedTuple):
     record: RawRecord
     session: ShareSession
     partition: TopicIdPartition
+    has_handler: bool = False
+    """Whether `finish` ends it. Its handler then keeps it after a renewal."""
 
 
 class ShareDeliveries:
@@ -63,6 +66,7 @@ class ShareDeliveries:
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
         self._arrived: deque[_Delivery] = deque()
+        self._acknowledge_due_s = 0.0
         self.delivered_records = 0
         self._delivered: dict[TopicPartition, dict[int, _Delivery]] = {}
         """Records that the application has, but has not acknowledged yet, by offset."""
@@ -88,6 +92,10 @@ class ShareDeliveries:
         self.acknowledge_all(Acknowledgement.ACCEPT)
         if self._renewed:
             await self.send_acknowledgements()
+        now_s = asyncio.get_running_loop().time()
+        if self._arrived and now_s >= self._acknowledge_due_s:  # locks may expire before the next fetch
+            self._acknowledge_due_s = now_s + _ACKNOWLEDGE_INTERVAL_S
+            self._background.start(self._try_to_acknowledge())
         with suppress(TimeoutError):
             async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
                 while not self._arrived:
@@ -119,6 +127,7 @@ class ShareDeliveries:
         """Return the next record, without accepting earlier ones."""
         while not self._arrived:
             await self._fetch()
+        self._arrived[0] = self._arrived[0]._replace(has_handler=True)
         return self._deliver()
 
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
@@ -130,7 +139,7 @@ class ShareDeliveries:
         """Send acknowledgements until cancelled. The next fetch may come after the locks have expired."""
         while True:
             await asyncio.sleep(_ACKNOWLEDGE_INTERVAL_S)
-            self._background.start(self._try_to_acknowledge())  # a cancellation would break its session
+            self._background.start(self._try_to_acknowledge())
 
     async def _try_to_acknowledge(self) -> None:
         try:
@@ -140,19 +149,17 @@ class ShareDeliveries:
 
     async def close(self) -> None:
         """Release the records without an acknowledgement, and leave the group."""
-        self.fail(RuntimeError("The consumer is closed. Create another one."))
+        self.fail(RuntimeError(_CLOSED))
         await self._background.stop()
         self.acknowledge_all(Acknowledgement.RELEASE)
-        for record, session, partition in (*self._arrived, *self._renewed.values()):
-            session.acknowledge(partition, record.offset, Acknowledgement.RELEASE)
+        for each in (*self._arrived, *self._renewed.values()):
+            each.session.acknowledge(each.partition, each.record.offset, Acknowledgement.RELEASE)
         self._arrived.clear()
         self._renewed.clear()
+        for node in self._sessions:
+            with suppress(ApiError):  # `on_acknowledged` gets it
+                await self._acknowledge_at(node, close=True)
         with suppress(Disconnected, RetriableError):
-            for node, session in self._sessions.items():
-                request = session.acknowledge_request(close=True)
-                if request is not None:
-                    response = await self._cluster.request(Node(node), request)
-                    self._finish_acknowledgements(session, _errors(response.responses).get)
             await self._membership.leave()
 
     def acknowledge(self, record: ConsumerRecord[Any, Any], kind: Acknowledgement) -> None:
@@ -162,7 +169,9 @@ class ShareDeliveries:
         delivery = waiting.pop(record.offset, None)
         if delivery is None:
             raise ValueError("This record was acknowledged already, or is not from the last poll.")
-        if kind is Acknowledgement.RENEW:
+        if kind is Acknowledgement.RENEW and delivery.has_handler:
+            waiting[record.offset] = delivery
+        elif kind is Acknowledgement.RENEW:
             self._renewed[delivery.partition, record.offset] = delivery
         delivery.session.acknowledge(delivery.partition, record.offset, kind)
 
@@ -173,29 +182,57 @@ class ShareDeliveries:
         self._delivered.clear()
 
     async def send_acknowledgements(self) -> None:
-        """Send acknowledgements without fetching records. Raises ApiError if one was refused."""
-        for node, session in list(self._sessions.items()):
-            while node in self._busy_nodes:  # a session has one request at a time
-                self._changed.clear()
-                await self._changed.wait()
-            request = session.acknowledge_request()
-            if request is None:
-                continue
-            self._busy_nodes.add(node)
-            try:
-                response = await self._cluster.request(Node(node), request)
-            except (Disconnected, RetriableError):
-                self._lose_session(session)
-                raise ApiError(ErrorCode.NETWORK_EXCEPTION) from None
-            finally:
-                self._busy_nodes.discard(node)
-                self._changed.set()
-            if not self._check(session, response.error_code, response.error_message):
-                raise ApiError(error_code(response.error_code), response.error_message)
-            errors = _errors(response.responses)
-            self._finish_acknowledgements(session, errors.get)
-            for error in errors.values():
-                raise error
+        """Send acknowledgements to all nodes, without fetching records. Raises ApiError if one has failed.
+
+        Background tasks send them, because a session does not survive a request that is cancelled.
+        """
+        errors: list[Exception] = []
+        sending = [
+            self._background.start(self._acknowledge_when_free(node, errors))
+            for node, session in self._sessions.items()
+            if session.has_acknowledgements or node in self._busy_nodes
+        ]
+        if sending:
+            await asyncio.wait(sending)
+        for error in errors:
+            raise error
+        if any(task.cancelled() for task in sending):
+            raise RuntimeError(_CLOSED)
+
+    async def _acknowledge_when_free(self, node: int, errors: list[Exception]) -> None:
+        while node in self._busy_nodes:  # a session has one request at a time
+            self._changed.clear()
+            await self._changed.wait()
+        if not self._sessions[node].has_acknowledgements:
+            return
+        self._busy_nodes.add(node)
+        try:
+            await self._acknowledge_at(node)
+        except Exception as error:  # noqa: BLE001  # raised by the caller that waits
+            errors.append(error)
+        finally:
+            self._busy_nodes.discard(node)
+            self._changed.set()
+
+    async def _acknowledge_at(self, node: int, *, close: bool = False) -> None:
+        """Send the acknowledgements of one session, and report their outcome. Raises ApiError."""
+        session = self._sessions[node]
+        request = session.acknowledge_request(close=close)
+        if request is None:
+            lost = ApiError(ErrorCode.SHARE_SESSION_NOT_FOUND)
+            self._finish_acknowledgements(session, lambda partition: lost)
+            raise lost
+        try:
+            response = await self._cluster.request(Node(node), request)
+        except (Disconnected, RetriableError):
+            self._lose_session(session)
+            raise ApiError(ErrorCode.NETWORK_EXCEPTION) from None
+        if not self._check(session, response.error_code, response.error_message):
+            raise ApiError(error_code(response.error_code), response.error_message)
+        errors = _errors(response.responses)
+        self._finish_acknowledgements(session, errors.get)
+        for error in errors.values():
+            raise error
 
     def _finish_acknowledgements(
         self, session: ShareSession, error_of: Callable[[TopicIdPartition], ApiError | None]
@@ -207,7 +244,7 @@ class ShareDeliveries:
             renewed = [
                 self._renewed.pop((partition, offset))
                 for offset, kind in kinds.items()
-                if kind is Acknowledgement.RENEW
+                if kind is Acknowledgement.RENEW and (partition, offset) in self._renewed
             ]
             if error is None:
                 self._arrived.extendleft(reversed(renewed))
@@ -221,11 +258,14 @@ class ShareDeliveries:
             self.on_acknowledged(outcomes)
 
     def _lose_session(self, session: ShareSession, error: ApiError | None = None) -> None:
-        """Open a new session with the next request. The last acknowledgements may be lost."""
+        """Open a new session with the next request. The last acknowledgements may be lost.
+
+        The broker delivers the records of the old session again, so those that wait here are dropped.
+        """
+        session.reset()
+        self._arrived = deque(each for each in self._arrived if each.session is not session)
         failure = ApiError(ErrorCode.NETWORK_EXCEPTION) if error is None else error
         self._finish_acknowledgements(session, lambda partition: failure)
-        self._renewed = {at: each for at, each in self._renewed.items() if each.session is not session}
-        session.reset()
 
     async def _fetch(self) -> None:
         """Fetch from all nodes that lead assigned partitions, and wait for the first response."""
@@ -242,9 +282,11 @@ class ShareDeliveries:
         session = self._sessions.setdefault(
             node, ShareSession(self._settings, self._membership.member_id, _log.warning)
         )
-        request = session.fetch(partitions)
         try:
-            response = await self._cluster.request(Node(node), request)
+            while session.has_renewals:
+                with suppress(ApiError):  # `on_acknowledged` gets it
+                    await self._acknowledge_at(node)
+            response = await self._cluster.request(Node(node), session.fetch(partitions))
         except (Disconnected, RetriableError):
             self._lose_session(session)
             await self._membership.refresh()
@@ -283,6 +325,7 @@ class ShareDeliveries:
                     is_stale = True
                 else:
                     raise ApiError(error, data.error_message)
+        self._acknowledge_due_s = asyncio.get_running_loop().time() + _ACKNOWLEDGE_INTERVAL_S
         self._finish_acknowledgements(session, refused.get)
         if is_stale:
             await self._membership.refresh()

@@ -8,6 +8,7 @@ from contextlib import suppress
 from ottla.client.attempt import CallTimedOut
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
+from ottla.client.consuming.subscription import check_access
 from ottla.client.core.call import Coordinator, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.share_member import ShareMember
@@ -71,6 +72,7 @@ class ShareMembership:
     async def refresh(self) -> None:
         with suppress(CallTimedOut):
             await self._cluster.refresh(self._names, create=True)
+        check_access(self._cluster.view, self._names)
         if self._all_have_leaders():
             self._lacks_leaders.clear()
         else:
@@ -79,7 +81,8 @@ class ShareMembership:
 
     def _all_have_leaders(self) -> bool:
         view = self._cluster.view
-        return all(
+        knows_assigned = sum(map(len, self.by_leader().values())) == len(self._member.assigned)
+        return knows_assigned and all(
             (numbers := view.partitions_of(name))
             and all(view.leader(TopicPartition(name, number)) != NO_LEADER for number in numbers)
             for name in self._names
@@ -115,6 +118,8 @@ class ShareMembership:
                     self._settings.group_id,
                     ", ".join(map(str, self.assignment)),
                 )
+                if not self._all_have_leaders():  # such as a partition that was just added
+                    self._lacks_leaders.set()
             if is_coordinator:
                 pause_ms = self._member.heartbeat_interval_ms
             else:

@@ -3,13 +3,14 @@
 import asyncio
 import logging
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.membership import Membership
+from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -89,12 +90,7 @@ class Subscription:
         else:
             wanted = self._topics or {partition.topic for partition in self._fetcher.partitions}
             view = await self._cluster.refresh(wanted, create=self._settings.allow_auto_create_topics)
-        for code, text in _NO_ACCESS.items():
-            refused = [
-                name for name in self._topics if name in view.topics and view.topics[name].error == code
-            ]
-            if refused:
-                raise ApiError(code, f"{text}: [{', '.join(refused)}]")
+        check_access(view, self._topics)
         if self.membership is not None:
             self.membership.topics_refreshed(self._topics)
         elif self._topics:
@@ -103,3 +99,10 @@ class Subscription:
                 TopicPartition(name, at) for name in self._topics for at in view.partitions_of(name)
             )
             self._fetch_sender.add([partition for partition in everything if partition not in read])
+
+
+def check_access(view: ClusterView, topics: Sequence[str]) -> None:
+    """Raise ApiError if the metadata says that a topic is invalid, or not allowed for this client."""
+    for code, text in _NO_ACCESS.items():
+        if refused := [name for name in topics if name in view.topics and view.topics[name].error == code]:
+            raise ApiError(code, f"{text}: [{', '.join(refused)}]")

@@ -52,6 +52,16 @@ class ShareSession:
         self._acknowledgements: dict[TopicIdPartition, dict[int, Acknowledgement]] = {}
         self._sent: Acknowledgements = {}
 
+    @property
+    def has_acknowledgements(self) -> bool:
+        """Whether there are unsent acknowledgements."""
+        return bool(self._acknowledgements)
+
+    @property
+    def has_renewals(self) -> bool:
+        """Whether an unsent acknowledgement renews a record. A fetch for records can't carry it."""
+        return _renews(self._acknowledgements)
+
     def acknowledge(self, partition: TopicIdPartition, offset: int, kind: Acknowledgement) -> None:
         """Add an acknowledgement to the next request."""
         self._acknowledgements.setdefault(partition, {})[offset] = kind
@@ -97,10 +107,10 @@ class ShareSession:
         )
 
     def acknowledge_request(self, *, close: bool = False) -> ShareAcknowledgeRequest | None:
-        """Return a request with all acknowledgements, or None if none is needed."""
-        if self._epoch == _OPEN or not (close or self._acknowledgements):
-            return None
+        """Return a request with all acknowledgements, or None if they fail because there is no session."""
         given = self._take_acknowledgements()
+        if self._epoch == _OPEN:
+            return None
         return ShareAcknowledgeRequest(
             group_id=self._settings.group_id,
             member_id=self._member_id,
@@ -134,7 +144,6 @@ class ShareSession:
         """Open a new session with the next request, because the node may have forgotten this one."""
         self._epoch = _OPEN
         self._partitions.clear()
-        self._acknowledgements.clear()
 
     def acquired(
         self, partition: TopicPartition, id_: TopicIdPartition, data: PartitionData
