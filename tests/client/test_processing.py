@@ -179,3 +179,29 @@ def test_a_batch_is_complete_after_its_time(ottla_servers: str, topic: str) -> N
             assert [record.value for record in await anext(batches)] == [b"3"]
 
     run(work)
+
+
+@pytest.mark.parametrize("steps", range(6))
+def test_no_record_overtakes_a_failed_one_with_the_same_key(
+    ottla_servers: str, topic: str, steps: int
+) -> None:
+    async def work() -> None:
+        for key in (b"ana", b"luis", b"ana"):
+            await write(ottla_servers, topic, b"", key=key)
+        started: list[int] = []
+        both_run = asyncio.Barrier(2)
+
+        async def handle(record: Record) -> None:
+            started.append(record.offset)
+            await both_run.wait()
+            for _ in range(steps if record.offset == 0 else 3):
+                await asyncio.sleep(0)
+            if record.offset == 0:
+                raise ZeroDivisionError
+
+        async with Consumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer:
+            with pytest.raises(ZeroDivisionError):
+                await consumer.process(handle, concurrency=2, retry_delays_ms=())
+        assert started == [0, 1]
+
+    run(work)

@@ -79,3 +79,17 @@ def test_a_slow_service_continues_after_the_records_that_another_member_has_proc
 
     run(work)
     assert handled == [b"first", b"second"]
+
+
+def test_a_member_that_has_left_cannot_commit_when_its_group_is_empty(
+    groups: GroupBroker, topic: str
+) -> None:
+    async def work() -> None:
+        await write(groups, topic, b"first")
+        async with a_member(groups, topic, max_poll_interval_ms=300) as slow:
+            await slow.poll()
+            await be_replaced(slow, groups, topic)
+            with pytest.raises(ApiError, match="not aware of this member"):
+                await slow.commit()
+
+    run(work)

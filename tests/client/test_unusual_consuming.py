@@ -147,3 +147,23 @@ def test_a_deleted_topic_is_named(ottla_servers: str, topic: str) -> None:
                 await consumer.poll()
 
     run(work)
+
+
+@pytest.mark.parametrize("kind", [Consumer, ShareConsumer])
+def test_a_closed_consumer_refuses_to_commit(ottla_servers: str, topic: str, kind: Any) -> None:
+    async def work() -> None:
+        async with kind(topic, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
+            pass
+        with pytest.raises(RuntimeError, match="is closed"):
+            await consumer.commit()
+
+    run(work)
+
+
+def test_a_poll_for_no_records_is_refused(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        async with Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
+            with pytest.raises(ValueError, match="max_records must be at least 1"):
+                await consumer.poll(0, timeout_ms=0)
+
+    run(work)

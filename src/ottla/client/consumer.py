@@ -344,6 +344,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             await consumer.commit({TopicPartition(record.topic, record.partition): record.offset + 1})
             ```
         """
+        self.cluster.check_open()
         positions = self._stream.queue.returned()
         if offsets is not None:
             positions = {partition: CommittedOffset(offset) for partition, offset in offsets.items()}

@@ -34,7 +34,13 @@ class Callbacks:
         self._caller.check_process()
         if self._callback_thread == get_ident():
             raise RuntimeError("A callback can't read from its consumer, or close it.")
-        future = asyncio.run_coroutine_threadsafe(call_in_loop(work), self._caller.loop)
+        started: list[asyncio.Task[Any] | None] = []
+
+        async def run() -> Result:
+            started.append(asyncio.current_task())
+            return await call_in_loop(work)
+
+        future = asyncio.run_coroutine_threadsafe(run(), self._caller.loop)
         future.add_done_callback(lambda _: self._due.put(None))
         try:
             while not future.done() or not self._due.empty():
@@ -42,6 +48,7 @@ class Callbacks:
                     self._call(self._due.get(timeout=_CHECK_INTERVAL_S))
         except BaseException:  # such as KeyboardInterrupt
             future.cancel()
+            self._caller.run(partial(_until_ended, started))  # so that the next call does not overlap it
             raise
         with raising_exits():
             return future.result()
@@ -71,6 +78,11 @@ class Callbacks:
                 callback()
             finally:
                 self._callback_thread = None
+
+
+async def _until_ended(tasks: "list[asyncio.Task[Any] | None]") -> None:
+    for task in filter(None, tasks):
+        await asyncio.wait([task])
 
 
 class RebalanceListener:

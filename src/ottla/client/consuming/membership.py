@@ -12,7 +12,7 @@ from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.user_code import Exit, call_in_loop
-from ottla.client.core.admin.committed_offsets import commit_offsets
+from ottla.client.core.admin.committed_offsets import commit_offsets, fetch_offsets
 from ottla.client.core.call import COORDINATOR_RETRIABLE, Coordinator, RetriableError, error_code
 from ottla.client.core.consumer.classic_member import ClassicMember
 from ottla.client.core.consumer.consumer_member import ConsumerMember
@@ -78,6 +78,8 @@ class Membership:
         self._joining_since_ms: int | None = None
         self.has_left = False
         """Whether the member is out of the group: after a fatal error, or while the application is slow."""
+        self.offsets_in_doubt: Positions = {}
+        """Those of the last transaction, while it is not known whether it was committed."""
 
     @property
     def identity(self) -> ConsumerGroupMetadata:
@@ -140,7 +142,7 @@ class Membership:
             await self._commit(positions, self._fetch_sender.topic_ids(positions))
 
     async def _commit(self, positions: Positions, topic_ids: dict[str, bytes]) -> None:
-        generation, began_ms = self._member.generation, self._now_ms()
+        generation, began_ms = self.identity.generation, self._now_ms()
         call = commit_offsets(
             self._member.group_id,
             positions,
@@ -159,6 +161,16 @@ class Membership:
                 raise self._not_authorized()
             if code is not ErrorCode.NONE:
                 raise ApiError(code)
+
+    async def resolve_doubt(self) -> None:
+        """Read on after `offsets_in_doubt` if they were committed. Raises ApiError, CallTimedOut."""
+        if doubted := self.offsets_in_doubt:
+            call = fetch_offsets(self._member.group_id, list(doubted), require_stable=True)
+            committed = await self._cluster.call(call)
+            self._stream.read_again(
+                {key: at for key, at in committed.items() if at.offset == doubted[key].offset}
+            )
+            self.offsets_in_doubt = {}
 
     def _not_authorized(self) -> ApiError:
         text = f"Not authorized to access group: {self._member.group_id}"

@@ -93,9 +93,10 @@ class RecordProcessor(Generic[Key, Value]):
             task.add_done_callback(partial(self._on_end, key))
 
     def _on_end(self, key: Hashable, task: "asyncio.Task[None]") -> None:
-        if self._last_of_key.get(key) is task:
-            del self._last_of_key[key]
         error = None if task.cancelled() else task.exception()
+        has_succeeded = not task.cancelled() and error is None
+        if has_succeeded and self._last_of_key.get(key) is task:  # a failed one holds back later records
+            del self._last_of_key[key]
         if task.cancelled() and not self._is_ending and not self._stopped.is_set():
             error = RuntimeError("The task of a handler was cancelled.")
         if error is not None and not self._failure.done():

@@ -63,6 +63,8 @@ class RecordStream:
         Raises errors of the background tasks and of rebalance listeners.
         """
         self.check_not_in_listener()
+        if count < 1:
+            raise ValueError(f"max_records must be at least 1, not {count}.")
         if self._is_waiting:
             raise RuntimeError("Another task reads from this consumer. Use `process` with `concurrency`.")
         self.release()

@@ -4,7 +4,9 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from inspect import iscoroutinefunction
 from typing import Generic
 
 from ottla.client.consuming.dead_letters import DeadLetters, described, is_too_large, loggable
@@ -34,6 +36,8 @@ _REFUSED_RESULT = frozenset(
     }
 )
 """Errors that the content of a result causes, and not the state of the cluster."""
+_OUTCOME_UNKNOWN = (TransactionState.COMMITTING, TransactionState.FAILED)
+"""A producer can be fenced between a commit whose response is lost, and its repetition."""
 
 
 class _RecordFailed(Exception):
@@ -66,9 +70,11 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._retry_delays_ms, self._dead_letters, self._stopped = retry_delays_ms, dead_letters, stopped
         self._committed_count = 0
         """Records of the last transaction if it was committed, which it can be despite a cancellation."""
+        self._thread = ThreadPoolExecutor(1, "ottla.handler")
 
     async def run(self) -> None:
         """Process records until `stopped` is set, and finish the current transaction."""
+        await self._membership.resolve_doubt()
         stopping = asyncio.create_task(self._stopped.wait())
         try:
             while not self._stopped.is_set():
@@ -81,6 +87,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                     await self._process(polling.result())
         finally:
             stopping.cancel()
+            self._thread.shutdown(wait=False)
 
     async def _process(self, records: list[RawRecord]) -> None:
         """Process records in as many transactions as necessary. After an error, the rest is read again."""
@@ -126,7 +133,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                     "%s, retrying in %d ms: %s", described(records[0]), delays_ms[0], loggable(failed.error)
                 )
             except Exception as error:
-                if not delays_ms:
+                if not delays_ms or self._membership.offsets_in_doubt:
                     raise
                 _log.warning("The transaction was aborted. Retrying in %d ms: %r", delays_ms[0], error)
             await asyncio.sleep(delays_ms.popleft() / 1000)
@@ -165,6 +172,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                         next_offsets[partition] = CommittedOffset(record.offset + 1, record.leader_epoch)
                     count += 1
                 if next_offsets:
+                    self._membership.offsets_in_doubt = next_offsets
                     await self._producer.send_offsets(member, next_offsets)
         except ApiError as error:
             if error.code not in _REFUSED_RESULT:
@@ -172,8 +180,17 @@ class TransactionalProcessor(Generic[Key, Value]):
             # Any of the records may have caused the result. Halve them until only that one is left.
             raise _RecordFailed(count // 2, error) from error
         finally:
-            if self._producer.transaction_state is TransactionState.COMMITTED:
+            state = self._producer.transaction_state
+            if state is TransactionState.COMMITTED:
                 self._committed_count = count
+            if state not in _OUTCOME_UNKNOWN:
+                self._membership.offsets_in_doubt = {}
 
     async def _handle(self, record: RawRecord) -> None:
-        await call_handler(None, self._handler, await call_in_loop(decode, self._topics, record))
+        decoded = await call_in_loop(decode, self._topics, record)
+        try:
+            await call_handler(self._thread, self._handler, decoded)
+        except asyncio.CancelledError:
+            if not iscoroutinefunction(self._handler):  # it runs on, and could write into a later transaction
+                await asyncio.get_running_loop().run_in_executor(self._thread, lambda: None)
+            raise
