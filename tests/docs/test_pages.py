@@ -34,8 +34,10 @@ TRANSLATED = {
     "docs/groups.md": "docs/groups.es.md",
     "docs/security.md": "docs/security.es.md",
 }
-RUN_BY_OTHER_TESTS = {"docs/testing.md", "docs/image.md", "docs/security.md"}
-"""Run by test_examples.py, test_docker.py and test_securing.py."""
+RUN_BY_OTHER_TESTS = {"docs/testing.md", "docs/image.md", "docs/security.md", "docs/python-recipes.md"}
+"""Run by test_examples.py, test_docker.py, test_securing.py and test_recipes.py."""
+WITH_FRAGMENTS = {"docs/python-reference.md"}
+"""Its examples are lines from docstrings, not programs."""
 LANGUAGES_NOT_RUN = {"", "mermaid", "properties", "yaml"}
 SKIPPED_NOTES = {"needs docker", "takes long"}
 """Blocks that other tests run, or none."""
@@ -90,7 +92,7 @@ def test_all_commands_of_the_documentation_are_tested() -> None:
             block.language not in LANGUAGES_NOT_RUN and block.note != "takes long" for block in blocks(page)
         )
     }
-    assert pages_with_commands == {*RUN_PAGES, *TRANSLATED.values(), *RUN_BY_OTHER_TESTS}
+    assert pages_with_commands == {*RUN_PAGES, *TRANSLATED.values(), *RUN_BY_OTHER_TESTS, *WITH_FRAGMENTS}
 
 
 def test_commands_inside_sentences_can_be_copied() -> None:
