@@ -5,7 +5,18 @@ from typing import Any
 
 import pytest
 
-from ottla.client import Admin, ApiError, Consumer, ConsumerRecord, Producer, ShareConsumer, Topic
+from ottla.client import (
+    Admin,
+    ApiError,
+    Consumer,
+    ConsumerRecord,
+    NoOffsetForPartition,
+    OffsetOutOfRange,
+    Producer,
+    ShareConsumer,
+    Topic,
+    TopicPartition,
+)
 from tests.client.running import run
 
 
@@ -165,5 +176,26 @@ def test_a_poll_for_no_records_is_refused(ottla_servers: str, topic: str) -> Non
         async with Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
             with pytest.raises(ValueError, match="max_records must be at least 1"):
                 await consumer.poll(0, timeout_ms=0)
+
+    run(work)
+
+
+@pytest.mark.parametrize(("start", "error"), [(None, NoOffsetForPartition), (99, OffsetOutOfRange)])
+def test_without_a_reset_policy_each_poll_fails_until_a_seek(
+    ottla_servers: str, topic: str, start: int | None, error: type[Exception]
+) -> None:
+    async def work() -> None:
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.send(topic, "first")
+        partition = TopicPartition(topic, 0)
+        async with Consumer((), bootstrap_servers=ottla_servers, auto_offset_reset="none") as consumer:
+            consumer.assign([partition])
+            if start is not None:
+                consumer.seek(partition, start)
+            for _ in range(2):
+                with pytest.raises(error):
+                    await consumer.poll()
+            consumer.seek_to_beginning(partition)
+            assert [record.value for record in await consumer.poll()] == [b"first"]
 
     run(work)

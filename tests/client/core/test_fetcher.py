@@ -84,8 +84,9 @@ def test_a_seek_to_a_timestamp_replaces_the_reset_policy() -> None:
 def test_a_missing_position_without_a_reset_policy_is_an_error() -> None:
     fetcher = AFetcher("none")
     fetcher.core.assign([T0])
-    with pytest.raises(NoOffsetForPartition, match=r"no reset policy for partitions: \[t-0\]"):
-        fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS)
+    assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {}
+    assert isinstance(fetcher.core.failure, NoOffsetForPartition)
+    assert "no reset policy for partitions: [t-0]" in str(fetcher.core.failure)
 
 
 def test_a_duration_is_subtracted_from_the_current_time() -> None:
@@ -183,8 +184,9 @@ def test_an_offset_out_of_range_is_reset() -> None:
 
 def test_an_offset_out_of_range_without_a_reset_policy_is_an_error() -> None:
     fetcher = AFetcher("none").reading(t0=99)
-    with pytest.raises(OffsetOutOfRange, match="Fetch position 99 is out of range for partition t-0"):
-        fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)
+    fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)
+    assert isinstance(fetcher.core.failure, OffsetOutOfRange)
+    assert str(fetcher.core.failure) == "Fetch position 99 is out of range for partition t-0"
 
 
 def test_an_error_that_is_not_retriable_is_raised() -> None:

@@ -104,6 +104,8 @@ class FetchSender:
             if self._has_reset_policy or not self.stream.is_paused:  # or a rebalance listener may still seek
                 await self._look_up(self._fetcher.positions_to_look_up(now_ms, int(self._wall_s() * 1000)))
             self._looked_up.set()
+            if self._fetcher.failure is not None:
+                self.stream.wake()
             for fetch in self._fetcher.fetches(self._now_ms()):
                 self._background.start(self._send(fetch))
             await self._until_changed()

@@ -111,6 +111,10 @@ class RecordStream:
         self._fetched.extend(fetched)
         self._changed.set()
 
+    def wake(self) -> None:
+        """Called when the fetcher has a failure."""
+        self._changed.set()
+
     def fail(self, error: BaseException) -> None:
         """Give the application no more records, and raise `error` whenever it asks for one."""
         self.failure = error
@@ -197,6 +201,8 @@ class RecordStream:
             raise error
         if self.failure is not None:
             raise self.failure
+        if not self.is_paused and (failure := self._fetcher.failure) is not None:
+            raise failure.with_traceback(None)
 
     def _load(self, count: int) -> int:
         """Queue fetched records until the queue has `count`. Returns how many it has."""

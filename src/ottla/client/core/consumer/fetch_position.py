@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.protocol.errors import KafkaError
 
 NO_TOPIC_ID = bytes(16)
 
@@ -31,7 +32,9 @@ class FetchPosition:
     """Id of the topic that `offset` belongs to."""
     is_unknown_to_node: bool = False
     """Whether the last fetch has failed with UNKNOWN_TOPIC_ID."""
+    failure: KafkaError | None = None
+    """Why the application must seek, if `auto.offset.reset` is `none`."""
 
     @property
     def may_fetch(self) -> bool:
-        return not self.is_in_flight and not self.is_paused and self.unread is None
+        return not self.is_in_flight and not self.is_paused and self.unread is None and self.failure is None

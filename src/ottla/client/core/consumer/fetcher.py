@@ -90,6 +90,14 @@ class Fetcher:
     def partitions(self) -> list[TopicPartition]:
         return list(self._positions)
 
+    @property
+    def failure(self) -> KafkaError | None:
+        """The error of a partition that can't be read before a seek, or None."""
+        if self._settings.auto_offset_reset != "none":
+            return None
+        failures = (each.failure for each in self._positions.values() if not each.is_paused)
+        return next(filter(None, failures), None)
+
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
         """Read exactly these partitions. New ones have no position yet."""
         wanted = set(partitions)
@@ -176,7 +184,7 @@ class Fetcher:
         return position.is_unknown_to_node or position.topic_id != self._view.topic_id(partition.topic)
 
     def positions_to_look_up(self, now_ms: int, wall_ms: int) -> dict[TopicPartition, int]:
-        """Return partitions whose offsets must be looked up, with timestamps. Raises NoOffsetForPartition."""
+        """Return partitions whose offsets must be looked up, with timestamps."""
         found = {}
         for partition, position in self._positions.items():
             if position.offset is None and position.not_before_ms <= now_ms:
@@ -185,8 +193,9 @@ class Fetcher:
                     timestamp = self._settings.reset_to(wall_ms)
                 if timestamp is None:
                     text = f"Undefined offset with no reset policy for partitions: [{partition}]"
-                    raise NoOffsetForPartition(text)
-                found[partition] = timestamp
+                    position.failure = NoOffsetForPartition(text)
+                else:
+                    found[partition] = timestamp
         return found
 
     def is_looking_for(self, partition: TopicPartition, timestamp: int) -> bool:
@@ -235,7 +244,7 @@ class Fetcher:
     def handle_response(self, fetch: Fetch, response: FetchResponse, now_ms: int) -> list[FetchedPartition]:
         """Handle a response. Returns the data of partitions that were not revoked or moved meanwhile.
 
-        Raises ApiError, OffsetOutOfRange.
+        Raises ApiError.
         """
         self._finish(fetch)
         code, session = error_code(response.error_code), self._sessions[fetch.node]
@@ -346,13 +355,13 @@ class Fetcher:
     def _handle_divergence(
         self, partition: TopicPartition, position: FetchPosition, offset: int, end: EpochEndOffset
     ) -> None:
-        """Handle a log that differs from the fetched records from `end` on. Raises LogTruncation."""
+        """Handle a log that differs from the fetched records from `end` on."""
         if position.nearest_replica is not None:
             position.nearest_replica = None  # it may just be behind, so ask the leader
         elif end.end_offset >= offset:
             position.leader_epoch = end.epoch
         elif self._settings.reset_to(0) is None:
-            raise LogTruncation(
+            position.failure = LogTruncation(
                 f"Truncation detected for partition {partition} at offset {end.end_offset}",
                 {partition: end.end_offset},
             )
@@ -362,14 +371,15 @@ class Fetcher:
     def _handle_error(
         self, partition: TopicPartition, position: FetchPosition, code: ErrorCode, now_ms: int
     ) -> None:
-        """Raises ApiError, OffsetOutOfRange."""
+        """Raises ApiError."""
         if position.nearest_replica is not None:
             position.nearest_replica = None  # ask the leader
         elif code is ErrorCode.OFFSET_OUT_OF_RANGE:
             if self._settings.reset_to(0) is None:
                 text = f"Fetch position {position.offset} is out of range for partition {partition}"
-                raise OffsetOutOfRange(text)
-            position.offset, position.leader_epoch = None, -1
+                position.failure = OffsetOutOfRange(text)
+            else:
+                position.offset, position.leader_epoch = None, -1
         elif code in _STALE_METADATA:
             self.needs_metadata = True
             self._retry_later(partition, now_ms)
