@@ -24,6 +24,8 @@ def an_error(class_: type[BaseException]) -> BaseException:
         return class_(ErrorCode.REQUEST_TIMED_OUT, "the reason")
     if issubclass(class_, UndecodableRecord):
         return class_(ConsumerRecord("vitals", 0, 7, 0, None, b"72"), "the reason")
+    if issubclass(class_, ottla.client.LogTruncation):
+        return class_("the reason", {ottla.client.TopicPartition("vitals", 0): 7})
     return class_("the reason")
 
 
