@@ -95,6 +95,39 @@ def test_pydantic_models_read_back_equal(type_: Any, value: Any) -> None:
     assert serde.deserialize(serde.serialize(value)) == value
 
 
+@dataclass
+class Opened:
+    bed: int
+
+
+@dataclass
+class Closed:
+    bed: int
+
+
+@dataclass
+class Emptied:
+    pass
+
+
+_EVENT: Any = Opened | Closed | Emptied
+
+
+@pytest.mark.parametrize("event", [Opened(1), Closed(1), Emptied()], ids=repr)
+def test_a_union_of_dataclasses_reads_back_equal_even_with_equal_fields(event: object) -> None:
+    serde = serde_for(_EVENT)
+    assert serde.deserialize(serde.serialize(event)) == event
+
+
+def test_a_union_of_dataclasses_has_the_json_of_tagged_structs() -> None:
+    assert serde_for(_EVENT).serialize(Closed(1)) == b'{"type":"Closed","bed":1}'
+
+
+def test_a_union_of_dataclasses_is_refused_if_a_field_would_hide_the_tag() -> None:
+    with pytest.raises(TypeError, match="no field `type`"):
+        serde_for(_EVENT | make_dataclass("Typed", [("type", str)]))
+
+
 def test_a_class_needs_no_equality() -> None:
     assert serde_for(Incomparable).serialize(Incomparable(1)) == b'{"n":1}'
 
@@ -112,6 +145,8 @@ def test_a_class_needs_no_equality() -> None:
             Discharged(bed=1),
             "`Discharged` would be read back as a different `Admitted`",
         ),
+        (_EVENT, Closed(SECRET), r"\$\.bed"),  # type: ignore[arg-type]
+        (_EVENT, SECRET, "got `str`"),
         (dict, {SECRET: math.nan}, "`float` would be read back"),
         (dict, {1: SECRET}, "A key"),
         (dict, [SECRET], "Expected `object`"),
@@ -134,6 +169,7 @@ def test_a_value_that_would_change_is_refused_and_not_quoted(type_: Any, value: 
         (Admitted, '{"bed":"%s"}', r"\$\.bed"),
         (Aliased, '{"doseMg":"%s"}', r"\$\.doseMg"),
         (Admitted, "%s", "json_invalid"),
+        (_EVENT, '{"type":"%s"}', r"\$\.type"),
         (Doses, '{"by_name":{"%s":"x"}}', r"\$\.by_name"),
         (Doses, '{"%s":1}', "extra_forbidden"),
         (Sample, '{"blood":"%s"}', r"\$\.blood"),

@@ -1,9 +1,10 @@
 """JSON for typed objects, with msgspec or pydantic."""
 
 from collections.abc import Callable, Iterator
-from dataclasses import fields, is_dataclass
+from dataclasses import dataclass, fields, is_dataclass
 from operator import attrgetter
-from typing import Any, Generic, NamedTuple, TypeVar, get_args
+from types import UnionType
+from typing import Any, Generic, NamedTuple, TypeVar, Union, get_args, get_origin
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.round_trip import check_reads_back, from_msgspec
@@ -57,6 +58,38 @@ class Json(Generic[T]):
             raise from_msgspec(error) from None
 
 
+@dataclass
+class _Tagged:
+    type: str
+
+
+class DataclassUnionJson:
+    """JSON for a union of dataclasses. The field `type` names the class, as in tagged `msgspec` structs."""
+
+    def __init__(self, classes: tuple[type, ...]) -> None:
+        names = {each.__name__ for each in classes}
+        if len(names) < len(classes) or any(
+            field.name == "type" for each in classes for field in fields(each)
+        ):
+            raise TypeError("The dataclasses of a union need different names, and no field `type`.")
+        self._classes = classes
+        self._serdes: dict[str, Json[Any]] = {each.__name__: Json(each) for each in classes}
+        self._tagged = Json(_Tagged)
+
+    def serialize(self, data: Any) -> bytes:
+        name = type(data).__name__
+        if type(data) not in self._classes:
+            raise InvalidData(f"Expected `{' | '.join(self._serdes)}`, got `{name}`")
+        encoded = self._serdes[name].serialize(data)
+        return b'{"type":"%s"%s%s' % (name.encode(), b"" if encoded == b"{}" else b",", encoded[1:])
+
+    def deserialize(self, data: bytes | None) -> Any:
+        serde = self._serdes.get(self._tagged.deserialize(data).type)
+        if serde is None:
+            raise InvalidData(f"Expected `{' | '.join(self._serdes)}` - at `$.type`")
+        return serde.deserialize(data)
+
+
 class PydanticJson(Generic[T]):
     """JSON for a pydantic model, or a type with models in it, such as `list[Model]`."""
 
@@ -99,6 +132,10 @@ class PydanticJson(Generic[T]):
 def has_pydantic_model(type_: Any) -> bool:
     """Return whether a type is a pydantic model, or has one among its arguments at any depth."""
     return hasattr(type_, "model_validate_json") or any(map(has_pydantic_model, get_args(type_)))
+
+
+def is_dataclass_union(type_: Any) -> bool:
+    return get_origin(type_) in (Union, UnionType) and all(map(is_dataclass, get_args(type_)))
 
 
 def _flat_dataclass(type_: Any) -> _FlatDataclass | None:

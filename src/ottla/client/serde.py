@@ -1,10 +1,16 @@
 """Converts keys and values to bytes and back."""
 
 from struct import Struct, error
-from typing import Any, Generic, Protocol, TypeVar, cast, runtime_checkable
+from typing import Any, Generic, Protocol, TypeVar, cast, get_args, runtime_checkable
 
 from ottla.client.invalid_data import InvalidData
-from ottla.client.json_serdes import Json, PydanticJson, has_pydantic_model
+from ottla.client.json_serdes import (
+    DataclassUnionJson,
+    Json,
+    PydanticJson,
+    has_pydantic_model,
+    is_dataclass_union,
+)
 from ottla.protocol.errors import KafkaError
 
 T = TypeVar("T")
@@ -128,6 +134,8 @@ def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
     type_ = cast(type[T], given)  # or list[int] and the like, which are not classes
     if type_ in _SIMPLE:
         return _SIMPLE[type_]
+    if is_dataclass_union(type_):
+        return DataclassUnionJson(get_args(type_))
     return PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)
 
 
@@ -136,6 +144,7 @@ _FORMAT_NAMES: dict[type, str] = {
     Text: "text",
     Long: "integer",
     Json: "JSON",
+    DataclassUnionJson: "JSON",
     PydanticJson: "JSON",
 }
 
