@@ -4,6 +4,7 @@ from typing import Self
 
 from ottla.client import configs, groups, offsets, passwords, topics, transactions
 from ottla.client.admin_methods import from_call, from_function, with_named_methods
+from ottla.client.closing import closing
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import configured_by
 from ottla.client.connecting import connect
@@ -154,8 +155,8 @@ class Admin:
 
     async def close(self) -> None:
         """Disconnect. Running and later calls raise RuntimeError."""
-        await self._telemetry.close()
-        await self.cluster.close()
+        async with closing(self.cluster.close):
+            await self._telemetry.close()
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""

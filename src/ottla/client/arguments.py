@@ -7,19 +7,34 @@ from inspect import Parameter, iscoroutinefunction, signature
 from types import UnionType
 from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin
 
+from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.net.client_settings import check_choice
+from ottla.protocol.scram import ITERATIONS_MAX
 
 Method = TypeVar("Method", bound=Callable[..., Any])
+_INT32_MAX, _INT64_MAX = 2**31 - 1, 2**63 - 1
+_RANGES = {
+    **dict.fromkeys(("max_records", "concurrency"), (1, _INT32_MAX)),
+    **dict.fromkeys(("timeout_ms", "max_wait_ms", "retry_delays_ms"), (0, _INT64_MAX)),
+    **dict.fromkeys(("offset", "timestamp_ms", "timestamps_ms"), (0, _INT64_MAX)),
+    "iterations": (1, ITERATIONS_MAX),
+}
+"""The numbers that the client itself works with, by the name that they have in all methods.
+
+Any other number is only passed on: encoding refuses one that does not fit, and the cluster judges the rest.
+"""
 
 
 def checked(method: Method) -> Method:
-    """Decorate a method, so that `check_argument` checks all its arguments."""
+    """Decorate a method, so that the types and ranges of all its arguments are checked."""
     public = cache(partial(signature, method))
 
     def check(*args: Any, **kwargs: Any) -> None:
         for name, value in public().bind(*args, **kwargs).arguments.items():
             if (annotation := public().parameters[name].annotation) is not Parameter.empty:
                 check_argument(name, value, annotation)
+            if name in _RANGES:
+                check_ranges(**{name: value})
 
     def call(*args: Any, **kwargs: Any) -> Any:
         check(*args, **kwargs)
@@ -42,6 +57,27 @@ def check_argument(name: str, value: object, annotation: Any) -> None:
         expected = annotation.__name__ if isinstance(annotation, type) else repr(annotation)
         expected = re.sub(r"\b(\w+\.)+|~", "", expected)  # without modules and the sign of type variables
         raise TypeError(f"{name} must be {expected}, not {found}.")
+
+
+def check_ranges(**arguments: float | Collection[int] | Mapping[Any, int] | None) -> None:
+    """Raise ValueError unless the numbers of these arguments are in the range for their name."""
+    for name, value in arguments.items():
+        low, high = _RANGES[name]
+        if isinstance(value, int | float):
+            if not low <= value <= high:
+                raise ValueError(
+                    f"{name} must be at least {low}." if value < low else f"{name} is too large."
+                )
+        elif isinstance(value, Collection) and not isinstance(value, str):
+            for number in value.values() if isinstance(value, Mapping) else value:
+                check_ranges(**{name: number})
+        elif value is not None:
+            raise TypeError(f"{name} must be a number, not {type(value).__name__}.")
+
+
+def check_offsets(offsets: Mapping[Any, int | CommittedOffset]) -> None:
+    """Raise ValueError unless a group can commit these offsets."""
+    check_ranges(offset=[each if isinstance(each, int) else each.offset for each in offsets.values()])
 
 
 def _mismatch(value: object, annotation: Any) -> str | None:

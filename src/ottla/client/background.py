@@ -29,3 +29,9 @@ class Background:
         self._tasks.pop(task, None)
         if not task.cancelled() and isinstance(error := task.exception(), Exception):
             self._on_error(error)
+
+
+def ignore_outcome(future: "asyncio.Future[Any]") -> None:
+    """A done callback for a future that may never be awaited. Without it, asyncio logs the future's error."""
+    if not future.cancelled():
+        future.exception()

@@ -175,12 +175,14 @@ class Cluster:
         """Send all pending data, and close the connections. The next call connects again."""
         for channel in self._channels.values():
             channel.close()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(_CLOSING_S):
-                for channel in self._channels.values():
-                    await channel.wait_closed()
-        for channel in self._channels.values():
-            channel.abort()  # has no effect on closed ones
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_CLOSING_S):
+                    for channel in self._channels.values():
+                        await channel.wait_closed()
+        finally:
+            for channel in self._channels.values():
+                channel.abort()  # has no effect on closed ones
 
     async def _call_with_retries(self, call: Call[Result], attempt: Attempt) -> Result:
         while True:

@@ -2,6 +2,7 @@
 
 import asyncio
 
+from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.call import Node
 from ottla.net.channel import Disconnected
@@ -37,7 +38,10 @@ async def connect(cluster: Cluster) -> None:
 
 async def _is_connected(cluster: Cluster) -> bool:
     """Return whether a broker can be reached at the address in the metadata, not only a bootstrap server."""
-    view = await cluster.refresh([])
+    try:
+        view = await cluster.refresh([])
+    except CallTimedOut:  # `default_api_timeout_ms` is shorter than the time to connect
+        return False
     for id_ in view.nodes:
         try:
             await cluster.channel(Node(id_))

@@ -6,8 +6,9 @@ from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Generic, Self
 
-from ottla.client.arguments import checked
+from ottla.client.arguments import check_offsets, check_ranges, checked
 from ottla.client.background import Background
+from ottla.client.closing import closing
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.connecting import connect
@@ -129,19 +130,14 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     async def _close(self, *, leave: bool) -> None:
         self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
         self._reader.close()
-        await self._background.stop()
-        self._stream.read_again(self._stream.queue.handled())  # for a listener that calls `commit`
-        try:
+        async with closing(self._telemetry.close, self.cluster.close) as stack:
+            stack.callback(lambda: self._fetch_sender.remove(self.assignment))
+            await self._background.stop()
+            self._stream.read_again(self._stream.queue.handled())  # for a listener that calls `commit`
             await self._fetch_sender.close()
             if self._membership is not None and leave:
                 with raising_exits():
                     await self._membership.leave()
-        finally:
-            self._fetch_sender.remove(self.assignment)
-            try:
-                await self._telemetry.close()
-            finally:
-                await self.cluster.close()
 
     async def __aenter__(self) -> Self:
         await self.start()
@@ -185,6 +181,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         """
         if max_records is None:
             max_records = self._settings.max_poll_records
+        check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         return await self._reader.poll(max_records, None if timeout_ms is None else timeout_ms / 1000)
 
     async def batches(
@@ -202,6 +199,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 await database.insert(records)
             ```
         """
+        check_ranges(max_records=max_records, max_wait_ms=max_wait_ms)
         while True:
             yield await self._reader.poll(max_records, None, max_wait_ms / 1000)
 
@@ -347,6 +345,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self.cluster.check_open()
         positions = self._stream.queue.returned()
         if offsets is not None:
+            check_offsets(offsets)
             positions = {partition: CommittedOffset(offset) for partition, offset in offsets.items()}
         membership = self._member()
         self._stream.queue.mark_handled(positions)  # or the next automatic commit would go back

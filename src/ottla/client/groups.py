@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from ottla.client.arguments import check_offsets
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin import committed_offsets
@@ -73,6 +74,7 @@ async def alter_offsets(
     Raises:
         GroupNotEmpty: The group has members.
     """
+    check_offsets(offsets)
     wanted = {
         place: CommittedOffset(each) if isinstance(each, int) else each for place, each in offsets.items()
     }

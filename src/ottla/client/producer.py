@@ -7,8 +7,10 @@ from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from functools import partial
 from typing import Any, Self, overload
 
-from ottla.client.arguments import checked
+from ottla.client.arguments import check_offsets, checked
 from ottla.client.attempt import CallTimedOut
+from ottla.client.background import ignore_outcome
+from ottla.client.closing import closing
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import configured_by
 from ottla.client.connecting import connect
@@ -104,14 +106,10 @@ class Producer:
 
         An open transaction is aborted, and an interrupted commit is completed.
         """
-        try:
+        async with closing(self._sender.close, self._telemetry.close, self.cluster.close):
             await self.buffer.close()
             await self._end_transaction()
             await self.flush()
-        finally:
-            await self._sender.close()
-            await self._telemetry.close()
-            await self.cluster.close()
 
     async def __aenter__(self) -> Self:
         await self.start()
@@ -198,6 +196,7 @@ class Producer:
         written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         ticket = partial(settle, written)
         if (batch := self.buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
+            written.add_done_callback(ignore_outcome)  # a cancellation can come after the record is appended
             batch = await self.buffer.wait_and_append(
                 name, value, key, headers, partition, timestamp_ms, ticket
             )
@@ -402,11 +401,12 @@ class Producer:
         in each partition, as a number or with metadata. If the consumer is no longer a member of the group,
         ApiError is raised.
         """
+        check_offsets(offsets)
         await self._transactional()[1].commit_offsets(member, offsets)
 
     async def _end_transaction(self) -> None:
         """Complete an interrupted commit, or else abort. If that fails, the coordinator ends it later."""
-        if self._transactions is None:
+        if self._transactions is None or self.cluster.is_closed:
             return
         if self._transactions.state is TransactionState.COMMITTING:
             with suppress(ApiError, CallTimedOut):

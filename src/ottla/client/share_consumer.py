@@ -2,11 +2,12 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager, AsyncExitStack
+from contextlib import AbstractContextManager
 from typing import Any, Generic, Self
 
 from ottla.client.arguments import checked
 from ottla.client.background import Background
+from ottla.client.closing import closing
 from ottla.client.cluster import Cluster
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.connecting import connect
@@ -83,11 +84,10 @@ class ShareConsumer(Generic[Key, Value]):
         The last record or list that you got is delivered again, because its processing may have failed. Call
         `acknowledge` or `commit` first if it has succeeded. The end of `async with` calls this method.
         """
-        async with self._starting, AsyncExitStack() as closing:  # a second call waits for the first one
+        async with self._starting:  # a second call waits for the first one
             if not self.cluster.is_closed:
-                closing.push_async_callback(self.cluster.close)
-                closing.push_async_callback(self._telemetry.close)
-                await self._deliveries.close()
+                async with closing(self._telemetry.close, self.cluster.close):
+                    await self._deliveries.close()
 
     async def __aenter__(self) -> Self:
         await self.start()

@@ -4,9 +4,9 @@
 ApiVersions. A node that does not support its version responds with version 0 (KIP-511).
 """
 
+import struct
 from collections import deque
 from collections.abc import Hashable
-from struct import Struct
 from typing import Any, NamedTuple
 
 from ottla import __version__
@@ -25,8 +25,8 @@ from ottla.protocol.wire.primitives import (
     put_nullable_string,
 )
 
-_HEAD = Struct(">ihhi")
-_SIZE = Struct(">i")
+_HEAD = struct.Struct(">ihhi")
+_SIZE = struct.Struct(">i")
 _API_VERSIONS = 18
 _ALLOCATED_BYTES_MAX = 16 * 1024 * 1024
 """Larger buffers are allocated only when so much data has arrived. A faulty node may announce any size."""
@@ -179,7 +179,12 @@ class ClientConnection:
         put_nullable_string(out, self._client_id)
         if version >= BY_KEY[key].flexible_from:
             out.append(0)
-        request.write(out, version)
+        try:
+            request.write(out, version)
+        except (struct.error, OverflowError) as error:
+            raise ValueError(
+                f"A number is out of range for its field in {type(request).__name__}."
+            ) from error
         _SIZE.pack_into(out, 0, len(out) - 4)
         self._sent.append(_Sent(token, key, version, raw))
         return bytes(out)

@@ -6,6 +6,7 @@ from functools import partial
 from typing import Generic, Self
 
 from ottla.client import consumer
+from ottla.client.arguments import check_ranges
 from ottla.client.blocking.callbacks import Callbacks, ForwardingListener, RebalanceListener
 from ottla.client.blocking.calling import BlockingClient, plain, waiting
 from ottla.client.blocking.producer import Producer
@@ -84,6 +85,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         self, max_records: int | None = None, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records, or [] after `timeout_ms`. See `ottla.client.Consumer.poll`."""
+        check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         deadline_s = None if timeout_ms is None else self._caller.loop.time() + timeout_ms / 1000
         return self._poll(self._max_poll_records if max_records is None else max_records, deadline_s)
 
@@ -91,6 +93,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         self, max_records: int = 500, max_wait_ms: int = 1_000
     ) -> Iterator[list[ConsumerRecord[Key, Value]]]:
         """Iterate over lists of records. See `ottla.client.Consumer.batches`."""
+        check_ranges(max_records=max_records, max_wait_ms=max_wait_ms)
         while True:
             yield self._poll(max_records, None, max_wait_ms / 1000)
 

@@ -70,6 +70,9 @@ class AssignedPartitions:
         Raises:
             ValueError: The partition is not assigned to this consumer.
         """
+        self._seek_to_time(partition, timestamp_ms)
+
+    def _seek_to_time(self, partition: TopicPartition, timestamp_ms: int) -> None:
         self._check_assigned(partition)
         self._fetcher.seek_to_time(partition, timestamp_ms)
         self._stream.queue.set_position(partition, None)
@@ -79,21 +82,23 @@ class AssignedPartitions:
         if partition not in self._fetcher.partitions:
             raise ValueError(f"This consumer does not read {partition}.")
 
+    @checked
     def seek_to_beginning(self, partition: TopicPartition) -> None:
         """Continue with the first record.
 
         Raises:
             ValueError: The partition is not assigned to this consumer.
         """
-        self.seek_to_time(partition, EARLIEST)
+        self._seek_to_time(partition, EARLIEST)
 
+    @checked
     def seek_to_end(self, partition: TopicPartition) -> None:
         """Continue with the next new record.
 
         Raises:
             ValueError: The partition is not assigned to this consumer.
         """
-        self.seek_to_time(partition, LATEST)
+        self._seek_to_time(partition, LATEST)
 
     @checked
     def position(self, partition: TopicPartition) -> int | None:

@@ -4,9 +4,8 @@ import asyncio
 import logging
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
-from typing import Any
 
-from ottla.client.background import Background
+from ottla.client.background import Background, ignore_outcome
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.record_queue import Positions
@@ -115,7 +114,7 @@ class FetchSender:
         for fetch in self._fetcher.last_fetches():
             with suppress(Disconnected, RetriableError):
                 channel = await self._cluster.channel(Node(fetch.node))
-                channel.send(fetch.request).add_done_callback(_ignore_result)
+                channel.send(fetch.request).add_done_callback(ignore_outcome)
 
     async def _until_changed(self) -> None:
         due_ms = self._fetcher.next_deadline()
@@ -189,8 +188,3 @@ class FetchSender:
 
     def _now_ms(self) -> int:
         return int(asyncio.get_running_loop().time() * 1000)
-
-
-def _ignore_result(response: "asyncio.Future[Any]") -> None:
-    if not response.cancelled():
-        response.exception()

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Mapping
 from typing import Any, Generic, Self
 
+from ottla.client.background import ignore_outcome
 from ottla.client.consuming.record_queue import Deserializer
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -89,7 +90,7 @@ class RecordReader(Generic[Key, Value]):
                 if self._look_up is None or self._look_up[0] is not record:
                     self.close()
                     self._look_up = record, asyncio.create_task(missing.resolve())
-                    self._look_up[1].add_done_callback(_ignore_error)
+                    self._look_up[1].add_done_callback(ignore_outcome)
                 raise
         return topic.deserialize(record)
 
@@ -132,8 +133,3 @@ def by_name(topics: Any) -> TypedTopics:
         each if isinstance(each, str) else each.name: None if isinstance(each, str) else each
         for each in listed
     }
-
-
-def _ignore_error(task: "asyncio.Task[Any]") -> None:
-    if not task.cancelled():
-        task.exception()  # asyncio would log the error if the application does not read on

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
+from ottla.client.arguments import check_ranges
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.record_queue import partition_of
@@ -89,6 +90,7 @@ class ShareDeliveries:
 
     async def poll(self, max_records: int, timeout_ms: int | None) -> list[RawRecord]:
         """Accept the delivered records, and return the next ones. Returns [] after `timeout_ms`."""
+        check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         self.acknowledge_all(Acknowledgement.ACCEPT)
         if self._renewed:
             await self.send_acknowledgements()

@@ -95,7 +95,7 @@ class Sender:
     def _on_runner_end(self, runner: "asyncio.Task[None]") -> None:
         if self._expiry is not None:
             self._expiry.cancel()
-        self._deliveries.complete(self._core.fail_waiting(_as_api_error(asyncio.CancelledError())))
+        self._deliveries.complete(self._core.fail_all(_as_api_error(asyncio.CancelledError())))
         if not self._is_closing and self._deliveries.has_failure:
             _log.warning("A producer was not closed, and records were lost. Use `async with Producer(...)`.")
 

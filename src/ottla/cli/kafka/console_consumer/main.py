@@ -13,6 +13,7 @@ from ottla.cli.shared.log_line import log
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.fetcher import NoOffsetForPartition, OffsetOutOfRange
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.settings import EARLIEST, LATEST
 from ottla.net.system_entropy import SystemEntropy
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
@@ -93,8 +94,10 @@ class _Session:
 
     def _assign(self, client: Consumer, partition: TopicPartition) -> None:
         client.assign([partition])
-        if self._options.offset < 0:
-            client.seek_to_time(partition, self._options.offset)
+        if self._options.offset == EARLIEST:
+            client.seek_to_beginning(partition)
+        elif self._options.offset == LATEST:
+            client.seek_to_end(partition)
         else:
             client.seek(partition, self._options.offset)
 

@@ -64,7 +64,7 @@ def _measure(options: Options) -> None:
         topic=options.text("topic"),
         pattern=None if include is None else java_pattern(include),
         records=records or 0,
-        timeout_ms=_TIMEOUT_MS if timeout_ms is None else timeout_ms,
+        timeout_ms=_TIMEOUT_MS if timeout_ms is None else max(timeout_ms, 0),
         interval_ms=_INTERVAL_MS if interval_ms is None else interval_ms,
         detailed=options.has("show-detailed-stats"),
         date_format=options.text("date-format") or "yyyy-MM-dd HH:mm:ss:SSS",

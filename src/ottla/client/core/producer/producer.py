@@ -253,6 +253,11 @@ class ProducerCore:
         batches = tuple(batch for batch in send.batches if batch in queues[batch.partition].batches)
         return Send(send.node, batches, send.version_max)
 
+    def fail_all(self, error: ApiError) -> list[Outcome]:
+        """Fail all records, also those in flight."""
+        batches = [batch for queue in self._queues.values() for batch in queue.batches]
+        return [self._fail(batch, error.code, str(error)) for batch in batches]
+
     def fail_waiting(self, error: ApiError) -> list[Outcome]:
         """Fail the records that are not in flight."""
         waiting = [

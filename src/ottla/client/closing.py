@@ -1,0 +1,15 @@
+"""Closes all parts of a client, even if the call is cancelled."""
+
+from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack
+
+
+def closing(*steps: Callable[[], Awaitable[None]]) -> AsyncExitStack:
+    """Return a context manager that ends with all `steps`, in this order, also if one raises or is cancelled.
+
+    A step must let go of its tasks and connections whatever happens at its own `await`s.
+    """
+    stack = AsyncExitStack()
+    for step in reversed(steps):
+        stack.push_async_callback(step)
+    return stack
