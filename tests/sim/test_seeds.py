@@ -10,6 +10,7 @@ from ottla.sim.worlds import (
     CLUSTER_CHAIN,
     NODE,
     NODE_CHAIN,
+    PROGRAM,
     SECURITY,
     SHARES,
     STREAMS,
@@ -24,6 +25,7 @@ _SHORT_FORM = [
     (NODE, range(1, 6)),
     *((world, range(1, 2)) for world in (CLUSTER, TRANSACTIONS, SECURITY, SHARES, STREAMS)),
     (CLUSTER_CHAIN, range(3, 4)),
+    *((PROGRAM, range(seed, seed + 1)) for seed in (16, 47, 13, 4, 25)),  # one of each kind
 ]
 _LONG_FORM = [
     *((NODE, range(first, first + 10)) for first in range(1, 201, 10)),
@@ -32,6 +34,7 @@ _LONG_FORM = [
     (STREAMS, range(1, 6)),
     (NODE_CHAIN, range(1, 3)),
     (CLUSTER_CHAIN, range(4, 5)),
+    *((PROGRAM, range(first, first + 10)) for first in range(1, 101, 10)),
 ]
 _CHUNKS = [*_SHORT_FORM, *(pytest.param(*chunk, marks=pytest.mark.proof) for chunk in _LONG_FORM)]
 _FAILED_BEFORE = [

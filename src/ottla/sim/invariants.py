@@ -41,6 +41,9 @@ class Invariant(Enum):
     SINGLE_COMPLETION = "A record that a share group has finished is never delivered and acknowledged again"
     DELIVERY_LIMIT = "A share group delivers a record no more often than its limit"
     DEAD_LETTERS = "A share group copies each record that no member can process to its dead-letter queue"
+    KEY_ORDER = "The records of one producer with the same key are written once, in the order of the calls"
+    HANDLED_BEFORE_COMMIT = "A consumer commits or accepts a record only after the application has handled it"
+    CLEAN_CLOSE = "A closed client has no task and no connection, even if a call of close was cancelled"
 
     # Security
     PERMISSIONS = "A broker refuses requests that no ACL in its metadata allows"

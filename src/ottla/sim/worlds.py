@@ -12,6 +12,7 @@ from ottla.sim.cluster.timeline import Timeline
 from ottla.sim.cluster.transactional_scenario import TransactionalRun
 from ottla.sim.invariants import Violation
 from ottla.sim.outcome import Outcome
+from ottla.sim.programs.scenario import ProgramRun
 from ottla.sim.scenario import NodeRun, Options
 from ottla.sim.streams.scenario import StreamsRun
 
@@ -31,9 +32,15 @@ NODE_CHAIN: Final = "node-chain"
 """One node, and a group that copies records from topic to topic in transactions while its members fail."""
 CLUSTER_CHAIN: Final = "cluster-chain"
 """The same group with three controllers and three brokers."""
-WORLDS: Final = (NODE, CLUSTER, TRANSACTIONS, SECURITY, STREAMS, SHARES, NODE_CHAIN, CLUSTER_CHAIN)
-_SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {NODE: 15.0}
-_NODES: Final = {NODE: NodeRun, NODE_CHAIN: NodeChainRun}
+PROGRAM: Final = "program"
+"""One node, and a random program of a client that is interrupted at each `await`."""
+WORLDS: Final = (NODE, CLUSTER, TRANSACTIONS, SECURITY, STREAMS, SHARES, NODE_CHAIN, CLUSTER_CHAIN, PROGRAM)
+_SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {NODE: 15.0, PROGRAM: 600.0}
+_NODES: Final[dict[str, type[NodeRun | ProgramRun]]] = {
+    NODE: NodeRun,
+    NODE_CHAIN: NodeChainRun,
+    PROGRAM: ProgramRun,
+}
 _CLUSTERS: Final = {
     CLUSTER: ClusterRun,
     TRANSACTIONS: TransactionalRun,

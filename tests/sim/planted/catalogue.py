@@ -2,6 +2,7 @@
 
 from tests.sim.planted import (
     chains,
+    client_api,
     clients,
     controllers,
     fetching,
@@ -36,6 +37,7 @@ ALL: tuple[PlantedBug, ...] = (
     *transaction_anomalies.BUGS,
     *chains.BUGS,
     *clients.BUGS,
+    *client_api.BUGS,
     *security.BUGS,
     *streams.BUGS,
     *shares.BUGS,

@@ -1,0 +1,1 @@
+"""Random programs over the public API of the client, which are interrupted at each `await`."""

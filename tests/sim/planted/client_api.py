@@ -1,0 +1,148 @@
+"""Bugs that Ottla's client once had in ordinary use. Random programs over its API must find them."""
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from typing import Any
+
+from ottla.client import producer
+from ottla.client.consuming.membership import Membership
+from ottla.client.consuming.record_queue import RecordQueue
+from ottla.client.consuming.record_stream import RecordStream
+from ottla.client.consuming.share_deliveries import ShareDeliveries
+from ottla.client.core.consumer.fetcher import Fetcher
+from ottla.client.core.consumer.share_session import Acknowledgement
+from ottla.client.core.producer import transactions
+from ottla.client.core.producer.transactions import Transactions, TransactionState
+from ottla.client.producer import Producer
+from ottla.client.producing import deliveries
+from ottla.client.producing.buffer import RecordBuffer
+from ottla.sim.invariants import Invariant
+from ottla.sim.worlds import PROGRAM
+from tests.sim.planted.planting import Plant, PlantedBug, instead
+
+
+def _the_deadline_is_checked_before_the_records() -> Plant:
+    wait = RecordStream._wait_until_queued
+
+    async def give_up_first(self: RecordStream, count_min: int, count: int, deadline_s: float | None) -> bool:
+        if deadline_s is not None and asyncio.get_running_loop().time() >= deadline_s:
+            return False
+        return await wait(self, count_min, count, deadline_s)
+
+    return instead(RecordStream, "_wait_until_queued", give_up_first)
+
+
+def _an_abort_keeps_the_buffer() -> Plant:
+    async def abort(self: Producer) -> None:
+        state, calls = self._transactional()
+        state.start_ending(commit=False)
+        await calls.end(state.number, commit=False)
+
+    return instead(Producer, "abort_transaction", abort)
+
+
+def _a_refused_record_is_forgotten() -> Plant:
+    end = Transactions.end
+
+    def forget(self: Transactions, *, commit: bool) -> Any:
+        self.failure = None
+        return end(self, commit=commit)
+
+    return instead(Transactions, "end", forget)
+
+
+def _records_need_no_transaction() -> Plant:
+    return instead(transactions, "check_open", lambda state: None)
+
+
+def _an_interrupted_commit_counts_as_aborted() -> Plant:
+    end = Producer._end_transaction
+
+    async def give_up(self: Producer) -> None:
+        if self._transactions is not None and self._transactions.state is TransactionState.COMMITTING:
+            self._transactions.state = TransactionState.ABORTED
+        await end(self)
+
+    return instead(Producer, "_end_transaction", give_up)
+
+
+def _aborted_input_is_processed() -> Plant:
+    return instead(Fetcher, "read_only_committed", lambda self: None)
+
+
+def _held_records_count_as_handled() -> Plant:
+    return instead(RecordQueue, "handled", RecordQueue.returned)
+
+
+def _a_record_is_handled_when_its_handler_starts() -> Plant:
+    return instead(RecordQueue, "begin", lambda self, record: self.release())
+
+
+def _an_error_of_a_listener_commits_fetched_records() -> Plant:
+    call = Membership._call_listener
+
+    async def commit_after_error(self: Membership, *given: Any) -> None:
+        await call(self, *given)
+        if self._stream._errors:
+            await self.commit(dict(self._stream.queue._ends))
+
+    return instead(Membership, "_call_listener", commit_after_error)
+
+
+def _waiting_sends_are_overtaken() -> Plant:
+    async def wait(self: RecordBuffer, topic: str, partition: int | None, size: int) -> int:
+        await self._partitioners.find(topic, partition)
+        while (free := self._settings.buffer_memory - self._core.buffered_bytes) < size:
+            await self._deliveries.wait_for_next()
+        return free
+
+    return instead(RecordBuffer, "_wait_in_order", wait)
+
+
+def _a_callback_can_stop_the_sender() -> Plant:
+    return instead(deliveries, "notify", lambda ticket, result: ticket(result))
+
+
+def _closing_accepts_shared_records() -> Plant:
+    close = ShareDeliveries.close
+
+    async def accept(self: ShareDeliveries) -> None:
+        self.acknowledge_all(Acknowledgement.ACCEPT)
+        await close(self)
+
+    return instead(ShareDeliveries, "close", accept)
+
+
+def _a_cancellation_ends_close() -> Plant:
+    @asynccontextmanager
+    async def closing(*steps: Callable[[], Awaitable[None]]) -> AsyncIterator[None]:
+        yield
+        for step in steps:
+            await step()
+
+    return instead(producer, "closing", closing)
+
+
+def _bug(plant: Callable[[], Plant], seed: int, *invariants: Invariant) -> PlantedBug:
+    name = plant.__name__.strip("_").replace("_", " ")
+    return PlantedBug(f"client's API: {name}", invariants, seed, plant, PROGRAM)
+
+
+_TRANSACTIONS = (Invariant.NO_ABORTED_READS, Invariant.ATOMICITY)
+_SKIPPED = (Invariant.HANDLED_BEFORE_COMMIT, Invariant.CONSISTENT_READS)
+BUGS = (
+    _bug(_the_deadline_is_checked_before_the_records, 3, Invariant.LIVENESS),
+    _bug(_an_abort_keeps_the_buffer, 2, *_TRANSACTIONS),
+    _bug(_a_refused_record_is_forgotten, 17, *_TRANSACTIONS),
+    _bug(_records_need_no_transaction, 2, *_TRANSACTIONS),
+    _bug(_an_interrupted_commit_counts_as_aborted, 7, *_TRANSACTIONS),
+    _bug(_aborted_input_is_processed, 4, Invariant.NO_ABORTED_READS),
+    _bug(_held_records_count_as_handled, 3, *_SKIPPED),
+    _bug(_a_record_is_handled_when_its_handler_starts, 13, *_SKIPPED),
+    _bug(_an_error_of_a_listener_commits_fetched_records, 8, *_SKIPPED),
+    _bug(_waiting_sends_are_overtaken, 26, Invariant.KEY_ORDER),
+    _bug(_a_callback_can_stop_the_sender, 6, Invariant.LIVENESS),
+    _bug(_closing_accepts_shared_records, 5, Invariant.HANDLED_BEFORE_COMMIT),
+    _bug(_a_cancellation_ends_close, 16, Invariant.CLEAN_CLOSE),
+)
