@@ -80,13 +80,3 @@ def within(allowance: Allowance, work: Callable[[Allowance], T]) -> Steps[T]:
     yield job
     allowance.renew()
     return job.result()
-
-
-def run_inline(steps: Steps[T]) -> T:
-    """Return the result of `steps`, with all jobs done in this thread."""
-    while True:
-        try:
-            next(steps)
-        except StopIteration as end:
-            result: T = end.value
-            return result

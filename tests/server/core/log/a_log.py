@@ -11,7 +11,7 @@ from ottla.protocol.records.batch import BatchHeader, batches, validate
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record, records
-from ottla.protocol.records.work import Allowance, run_inline
+from ottla.protocol.records.work import Allowance, Steps
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.loading import LoadingStep, open_log
@@ -158,11 +158,11 @@ def read_all(log: PartitionLog, start: int | None = None, max_bytes: int = 1 << 
 
 
 def first_since(log: PartitionLog, timestamp: int) -> FoundOffset | None:
-    return run_inline(log.offset_for_timestamp(timestamp, Allowance()))
+    return _run_inline(log.offset_for_timestamp(timestamp, Allowance()))
 
 
 def newest_record(log: PartitionLog) -> FoundOffset | None:
-    return run_inline(log.offset_of_max_timestamp(Allowance()))
+    return _run_inline(log.offset_of_max_timestamp(Allowance()))
 
 
 def headers(log: PartitionLog, start: int | None = None) -> list[BatchHeader]:
@@ -184,3 +184,13 @@ def contents(log: PartitionLog, start: int | None = None, max_bytes: int = 1 << 
 
 def values(log: PartitionLog, start: int | None = None) -> list[bytes | None]:
     return [record.value for record in contents(log, start)]
+
+
+def _run_inline(steps: Steps[FoundOffset | None]) -> FoundOffset | None:
+    """Return the result of `steps`, with all jobs done in this thread."""
+    while True:
+        try:
+            next(steps)
+        except StopIteration as end:
+            result: FoundOffset | None = end.value
+            return result
