@@ -9,7 +9,7 @@ from ottla.net.tls.issuing import Authority
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
-from tests.support.identity_provider import IdentityProvider
+from tests.support.identity_provider import IdentityProvider, allowing
 from tests.support.oracle.ports import free_ports
 from tests.system.differential.recorder import Connection
 
@@ -87,6 +87,11 @@ def listener_settings(ports: Mapping[str, int], directory: Path) -> dict[str, st
         **locations,
         **IdentityProvider().properties(directory / "keys.json"),
     }
+
+
+def listener_environment(directory: Path) -> dict[str, str]:
+    """Return the environment variables that a node with `listener_settings` needs."""
+    return {"KAFKA_OPTS": allowing(directory / "keys.json")}
 
 
 def start_login(connection: Connection, mechanism: str) -> None:

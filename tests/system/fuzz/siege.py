@@ -28,6 +28,7 @@ from tests.system.fuzz.listeners import (
     BROKER,
     CONTROLLER,
     choose_ports,
+    listener_environment,
     listener_settings,
     log_in,
 )
@@ -157,6 +158,7 @@ def _formatted_nodes(directory: Path) -> list[ProbedNode]:
             "broker.heartbeat.interval.ms": "500",
         }
         if number == 1:
+            node.environment |= listener_environment(node.directory)
             settings |= {
                 **ALONE,
                 **listener_settings(ports, node.directory),

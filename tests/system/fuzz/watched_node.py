@@ -16,7 +16,13 @@ from types import MappingProxyType
 
 from tests.support.paths import ROOT
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.fuzz.listeners import BROKER, CONTROLLER, choose_ports, listener_settings
+from tests.system.fuzz.listeners import (
+    BROKER,
+    CONTROLLER,
+    choose_ports,
+    listener_environment,
+    listener_settings,
+)
 
 CALLBACK_MS_MAX = 50
 _SLOW = "A callback blocked the event loop for"
@@ -72,6 +78,7 @@ def watched_node(directory: Path, planted: str = "") -> Iterator[WatchedNode]:
     }
     overrides = [f"{name}={value}" for name, value in settings.items()]
     environment = {"PYTHONPATH": f"{ROOT / 'src'}:{ROOT}", "PLANTED_BUG": planted}
+    environment |= listener_environment(directory)
     node = WatchedNode(directory, port=ports[BROKER], overrides=overrides, environment=environment)
     node.ports, node.controller_port = ports, ports[CONTROLLER]
     try:

@@ -13,7 +13,15 @@ from tests.system.differential.batches import batch
 from tests.system.differential.recorder import Connection, Recorder
 from tests.system.differential.sections.requests import append
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.fuzz.listeners import BEFORE_LOGIN, BROKER, TLS, choose_ports, listener_settings, log_in
+from tests.system.fuzz.listeners import (
+    BEFORE_LOGIN,
+    BROKER,
+    TLS,
+    choose_ports,
+    listener_environment,
+    listener_settings,
+    log_in,
+)
 
 
 class _LimitedNode(OttlaNode):
@@ -36,6 +44,7 @@ def test_idle_connections_without_a_login_stop_neither_logs_nor_other_clients(tm
     ports = choose_ports()
     overrides = [f"{name}={value}" for name, value in listener_settings(ports, tmp_path).items()]
     node = _LimitedNode(tmp_path, port=ports[BROKER], overrides=overrides)
+    node.environment |= listener_environment(tmp_path)
     with _running(node), closing(Recorder(node.port)) as recorder, ExitStack() as idle:
         assert node.process is not None
         for number in range(400):
