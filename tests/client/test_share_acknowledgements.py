@@ -1,6 +1,7 @@
 """A share consumer sends each acknowledgement, or says that it has failed."""
 
 import asyncio
+from collections.abc import Sequence
 from typing import Any
 
 import pytest
@@ -36,6 +37,28 @@ def test_a_cancelled_commit_loses_no_later_acknowledgement(
                 (0, None),
                 (1, None),
             ]
+
+    run(work)
+
+
+def test_the_error_of_a_callback_is_raised_once_and_the_consumer_reads_on(
+    ottla_servers: str, topic: str
+) -> None:
+    def fail(outcomes: Sequence[AcknowledgedOffsets]) -> None:
+        raise KeyError("injected")
+
+    async def work() -> None:
+        async with (
+            await a_worker(ottla_servers, topic, 1) as consumer,
+            Producer(bootstrap_servers=ottla_servers) as producer,
+        ):
+            consumer.on_acknowledged = fail
+            await anext(consumer)
+            with pytest.raises(KeyError):
+                await anext(consumer)
+            consumer.on_acknowledged = None
+            await producer.send(topic, bytes(8))
+            assert (await anext(consumer)).offset == 1
 
     run(work)
 

@@ -114,7 +114,10 @@ class ShareConsumer(Generic[Key, Value]):
 
     @property
     def on_acknowledged(self) -> AcknowledgementCallback | None:
-        """Your function to call after a broker has accepted or refused acknowledgements, or None."""
+        """Your function to call after a broker has accepted or refused acknowledgements, or None.
+
+        If it raises an error, `poll`, `process`, `commit` or `close` raises that error once.
+        """
         return self._deliveries.on_acknowledged
 
     @on_acknowledged.setter
@@ -182,6 +185,7 @@ class ShareConsumer(Generic[Key, Value]):
         self.cluster.check_open()
         self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
         await self._deliveries.send_acknowledgements()
+        self._deliveries.raise_callback_error()
 
     @checked
     async def process(

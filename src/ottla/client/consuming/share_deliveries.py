@@ -75,6 +75,8 @@ class ShareDeliveries:
         """Records that the application gets again when the broker has granted more time."""
         self.on_acknowledged: Callable[[Sequence[AcknowledgedOffsets]], None] | None = None
         """Called after a broker has accepted or refused acknowledgements."""
+        self._callback_error: Exception | None = None
+        """The first error of `on_acknowledged` that the application has not got."""
         self.failure: Exception | None = RuntimeError(
             "The consumer is not started. Use `async with ShareConsumer(...) as consumer:`"
         )
@@ -88,10 +90,17 @@ class ShareDeliveries:
         self.failure = error
         self._changed.set()
 
+    def raise_callback_error(self) -> None:
+        """Raise the error of `on_acknowledged`, once. The consumer can read on afterwards."""
+        error, self._callback_error = self._callback_error, None
+        if error is not None:
+            raise error
+
     async def poll(self, max_records: int, timeout_ms: int | None) -> list[RawRecord]:
         """Accept the delivered records, and return the next ones. Returns [] after `timeout_ms`."""
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         self.acknowledge_all(Acknowledgement.ACCEPT)
+        self.raise_callback_error()
         if self._renewed:
             await self.send_acknowledgements()
         now_s = asyncio.get_running_loop().time()
@@ -163,6 +172,7 @@ class ShareDeliveries:
                 await self._acknowledge_at(node, close=True)
         with suppress(Disconnected, RetriableError):
             await self._membership.leave()
+        self.raise_callback_error()
 
     def acknowledge(self, record: ConsumerRecord[Any, Any], kind: Acknowledgement) -> None:
         """Add an acknowledgement to the next request. Raises ValueError."""
@@ -257,7 +267,10 @@ class ShareDeliveries:
                 )
                 outcomes.append(AcknowledgedOffsets(topic_partition, offsets, error))
         if outcomes and self.on_acknowledged is not None:
-            self.on_acknowledged(outcomes)
+            try:
+                self.on_acknowledged(outcomes)
+            except Exception as fault:  # noqa: BLE001  # the application gets it
+                self._callback_error = self._callback_error or fault
 
     def _lose_session(self, session: ShareSession, error: ApiError | None = None) -> None:
         """Open a new session with the next request. The last acknowledgements may be lost.
@@ -274,6 +287,7 @@ class ShareDeliveries:
         self._changed.clear()
         if self.failure is not None:
             raise self.failure
+        self.raise_callback_error()
         for node, partitions in self._membership.by_leader().items():
             if node not in self._busy_nodes:
                 self._busy_nodes.add(node)
