@@ -73,7 +73,8 @@ class LargeRequests:
         return self._start(api, call, size, context)
 
     def _start(self, api: Api, call: _Call, size: int, context: RequestContext) -> Deferred[ResponseFrame]:
-        context.connection.pause(PauseReason.LARGE_REQUEST)  # or the next produce request would overtake it
+        if not context.is_forwarded:  # the connection of a broker must outlive a request that fails
+            context.connection.pause(PauseReason.LARGE_REQUEST)  # or a produce request would overtake it
         return self._run(self._serve(api, call, size, context))
 
     async def _serve(

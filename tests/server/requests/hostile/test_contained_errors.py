@@ -85,6 +85,19 @@ def test_a_request_that_has_stopped_one_controller_does_not_reach_the_next() -> 
     run_secured(story, controllers=3)
 
 
+def test_an_exception_in_a_large_forwarded_request_does_not_block_later_ones() -> None:
+    async def story(members: Members) -> None:
+        victim, bystander = await connect(members, "admin", _VICTIM), await connect(members, "admin")
+        (controller,) = members.controllers
+        _in_handler(_fail)(apis_of(controller)[CreateTopicsRequest.KEY], controller)
+        large = _creation("a")
+        large.topics += [CreatableTopic(name=f"a{number}") for number in range(1_100)]
+        assert (await victim.request(large)).topics[0].error_code == ErrorCode.UNKNOWN_SERVER_ERROR
+        assert not (await bystander.request(_creation("b"), timeout_s=60)).topics[0].error_code
+
+    run_secured(story)
+
+
 class _WriteConfig:
     def __init__(self, value: str) -> None:
         self._value = value
