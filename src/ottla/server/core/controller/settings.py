@@ -39,13 +39,13 @@ class ConfigRules(Protocol):
 
 
 class Quorum(NamedTuple):
-    """What the controller needs to know of the Raft layer."""
+    """The state of the Raft layer that decisions of the controller depend on."""
 
     voter_ids: tuple[int, ...]
     """The voters must all support a feature before it is finalized."""
     kraft_version: int = 0
     can_upgrade: bool = False
-    """Whether all voters have told the leader that they support the next kraft.version."""
+    """Whether the leader knows that all voters support the next kraft.version."""
 
 
 class ControllerConfig(NamedTuple):

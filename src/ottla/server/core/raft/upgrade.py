@@ -1,7 +1,7 @@
 """Turns a static quorum into a dynamic one: the upgrade of kraft.version from 0 to 1 (KIP-853).
 
 The leader writes the voters into the log, with the directories and endpoints that they have sent with
-UpdateRaftVoter. From then on the log names the voters, not `controller.quorum.voters`.
+UpdateRaftVoter. Afterwards the log names the voters, not `controller.quorum.voters`.
 """
 
 from ottla.server.core.raft.control_records import (

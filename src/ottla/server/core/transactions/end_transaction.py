@@ -37,9 +37,8 @@ class EndTransaction(NamedTuple):
     def decide(self, context: TransactionsContext) -> EndedTransaction:
         transaction = context.find(self.transactional_id)
         if transaction.is_prepared and self.producer == transaction.next_producer:
-            raise ApiError(
-                ErrorCode.CONCURRENT_TRANSACTIONS
-            )  # it has its response, and ends the next transaction
+            # The client has the response for the prepared transaction, and already ends the next one.
+            raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
         is_retry = self._check_producer(transaction)
         prepared, complete = _OUTCOME[self.is_commit]
         if transaction.is_prepared:

@@ -14,7 +14,7 @@ class Tasks:
     def __init__(self, on_failure: Callable[[BaseException], None]) -> None:
         self._on_failure = on_failure
         self._running: dict[asyncio.Task[Any], Callable[[BaseException], None]] = {}
-        """What to call if each fails, in the order in which they were started and are cancelled."""
+        """The failure callback of each task. Tasks are cancelled in the order of their start."""
 
     def start(self, work: Coroutine[Any, Any, Any]) -> "asyncio.Task[Any]":
         """Run `work` as a task. Call `on_failure` if it raises an exception, which is always a bug."""

@@ -85,7 +85,7 @@ class Partitions:
     ) -> tuple[Partition | None, ErrorCode]:
         """Find a partition for a request that names a leader epoch, -1 for none (KIP-320).
 
-        The epoch is checked first, so that a follower too tells the client whose metadata is older.
+        The epoch is checked first, so that the error of a follower also shows which side has older metadata.
         """
         partition, error = self.find_replica(topic, ZERO, index)
         if partition is not None:
