@@ -12,6 +12,7 @@ from ottla.server.requests.connection import Connection, PauseReason, ResponseFr
 from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.loop_batch import LoopBatch
 from ottla.server.requests.receive_buffers import ReceiveBuffers
+from ottla.server.requests.request_memory import RequestMemory
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.response_memory import ResponseMemory
@@ -120,6 +121,7 @@ def a_connection(
         ReceiveBuffers(),
         batch or own,
         clock=clock,
+        request_memory=RequestMemory(Deadlines(clock)),
         response_memory=ResponseMemory(clock, Deadlines(clock)),
         identity=1,
         frame_bytes_max=frame_bytes_max,
@@ -284,6 +286,21 @@ def test_while_a_response_is_pending_the_connection_reads_one_more_frame() -> No
     assert wire.reading
     feed(connection, waiting[6:])
     assert not wire.reading
+
+
+@pytest.mark.parametrize("piece", [1, 10_000])
+def test_a_large_frame_is_read_only_when_its_request_may_start(piece: int) -> None:
+    async def run() -> None:
+        script, large = Script(), a_frame(b"y" * 600_000)
+        connection, wire = a_connection(script)
+        feed(connection, a_frame(b"later") + large[:4], piece)
+        assert not wire.reading
+        script.deferreds[script.begun[0]].settle(b"<first>")
+        await wait_until_async(lambda: wire.reading)
+        feed(connection, large[4:])
+        assert wire.sent == b"<first><" + b"y" * 600_000 + b">"
+
+    asyncio.run(run())
 
 
 def test_a_closed_connection_abandons_its_responses() -> None:

@@ -5,6 +5,7 @@ from typing import Any
 from ottla.server.requests.connection import Connection
 from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.receive_buffers import ReceiveBuffers
+from ottla.server.requests.request_memory import RequestMemory
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.response_memory import ResponseMemory
@@ -19,6 +20,7 @@ def from_address(address: str) -> Connection:
         BUFFERS,
         unused,
         clock=Clock(),
+        request_memory=RequestMemory(Deadlines(Clock())),
         response_memory=ResponseMemory(Clock(), Deadlines(Clock())),
         identity=1,
         frame_bytes_max=100,

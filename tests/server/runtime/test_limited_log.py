@@ -17,3 +17,11 @@ def test_many_lines_in_a_second_are_only_counted(caplog: pytest.LogCaptureFixtur
     assert logged < 50
     log.info(Now(6_000, 0), "the next")
     assert caplog.messages[logged:] == [f"{1_000 - logged} more errors", "the next"]
+
+
+def test_long_lines_count_as_several(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO")
+    log = LimitedLog(logging.getLogger("ottla"), "%s more errors")
+    for _ in range(1_000):
+        log.info(Now(5_000, 0), "an error of %s", "\x01" * 500)
+    assert len(ascii(caplog.messages)) < 8_000

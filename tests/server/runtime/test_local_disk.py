@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import resource
 import threading
 from pathlib import Path
 
@@ -45,3 +46,29 @@ def test_creating_and_deleting_a_partition_syncs_nothing_on_the_event_loop(
     assert threads
     assert threading.current_thread() not in threads
     assert list(tmp_path.iterdir()) == []
+
+
+def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    is_fast, synced = threading.Event(), list[int]()
+
+    def slow_in_workers(descriptor: int) -> None:
+        if threading.current_thread() is not threading.main_thread():
+            is_fast.wait()
+        synced.append(descriptor)
+
+    async def story() -> None:
+        disk, errors = LocalDisk(lambda path, error: pytest.fail(path)), list[OSError | None]()
+        file, open_before = disk.open(str(tmp_path / "log")), len([*Path("/dev/fd").iterdir()])
+        for _ in range(300):
+            disk.sync_later([file], errors.append)
+        opened = len([*Path("/dev/fd").iterdir()]) - open_before
+        is_fast.set()
+        disk.close()
+        await asyncio.sleep(0)
+        assert (opened, len(synced), errors) == (1_024 // 16, 300, [None] * 300)
+
+    monkeypatch.setattr(resource, "getrlimit", lambda _: (1_024, 1_024))
+    monkeypatch.setattr(os, "fsync", slow_in_workers)
+    asyncio.run(story())

@@ -9,6 +9,7 @@ from ottla.protocol.ports import Disk, Entropy
 from ottla.server.config.broker_checks import connections_per_ip
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.listeners import inter_broker_listener
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.node.authorization import build_authorizer
@@ -76,6 +77,8 @@ class Node:
             sockets_max=platform.sockets_max,
             backlog=config.values.number("socket.listen.backlog.size"),
         )
+        if sum(listener.kind == "broker" for listener in config.listeners) > 1:
+            self.acceptor.inter_broker_listener = inter_broker_listener(config.values, config.protocols)
 
     async def start(self) -> None:
         """Start the node. When this returns, the node is ready for clients.

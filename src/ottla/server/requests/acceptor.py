@@ -10,12 +10,13 @@ from ottla.server.core.quotas.rate import Windows
 from ottla.server.requests.admission import Admission
 from ottla.server.requests.connection import Connection, PauseReason
 from ottla.server.requests.connection_handlers import Pipeline
-from ottla.server.requests.connection_limits import ConnectionLimits, log_refusal
+from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.connection_rates import ConnectionRates
 from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.listener import Listener, bind_hosts
 from ottla.server.requests.loop_batch import LoopBatch
 from ottla.server.requests.receive_buffers import ReceiveBuffers
+from ottla.server.requests.request_memory import RequestMemory
 from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.requests.tls_listener import TlsListener
 from ottla.server.runtime.loop.clock import Clock
@@ -44,10 +45,12 @@ class Acceptor:
         self._idle_max_ms, self._frame_bytes_max = idle_max_ms, frame_bytes_max
         # The event loop may accept a whole backlog before the first of these sockets is refused.
         self._backlog = min(backlog, max(1, sockets_max // 16))
-        self._response_memory = response_memory
+        self._request_memory, self._response_memory = RequestMemory(deadlines), response_memory
         self._sockets = SocketLimit(sockets_max, clock)
         self.limits = ConnectionLimits()
         """Limits for clients. Connections to controller listeners are not limited."""
+        self.inter_broker_listener: str | None = None
+        """The name of the listener between brokers. None if clients have no other listener."""
         self.rates = ConnectionRates(windows)
         self._buffers, self._batch = ReceiveBuffers(), LoopBatch(partial(start_together, clock))
         self._connections: OrderedDict[int, Connection] = OrderedDict()
@@ -133,6 +136,7 @@ class Acceptor:
             self._buffers,
             self._batch,
             clock=self._clock,
+            request_memory=self._request_memory,
             response_memory=self._response_memory,
             identity=self._accepted,
             frame_bytes_max=self._frame_bytes_max,
@@ -152,13 +156,13 @@ class Acceptor:
         ):
             connection.transport.abort()
         elif not is_for_controller:
-            self._opened_by_client(connection)
+            self._opened_by_client(listener, connection)
 
-    def _opened_by_client(self, connection: Connection) -> None:
+    def _opened_by_client(self, listener: Listener, connection: Connection) -> None:
         self._clients[connection] = None
-        address_max = self.limits.add(connection)
+        address_max = self.limits.add(connection, is_inter_broker=listener.name == self.inter_broker_listener)
         if address_max is not None:
-            log_refusal(connection.client_host, address_max)
+            self.limits.log_refusal(connection.client_host, address_max, self._clock.now())
             connection.transport.abort()
             return
         if connection.transport.get_extra_info("ssl_object") is not None:

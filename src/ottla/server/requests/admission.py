@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from ottla.server.requests.connection_limits import ConnectionLimits, log_refusal
+from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.connection_rates import ConnectionRates
 from ottla.server.runtime.loop.clock import Clock
 
@@ -20,7 +20,7 @@ class Admission:
         """Wait until a client may start its handshake. Gives False if it must be disconnected."""
         address_max = self._limits.start_handshake(address)
         if address_max is not None:
-            log_refusal(address, address_max)
+            self._limits.log_refusal(address, address_max, self._clock.now())
             yield False
             return
         try:

@@ -23,6 +23,7 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.connection_handlers import Pipeline, Repeated
 from ottla.server.requests.loop_batch import LoopBatch
 from ottla.server.requests.receive_buffers import SIZE_BYTES, ReceiveBuffers
+from ottla.server.requests.request_memory import SMALL_BYTES_MAX, RequestMemory
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline
 from ottla.server.runtime.response_memory import ResponseMemory
@@ -74,6 +75,7 @@ class Connection(asyncio.BufferedProtocol):
         "_paused_reading",
         "_pending",
         "_pipeline",
+        "_request_memory",
         "_response_memory",
         "_session_end",
         "_unsent",
@@ -100,6 +102,7 @@ class Connection(asyncio.BufferedProtocol):
         batch: "LoopBatch[Connection]",
         *,
         clock: Clock,
+        request_memory: RequestMemory,
         response_memory: ResponseMemory,
         identity: int,
         frame_bytes_max: int,
@@ -108,7 +111,8 @@ class Connection(asyncio.BufferedProtocol):
     ) -> None:
         self._pipeline = pipeline
         self._buffers, self._batch = buffers, batch
-        self._mono_s, self._response_memory = clock.mono_s, response_memory
+        self._mono_s = clock.mono_s
+        self._request_memory, self._response_memory = request_memory, response_memory
         self._holds_response = False
         """Whether `_response_memory` counts a large response of this connection."""
         self.frame_bytes_max = frame_bytes_max
@@ -198,6 +202,7 @@ class Connection(asyncio.BufferedProtocol):
         for disconnected in disconnect_callbacks:
             disconnected()
         self._kept = self.repeated = self.gathered = None
+        self._request_memory.release(self.session, self.transport)
         self._response_memory.release(self.transport)
         self.limit_session(None)
         self._on_close(self)
@@ -234,8 +239,12 @@ class Connection(asyncio.BufferedProtocol):
         return 0 if self._kept is None else len(self._kept)
 
     def check_activity(self) -> bool:
-        """Return whether a request arrived since the last call, or is still pending."""
-        active, self._was_active = self._was_active or bool(self._pending), False
+        """Return whether a request arrived since the last call, or is still pending.
+
+        Pending requests do not count while reading is paused, because the peer may have left unnoticed.
+        """
+        is_waiting = bool(self._pending) and not self._paused_reading
+        active, self._was_active = self._was_active or is_waiting, False
         return active
 
     # --- requests -------------------------------------------------------------------------------
@@ -301,10 +310,14 @@ class Connection(asyncio.BufferedProtocol):
         if not 0 <= size <= self.frame_bytes_max:
             self.close_for(f"a frame of {size} bytes")
         elif self._kept_bytes >= SIZE_BYTES + size:
+            if size > SMALL_BYTES_MAX:
+                self._request_memory.release(self.session, self.transport)
             filled, self._kept_bytes, self._kept = self._kept_bytes, 0, None
             self._start_requests(kept[:filled])
             if self._kept is None:
                 self._buffers.give_back(kept)
+        elif size > SMALL_BYTES_MAX:
+            self._request_memory.hold(self.session, self.transport, self._kept_bytes)
 
     def _keep(self, data: memoryview, start: int) -> None:
         """Keep the bytes from `start` on: an incomplete frame, or requests that may not start yet."""
@@ -322,6 +335,8 @@ class Connection(asyncio.BufferedProtocol):
             self._pause_reading()
         else:
             self._resume_reading()
+            if size > SMALL_BYTES_MAX:
+                self._request_memory.hold(self.session, self.transport, rest)
 
     def _may_start(self, data: memoryview, start: int) -> bool:
         if self.pause_reasons:

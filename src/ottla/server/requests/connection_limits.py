@@ -4,7 +4,9 @@ import logging
 from collections import Counter, deque
 from collections.abc import Mapping
 
+from ottla.protocol.now import Now
 from ottla.server.requests.connection import Connection, PauseReason
+from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("kafka.network.ConnectionQuotas")
 
@@ -19,6 +21,7 @@ class ConnectionLimits:
         self._paused: deque[Connection] = deque()
         self._count_by_address: Counter[str] = Counter()
         self._handshakes_by_address: Counter[str] = Counter()
+        self._refusals = LimitedLog(_log, "Rejected %s more connections")
 
     def configure(self, all_max: int, per_address_max: int, by_address_max: Mapping[str, int]) -> None:
         """Set `max.connections`, `max.connections.per.ip` and its overrides. Open connections stay open."""
@@ -26,14 +29,17 @@ class ConnectionLimits:
         self.by_address_max = by_address_max
         self._resume_paused()
 
-    def add(self, connection: Connection) -> int | None:
-        """Count a new connection. If its address has reached its maximum, return that and count nothing."""
+    def add(self, connection: Connection, *, is_inter_broker: bool = False) -> int | None:
+        """Count a new connection. If its address has reached its maximum, return that and count nothing.
+
+        Connections to the inter-broker listener are never paused, so that clients can't stop replication.
+        """
         address = connection.client_host
         address_max = self._max_of(address)
         if self._count_by_address[address] >= address_max:
             return address_max
         self._count_by_address[address] += 1
-        if len(self._served) < self.all_max:
+        if is_inter_broker or len(self._served) < self.all_max:
             self._served.add(connection)
         else:
             connection.pause(PauseReason.CONNECTION_LIMIT)
@@ -67,6 +73,14 @@ class ConnectionLimits:
             del self._count_by_address[address]
         self._resume_paused()
 
+    def log_refusal(self, address: str, address_max: int, now: Now) -> None:
+        self._refusals.info(
+            now,
+            "Rejected connection from %s, address already has the configured maximum of %d connections.",
+            address,
+            address_max,
+        )
+
     def _max_of(self, address: str) -> int:
         return self.by_address_max.get(address, self.per_address_max)
 
@@ -75,11 +89,3 @@ class ConnectionLimits:
             connection = self._paused.popleft()
             self._served.add(connection)
             connection.resume(PauseReason.CONNECTION_LIMIT)
-
-
-def log_refusal(address: str, address_max: int) -> None:
-    _log.info(
-        "Rejected connection from %s, address already has the configured maximum of %d connections.",
-        address,
-        address_max,
-    )

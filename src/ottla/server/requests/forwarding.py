@@ -21,6 +21,7 @@ from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.connection import ResponseFrame
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.controller import Controller
+from ottla.server.requests.request_limits import check_forwarded_size
 from ottla.server.requests.request_metrics import RequestMetrics
 
 _SIZE_BYTES = 4
@@ -41,13 +42,15 @@ class _RefusingController(Controller):
         raise ApiError(self._error.code, self._error.code.text)
 
 
-def forward(frame: bytes, context: RequestContext) -> Deferred[Any]:
+def forward(frame: Bytes, context: RequestContext) -> Deferred[Any]:
     """Return the active controller's response to a request frame.
 
     If there is none within `controller.socket.timeout.ms`, return a response with REQUEST_TIMED_OUT. Return
-    None if the client was disconnected.
+    None if the client was disconnected. Raises ProtocolError.
     """
-    return context.broker.forward(frame, context.session).and_then(partial(_response, frame, context))
+    check_forwarded_size(len(frame), context)
+    kept = bytes(frame)
+    return context.broker.forward(kept, context.session).and_then(partial(_response, kept, context))
 
 
 def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
@@ -55,7 +58,7 @@ def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
     header, frame = context.header, bytearray()
     put_request_header(frame, header.key, header.version, header.correlation_id, header.client_id)
     request.write(frame, header.version)
-    return forward(bytes(frame), context)
+    return forward(frame, context)
 
 
 def _response(frame: bytes, context: RequestContext, found: Bytes | ApiError) -> Deferred[Any]:

@@ -150,7 +150,7 @@ class RequestPipeline:
             if api.forwarded_by == "pipeline" and self.listener.kind == "broker":
                 from ottla.server.requests.forwarding import forward  # imports modules of the controller
 
-                return forward(bytes(frame), context)
+                return forward(frame, context)
             response = api.handle(request, context)
             if type(response) is GeneratorType:
                 mono_s, ends_s = self._clock.mono_s, context.started_s + SLICE_S

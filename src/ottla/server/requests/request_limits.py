@@ -3,7 +3,7 @@
 from typing import Final
 
 from ottla.protocol.authorization import CLUSTER, Operation
-from ottla.protocol.wire.primitives import ELEMENTS_MAX
+from ottla.protocol.wire.primitives import ELEMENTS_MAX, ProtocolError
 from ottla.server.requests.context import RequestContext
 
 SMALL_ELEMENTS_MAX: Final = 1_000
@@ -13,6 +13,8 @@ _PER_PARTITION: Final = 3
 """A request may name each partition and its topic, and one more thing about it."""
 _IN_STEPS: Final = 20_000
 """Additional elements if the handler works in steps."""
+_FORWARDED_BYTES_PER_ELEMENT: Final = 500
+"""The largest forwarded request then fits into an Envelope that a controller accepts by default."""
 
 
 def elements_max(context: RequestContext, *, is_in_steps: bool) -> int:
@@ -27,3 +29,13 @@ def elements_max(context: RequestContext, *, is_in_steps: bool) -> int:
     if authorizer.allows_anything(session):
         limit = _WITH_PERMISSION + _PER_PARTITION * context.image.topics.count_partitions()
     return min(ELEMENTS_MAX, limit + (_IN_STEPS if is_in_steps else 0))
+
+
+def check_forwarded_size(size: int, context: RequestContext) -> None:
+    """Raise ProtocolError if a request is too large for the connection to the controller, which all share."""
+    if size > _FORWARDED_BYTES_PER_ELEMENT * SMALL_ELEMENTS_MAX:
+        limit = _FORWARDED_BYTES_PER_ELEMENT * elements_max(context, is_in_steps=False)
+        if size > limit:
+            raise ProtocolError(
+                f"{context.session.principal} may send {limit} bytes in a request of {context.title}"
+            )

@@ -7,6 +7,8 @@ from ottla.protocol.now import Now
 
 _NAME_CHARACTERS_MAX: Final = 255
 """Longer than the name of any topic."""
+_LINE_CHARACTERS: Final = 200
+"""A line counts once more for each this many characters in its arguments, after escaping."""
 
 
 class LimitedLog:
@@ -23,6 +25,7 @@ class LimitedLog:
     def info(self, now: Now, text: str, *arguments: object) -> None:
         if self.admits(now.mono_ms):
             self._logger.info(text, *arguments)
+            self._logged += len(ascii(arguments)) // _LINE_CHARACTERS
 
     def admits(self, mono_ms: int) -> bool:
         """Count a line, and return whether the caller may write it."""
@@ -31,7 +34,7 @@ class LimitedLog:
             if self._omitted:
                 self._logger.info(self._summary, self._omitted)
             self._period, self._logged, self._omitted = period, 0, 0
-        if self._logged == self._lines_max:
+        if self._logged >= self._lines_max:
             self._omitted += 1
             return False
         self._logged += 1

@@ -52,3 +52,10 @@ def test_an_allowance_can_be_overdrawn_once() -> None:
     bucket.take(60, 5, now_ms=0)  # 11 s at 5 per second are 55
     assert bucket.throttle_ms(5, now_ms=0) == 1_000
     assert bucket.throttle_ms(5, now_ms=1_000) == 0
+
+
+def test_the_time_to_wait_fits_into_a_response() -> None:
+    rate, bucket = Rate(WINDOWS), TokenBucket(WINDOWS)
+    rate.record(3_000_000, 0)
+    bucket.take(10_000, 0.001, 0)
+    assert rate.throttle_ms(1, 0) == bucket.throttle_ms(0.001, 0) == 2**31 - 1

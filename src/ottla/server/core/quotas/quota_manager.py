@@ -1,6 +1,7 @@
 """Measures the clients that have a quota, and says how long they must wait (`ClientQuotaManager`)."""
 
 from collections import OrderedDict
+from hashlib import sha256
 from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.server.core.metadata.client_quotas import ClientQuotasImage
@@ -18,6 +19,8 @@ from ottla.server.core.quotas.rate import Rate, TokenBucket, Windows
 Key = TypeVar("Key")
 _REMEMBERED_MAX: Final = 10_000
 """Clients whose quotas and rates are kept. Anyone can invent client ids."""
+_CLIENT_ID_LENGTH_MAX: Final = 255
+"""Longer client ids are not kept, because each may take 128 kB."""
 
 
 class ClientQuotas(NamedTuple):
@@ -68,7 +71,8 @@ class QuotaManager:
                 self._by_client.clear()
             keys = (PRODUCED_BYTES, FETCHED_BYTES, REQUEST_TIME, CONTROLLER_MUTATIONS)
             found = ClientQuotas(*[find_quota(self._image, key, user, client_id) for key in keys])
-            self._by_client[user, client_id] = found
+            if len(client_id) <= _CLIENT_ID_LENGTH_MAX:
+                self._by_client[user, client_id] = found
         return found
 
     def use(self, key: str, quota: Quota, amount: float, now_ms: int) -> int:
@@ -91,13 +95,13 @@ class QuotaManager:
         quota = self.quotas_of(user, client_id).mutations
         if quota is None:
             return None
-        key = quota.user, quota.client_id
+        key = quota.user, _short_id(quota.client_id)
         bucket = self._buckets.setdefault(key, TokenBucket(self._mutation_windows))
         _keep_latest(self._buckets, key)
         return MutationQuota(bucket, quota.rate)
 
     def _rate(self, key: str, quota: Quota) -> Rate:
-        name = key, quota.user, quota.client_id
+        name = key, quota.user, _short_id(quota.client_id)
         rate = self._rates.get(name)
         if rate is None:
             rate = self._rates[name] = Rate(self._windows)
@@ -116,6 +120,11 @@ class MutationQuota(NamedTuple):
 
     def take(self, amount: int, now_ms: int) -> None:
         self.bucket.take(amount, self.per_second, now_ms)
+
+
+def _short_id(client_id: str) -> str:
+    """Return the client id, or its hash if it is too long to be kept."""
+    return client_id if len(client_id) <= _CLIENT_ID_LENGTH_MAX else sha256(client_id.encode()).hexdigest()
 
 
 def _keep_latest(entries: "OrderedDict[Key, Any]", used: "Key") -> None:

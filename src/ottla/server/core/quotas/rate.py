@@ -1,7 +1,10 @@
 """Measures how fast a client uses something, over the last windows (Kafka's `Rate` and `TokenBucket`)."""
 
 from collections import deque
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+_THROTTLE_MAX_MS: Final = 2**31 - 1
+"""The longest time that a response can state."""
 
 
 class Windows(NamedTuple):
@@ -33,7 +36,7 @@ class Rate:
         elapsed_ms += max(0, number - 1 - elapsed_ms // size_ms) * size_ms
         elapsed_ms = max(elapsed_ms, 1)
         rate = sum(amount for _, amount in self._samples) * 1000 / elapsed_ms
-        return round((rate - limit) / limit * elapsed_ms) if rate > limit else 0
+        return round(min((rate - limit) / limit * elapsed_ms, _THROTTLE_MAX_MS)) if rate > limit else 0
 
     def record(self, amount: float, now_ms: int) -> None:
         """Count what the client has used. A negative amount takes something back."""
@@ -61,7 +64,7 @@ class TokenBucket:
     def throttle_ms(self, limit: float, now_ms: int) -> int:
         """Return how long the client must wait until nothing is overdrawn."""
         tokens = self._refill(limit, now_ms)
-        return round(-tokens / limit * 1000) if tokens < 0 else 0
+        return round(min(-tokens / limit * 1000, _THROTTLE_MAX_MS)) if tokens < 0 else 0
 
     def take(self, amount: float, limit: float, now_ms: int) -> None:
         self._tokens = self._refill(limit, now_ms) - amount

@@ -6,6 +6,7 @@ import shutil
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
+from threading import Semaphore
 
 from ottla.protocol.ports import Buffer
 from ottla.protocol.ports import File as FilePort
@@ -65,6 +66,8 @@ class LocalDisk:
         # Separate threads, so that the quorum never waits for a sync behind a long removal.
         self._syncing = ThreadPoolExecutor(2, thread_name_prefix="sync")
         self._removing = ThreadPoolExecutor(1, thread_name_prefix="remove")
+        self._duplicates = Semaphore(open_files.syncs)
+        """Counts the descriptors that syncs in the background may still take."""
         self._replacements = Replacements(open_files.checkpoints)
         self._replaced: dict[str, object] = {}
         """The last replacement in progress, by path. The value only identifies it."""
@@ -135,9 +138,19 @@ class LocalDisk:
         directories: Sequence[str] = (),
     ) -> None:
         loop = asyncio.get_running_loop()
-        # Duplicate the descriptors, because the cache may close its own before the thread uses them.
-        descriptors = [os.dup(self._descriptors.get(file.path)) for file in files]
-        future = self._syncing.submit(_sync_all, descriptors, directories)
+        descriptors: list[int] = []
+        try:
+            for file in files:
+                fd = self._descriptors.get(file.path)
+                if self._duplicates.acquire(blocking=False):
+                    descriptors.append(os.dup(fd))  # the cache may close its own before the thread uses it
+                else:
+                    os.fsync(fd)  # the disk is far behind, and to wait is better than to run out of files
+        except OSError as error:
+            self._close_duplicates(descriptors)
+            loop.call_soon(done, error)
+            return
+        future = self._syncing.submit(self._sync_all, descriptors, directories)
         future.add_done_callback(lambda ended: _call_on_loop(loop, done, _error_of(ended)))
 
     def replace_later(self, path: str, data: bytes, done: Callable[[OSError | None], None]) -> None:
@@ -185,16 +198,19 @@ class LocalDisk:
             except OSError as error:
                 self._on_failed_removal(path, error)
 
+    def _sync_all(self, descriptors: Sequence[int], directories: Sequence[str]) -> None:
+        try:
+            for fd in descriptors:
+                os.fsync(fd)
+            for directory in directories:
+                sync_dir(directory)
+        finally:
+            self._close_duplicates(descriptors)
 
-def _sync_all(descriptors: Sequence[int], directories: Sequence[str]) -> None:
-    try:
-        for fd in descriptors:
-            os.fsync(fd)
-        for directory in directories:
-            sync_dir(directory)
-    finally:
+    def _close_duplicates(self, descriptors: Sequence[int]) -> None:
         for fd in descriptors:
             os.close(fd)
+            self._duplicates.release()
 
 
 def _error_of(ended: "Future[None]") -> OSError | None:

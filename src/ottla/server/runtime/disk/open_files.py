@@ -17,6 +17,7 @@ class OpenFiles(NamedTuple):
 
     logs: int
     checkpoints: int
+    syncs: int
     connections: int
 
 
@@ -26,7 +27,8 @@ def divide_open_files() -> OpenFiles:
     if limit == resource.RLIM_INFINITY:
         limit = _WANTED[0]
     logs = min(_LOG_FILES_MAX, limit // 4)
-    return OpenFiles(logs=logs, checkpoints=logs // 4, connections=limit - 2 * logs)
+    syncs = limit // 16
+    return OpenFiles(logs=logs, checkpoints=logs // 4, syncs=syncs, connections=limit - 2 * logs - syncs)
 
 
 def raise_open_files_limit() -> None:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable
 from functools import cache
 
 from ottla.protocol.authorization import CLUSTER, Operation
-from ottla.protocol.errors import ErrorCode
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.fetch_request import FetchRequest
 from ottla.protocol.wire.messages.fetch_response import FetchableTopicResponse, FetchResponse, PartitionData
 from ottla.server.core.replication.fetch_plan import FetchingFollower
@@ -36,6 +36,7 @@ from ottla.server.requests.data.fetch_params import (
     forgotten_partitions,
 )
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
+from ottla.server.requests.data.useless_sessions import is_useless
 from ottla.server.requests.fast.repeated_fetch import remember
 from ottla.server.runtime.partitions.fetching import PendingFetch
 
@@ -51,6 +52,11 @@ def fetch(
         if not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
             return _error_response(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, context.version)
         return context.controller.handle_request(request, context.version, context.listener.name)
+    if follower_of(request) is not None and not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
+        # It gets no session, which could evict others, and does not count as a contact with that broker.
+        error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        denied = [FetchResult(requested, error) for requested in fetched_partitions(request).values()]
+        return build_fetch_response(context, INVALID_SESSION, denied)
     session, named = _session(request, context)
     known = session if request.session_epoch != INITIAL_EPOCH else None
     params = fetch_params(request, context)
@@ -128,9 +134,9 @@ def _check(
     if authorizer is None:
         return None
     if follower is not None:
+        checked = authorizer.version
         may_copy = cache(lambda acl_version: context.authorize(Operation.CLUSTER_ACTION, CLUSTER))
-        may_copy(authorizer.version)  # a denial is logged even if the request has no partitions
-        return lambda requested: may_copy(authorizer.version)
+        return lambda requested: authorizer.version == checked or may_copy(authorizer.version)
     references = Counter((partition.topic, partition.topic_id) for partition in partitions)
 
     @cache
@@ -147,12 +153,16 @@ def _session(
 ) -> tuple[FetchSession | None, dict[Key, RequestedPartition]]:
     """Return the session that the request opens or continues, and the partitions that it names."""
     sessions, by_id = context.broker.fetch_sessions, context.version >= _BY_TOPIC_ID_FROM
-    named = fetched_partitions(request)
+    named, is_consumer = fetched_partitions(request), follower_of(request) is None
     if request.session_epoch not in (INITIAL_EPOCH, FINAL_EPOCH):
         session = sessions.find(
             request.session_id, request.session_epoch, uses_topic_ids=by_id, now_ms=context.now.mono_ms
         )
+        has_new = not named.keys() <= session.partitions.keys()
         session.update(named, forgotten_partitions(request))
+        if has_new and is_consumer and is_useless(session, context):
+            sessions.close(session.session_id)
+            raise ApiError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
         return session, named
     if request.session_id:
         sessions.close(request.session_id)
@@ -161,10 +171,13 @@ def _session(
     opened = sessions.open(
         1 + context.entropy.below(2**31 - 1),
         len(named),
-        privileged=follower_of(request) is not None,
+        privileged=not is_consumer,
         uses_topic_ids=by_id,
         now_ms=context.now.mono_ms,
     )
     if opened is not None:
         opened.update(named, [])
+        if is_consumer and is_useless(opened, context):
+            sessions.close(opened.session_id)
+            return None, named
     return opened, named
