@@ -3,7 +3,7 @@
 There are no tasks. All complete frames of one read are handled in place in the receive buffer, and their
 responses leave with one write. A request starts when all earlier ones have responses (Kafka mutes the channel
 for this), except that produce requests may overlap. While a response is pending the connection reads up to
-one more frame, so that it notices when the peer disconnects. Requests that do not fit into the connection's
+one more small frame, so that it notices when the peer disconnects. Requests that do not fit into its
 slice of time wait for the next iteration of the event loop.
 """
 
@@ -317,7 +317,7 @@ class Connection(asyncio.BufferedProtocol):
             if self._kept is None:
                 self._buffers.give_back(kept)
         elif size > SMALL_BYTES_MAX:
-            self._request_memory.hold(self.session, self.transport, self._kept_bytes)
+            self._await_large_frame(kept[: self._kept_bytes])
 
     def _keep(self, data: memoryview, start: int) -> None:
         """Keep the bytes from `start` on: an incomplete frame, or requests that may not start yet."""
@@ -333,10 +333,19 @@ class Connection(asyncio.BufferedProtocol):
         self._kept, self._kept_bytes = self._buffers.hold(data[start:], frame_bytes), rest
         if rest >= frame_bytes:
             self._pause_reading()
+        elif size > SMALL_BYTES_MAX:
+            self._await_large_frame(data[start:])
         else:
             self._resume_reading()
-            if size > SMALL_BYTES_MAX:
-                self._request_memory.hold(self.session, self.transport, rest)
+
+    def _await_large_frame(self, received: memoryview) -> None:
+        """Read the rest of a large frame only if it can start then, and if its client has memory left."""
+        if self._may_start(received, 0):
+            self._resume_reading()
+            self._request_memory.hold(self.session, self.transport, len(received))
+        else:
+            self._request_memory.release(self.session, self.transport)
+            self._pause_reading()
 
     def _may_start(self, data: memoryview, start: int) -> bool:
         if self.pause_reasons:
