@@ -222,3 +222,11 @@ def test_valid_values_read_back_equal_and_others_do_so_or_are_refused(kind: str,
         assert not is_valid or value is None
     else:
         assert serde.deserialize(encoded) == value
+
+
+@pytest.mark.parametrize(
+    ("type_", "value"), [(list[Decimal], [Decimal("sNaN")]), (dict[str, Decimal], {"a": Decimal("sNaN")})]
+)
+def test_a_signaling_nan_is_refused(type_: Any, value: Any) -> None:
+    with pytest.raises(TypeError, match="Decimal"):
+        Topic("doses", value=type_).serialize(value, None)

@@ -29,7 +29,7 @@ from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.client_security import security_of
 from ottla.net.client_settings import ClientSettings
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, AuthenticationFailed, ErrorCode
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.metadata_response import MetadataResponse
 
@@ -59,6 +59,8 @@ class Cluster:
         self.metrics = Collector(current_ports().wall_s)
         self.bootstrap = [NodeAddress(-1 - at, host, port) for at, (host, port) in enumerate(bootstrap)]
         self.notify = notify or self._log_notice
+        self.on_refused_login: Callable[[AuthenticationFailed], None] | None = None
+        """If set, it gets the error of a refused login, and the call treats the node as unreachable."""
         self._is_cut_off = False
         """Whether the log says that no node can be reached."""
         self.uses_controllers = uses_controllers
@@ -252,7 +254,7 @@ class Cluster:
     async def _any_channel(self, connection_name: str) -> Channel:
         """Return an open channel, or connect to the first node that accepts."""
         for channel in self._channels.values():
-            if not channel.closed and not connection_name:
+            if not (channel.closed or channel.needs_login or connection_name):
                 return channel
         failure = Disconnected("No node could be reached")
         for node in (*self.view.nodes.values(), *self.bootstrap):
@@ -266,10 +268,11 @@ class Cluster:
         key = (connection_name, node.id)
         async with self._opening.setdefault(key, asyncio.Lock()):
             known = self._channels.get(key)
-            now_s = asyncio.get_running_loop().time()
-            is_usable = known is not None and not known.closed and now_s < known.valid_until_s
-            if known is not None and is_usable and (known.host, known.port) == (node.host, node.port):
-                return known
+            if known is not None and (known.host, known.port) == (node.host, node.port):
+                if known.needs_login:  # with a new connection, a share consumer would lose its records
+                    await known.log_in_again(self.settings.socket_connection_setup_timeout_ms / 1000)
+                if not known.closed:
+                    return known
             channel = Channel(node.host, node.port, self.settings.client_id, security=self._security)
             channel.on_response = partial(self.metrics.measure, "node.request.latency", node=node.id)
             self.check_open()
@@ -294,6 +297,12 @@ class Cluster:
             self._failures[node.id] = failures + 1
             self.notify(Unreachable(node))
             raise
+        except AuthenticationFailed as error:
+            if self.on_refused_login is None or not self._channels:  # or it has never been accepted
+                raise
+            self._failures[node.id] = failures + 1
+            self.on_refused_login(error)
+            raise Disconnected(str(error)) from error
         if self._failures.pop(node.id, None):
             _log.info("Connected to node %d at %s:%d.", node.id, node.host, node.port)
         if self._is_cut_off:

@@ -59,13 +59,13 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     def __init__(self, topics: Topics[Key, Value], settings: ConsumerSettings) -> None:
         self._settings = settings
         self.cluster = Cluster(settings.addresses, settings)
-        self.rebalance_listener = RebalanceListener()
-        """Its methods are called when the group assigns partitions. Replace it before `start`."""
+        self._listener = RebalanceListener()
         self._topics = {} if isinstance(topics, re.Pattern) else by_name(topics)
         self._fetcher = Fetcher(settings, self.cluster.view)
         self._background = Background(self._on_error)
         self._fetch_sender = FetchSender(self.cluster, settings, self._fetcher, self._background)
         self._stream = self._fetch_sender.stream
+        self.cluster.on_refused_login = self._stream.raise_unless_pending
         self._reader = RecordReader[Key, Value](self._stream, self._topics)
         names = topics if isinstance(topics, re.Pattern) else self._topics
         self._subscription = Subscription(names, self.cluster, settings, self._fetcher, self._fetch_sender)
@@ -105,7 +105,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 self.cluster,
                 self._settings,
                 self._fetch_sender,
-                self.rebalance_listener,
+                self._listener,
                 joins=bool(self._subscription),
             )
             self._background.start(self._membership.run())
@@ -148,6 +148,17 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[Key, Value]]:
         return self._reader
+
+    @property
+    def rebalance_listener(self) -> RebalanceListener:
+        """Its methods are called when the group assigns partitions. Set it before `start`."""
+        return self._listener
+
+    @rebalance_listener.setter
+    def rebalance_listener(self, listener: RebalanceListener) -> None:
+        if self._is_started:
+            raise RuntimeError("Set rebalance_listener before the start, which `with` includes.")
+        self._listener = listener
 
     @property
     def is_connected(self) -> bool:

@@ -45,8 +45,7 @@ class Json(Generic[T]):
             raise InvalidData(str(error)) from None
         except ValueError as error:
             raise from_msgspec(error) from None
-        if read != data:
-            check_reads_back(data, read)
+        check_reads_back(data, read)
         return encoded
 
     def deserialize(self, data: bytes | None) -> T:

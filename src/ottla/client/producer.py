@@ -348,18 +348,25 @@ class Producer:
                 await producer.enqueue("payments", "X-ray")
             ```
         """
-        if self.transaction_state is TransactionState.ABORTING:  # an earlier abort was interrupted
-            await self.abort_transaction()
-        self.begin_transaction()
+        await self._begin_block()
         try:
             yield
             await self.commit_transaction()
         except BaseException as error:
-            was_committing = self.transaction_state is TransactionState.COMMITTING
-            await self._end_transaction()
-            is_committed = was_committing and self.transaction_state is TransactionState.COMMITTED
-            if not (is_committed and isinstance(error, CallTimedOut)):
+            if not await self._recover_block(error):
                 raise
+
+    async def _begin_block(self) -> None:
+        if self.transaction_state is TransactionState.ABORTING:  # an earlier abort was interrupted
+            await self.abort_transaction()
+        self.begin_transaction()
+
+    async def _recover_block(self, error: BaseException) -> bool:
+        """End the transaction of a block that has raised `error`. Returns whether that no longer matters."""
+        was_committing = self.transaction_state is TransactionState.COMMITTING
+        await self._end_transaction()
+        is_committed = was_committing and self.transaction_state is TransactionState.COMMITTED
+        return is_committed and isinstance(error, CallTimedOut)
 
     def begin_transaction(self) -> None:
         """Begin a transaction. Raises ApiError if the previous one has not ended."""

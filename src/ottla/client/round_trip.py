@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import fields, is_dataclass
+from decimal import InvalidOperation
 from typing import Any
 
 from ottla.client.invalid_data import InvalidData
@@ -43,8 +44,15 @@ def from_msgspec(error: Exception) -> InvalidData:
     return InvalidData(f"Invalid value{path[0] if path else ''}")
 
 
+def _is_equal(written: Any, read: Any) -> bool:
+    try:
+        return bool(written == read)
+    except InvalidOperation:  # a signaling NaN
+        return False
+
+
 def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) -> None:
-    if written == read:
+    if _is_equal(written, read):
         return
     if type(written) is type(read) and (names := field_names(written)) is not None:
         for name in names:

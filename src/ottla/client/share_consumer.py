@@ -20,7 +20,7 @@ from ottla.client.consuming.share_deliveries import (
 from ottla.client.consuming.share_deliveries import ShareDeliveries
 from ottla.client.consuming.share_membership import ShareMembership
 from ottla.client.consuming.stop_signals import stopped_by_signals
-from ottla.client.consuming.user_code import raising_exits
+from ottla.client.consuming.user_code import check_plain, raising_exits
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
@@ -122,6 +122,8 @@ class ShareConsumer(Generic[Key, Value]):
 
     @on_acknowledged.setter
     def on_acknowledged(self, callback: AcknowledgementCallback | None) -> None:
+        if callback is not None:
+            check_plain("on_acknowledged", callback)
         self._deliveries.on_acknowledged = callback
 
     def metrics(self) -> dict[MetricName, float]:
@@ -185,7 +187,7 @@ class ShareConsumer(Generic[Key, Value]):
         self.cluster.check_open()
         self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
         await self._deliveries.send_acknowledgements()
-        self._deliveries.raise_callback_error()
+        self._deliveries.raise_pending()
 
     @checked
     async def process(
@@ -199,9 +201,8 @@ class ShareConsumer(Generic[Key, Value]):
         """Call `handler` for each record, until `stop` is called.
 
         A record is accepted when `handler` returns, unless `handler` has released or rejected it with
-        `acknowledge`. The broker delivers a record again if that takes longer than the group's
-        `share.record.lock.duration.ms` since the fetch. So choose a small `max_poll_records` for slow work,
-        or let `handler` renew its record.
+        `acknowledge`. The broker may deliver a record again if that takes longer than half of the group's
+        `share.record.lock.duration.ms`. For slower work, let `handler` renew its record.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.

@@ -11,7 +11,6 @@ from typing import Any, cast
 
 from ottla.net.connection import OPENED, REOPEN, ClientConnection
 from ottla.net.connection_security import PLAINTEXT, Security, authentication_failed
-from ottla.net.sasl.client_login import ClientLogin
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
@@ -58,7 +57,7 @@ class Channel(asyncio.BufferedProtocol):
         self.on_response: Callable[[float], None] | None = None
         """Called with the time in ms between each request and its response."""
         self.valid_until_s = math.inf
-        """When another connection must replace this one, because its authentication expires (KIP-368)."""
+        """When this connection must log in again or be replaced, because its login expires (KIP-368)."""
 
     async def open(self, timeout_s: float = 30.0) -> None:
         """Connect, get the API versions that the node supports, and authenticate.
@@ -73,9 +72,7 @@ class Channel(asyncio.BufferedProtocol):
             async with asyncio.timeout(timeout_s):
                 await self._connect(loop, timeout_s)
                 await self._opened
-                if self._security.authenticate is not None:
-                    start = asyncio.to_thread(self._security.authenticate, self.host)
-                    await self._authenticate(await start)
+                await self._authenticate()
         except BaseException as error:
             self.abort()  # also if the caller cancels the call
             if isinstance(error, ssl.SSLCertVerificationError):
@@ -112,12 +109,34 @@ class Channel(asyncio.BufferedProtocol):
                 lambda: self, address, self.port, ssl=self._security.tls(), server_hostname=self.host
             )
 
-    async def _authenticate(self, mechanism: ClientLogin) -> None:
+    @property
+    def needs_login(self) -> bool:
+        """Whether `log_in_again` must come before the next request."""
+        return not self.closed and asyncio.get_running_loop().time() >= self.valid_until_s
+
+    async def log_in_again(self, timeout_s: float) -> None:
+        """Renew the login, after the pending responses. Send nothing meanwhile.
+
+        If that fails, the connection is closed. Opening another one then succeeds, or raises the reason.
+        """
+        if self._waiting:
+            await asyncio.wait(self._waiting.values())
+        try:
+            with contextlib.suppress(KafkaError, OSError, ValueError):
+                async with asyncio.timeout(timeout_s):
+                    await self._authenticate()
+        finally:
+            if self.needs_login:
+                self.close()
+
+    async def _authenticate(self) -> None:
+        if self._security.authenticate is None:
+            return
         from ottla.net.sasl_handshake import authenticate
 
-        lifetime_ms = await authenticate(self, mechanism)
-        if lifetime_ms:
-            self.valid_until_s = asyncio.get_running_loop().time() + _SHARE_OF_LIFETIME * lifetime_ms / 1000
+        mechanism = await asyncio.to_thread(self._security.authenticate, self.host)
+        lifetime_s = await authenticate(self, mechanism) / 1000 or math.inf
+        self.valid_until_s = asyncio.get_running_loop().time() + _SHARE_OF_LIFETIME * lifetime_s
 
     async def request(self, request: Message, *, version: int | None = None, timeout_s: float = 30.0) -> Any:
         """Send a request and return the response. Raises Disconnected, UnsupportedVersion."""

@@ -201,3 +201,13 @@ def test_a_batch_that_is_missing_in_the_response_has_failed() -> None:
     (outcome,) = producer.receive(producer.sent(), ProduceResponse())
     assert isinstance(outcome, NotDelivered)
     assert outcome.ticket == ticket
+
+
+def test_a_response_counts_although_the_metadata_has_lost_the_id_of_its_topic() -> None:
+    producer = AProducer()
+    ticket = producer.append()
+    send = producer.sent()
+    outdated = metadata({"t": []}, error=ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    outdated.topics[0].topic_id = bytes(16)
+    producer.view.update(outdated)
+    assert producer.respond(send) == [Delivered(ticket, T0, 0)]

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from ottla.client.blocking.calling import Caller
 from ottla.client.consuming import rebalance_listener
-from ottla.client.consuming.user_code import call_in_loop, call_plain, raising_exits
+from ottla.client.consuming.user_code import call_in_loop, call_plain, check_plain, raising_exits
 from ottla.protocol.ids import TopicPartition
 
 Result = TypeVar("Result")
@@ -118,6 +118,8 @@ class ForwardingListener(rebalance_listener.RebalanceListener):
     def __init__(self, listener: RebalanceListener, callbacks: Callbacks) -> None:
         if not isinstance(listener, RebalanceListener):
             raise TypeError("A blocking consumer needs a RebalanceListener from ottla.client.blocking.")
+        for name in ("on_partitions_assigned", "on_partitions_revoked", "on_partitions_lost"):
+            check_plain(name, getattr(listener, name))
         self.listener, self._callbacks = listener, callbacks
 
     async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:

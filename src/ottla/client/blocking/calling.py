@@ -12,17 +12,24 @@ Client_co = TypeVar("Client_co", covariant=True)
 P = ParamSpec("P")
 Result = TypeVar("Result")
 _THREAD_NAME = "ottla.client"
+_loops: dict[int, asyncio.AbstractEventLoop] = {}
+"""By process id."""
 
 
 @cache
 def background_loop() -> asyncio.AbstractEventLoop:
     """Return the event loop of all blocking clients. Its thread ends with the process."""
     created = asyncio.new_event_loop()
-    threading.Thread(target=created.run_forever, name=_THREAD_NAME, daemon=True).start()
-    return created
+    loop = _loops.setdefault(os.getpid(), created)  # `cache` lets several threads make the first call
+    if loop is created:
+        threading.Thread(target=loop.run_forever, name=_THREAD_NAME, daemon=True).start()
+    else:
+        created.close()
+    return loop
 
 
 os.register_at_fork(after_in_child=background_loop.cache_clear)  # a new process does not have the thread
+os.register_at_fork(after_in_child=_loops.clear)
 
 
 class Caller:

@@ -77,6 +77,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return self
 
     def __next__(self) -> ConsumerRecord[Key, Value]:
+        self._caller.check_process()
         while (record := self._queue.pop(self._deserialize)) is None:
             self._callbacks.run(partial(self._stream.wait, _READ_AHEAD))
         return record

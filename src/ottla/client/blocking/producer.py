@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial, wraps
+from multiprocessing.util import Finalize, register_after_fork
 from typing import Any, ParamSpec, Self, TypeVar, overload
 
 from ottla.client import producer
@@ -203,23 +204,34 @@ class Producer(BlockingClient[producer.Producer]):
     @contextmanager
     def transaction(self) -> Iterator[None]:
         """Write all records of the `with` block or none. An exception aborts the transaction."""
-        transaction = self._client.transaction()
-        self._caller.run(transaction.__aenter__)
-        try:
-            yield
-        except BaseException as error:
-            self._complete(partial(transaction.__aexit__, type(error), error, error.__traceback__))
-            raise
-        self._complete(partial(transaction.__aexit__, None, None, None))
+        has_begun = False
 
-    def _complete(self, work: Callable[[], Awaitable[object]]) -> None:
+        async def begin() -> None:  # KeyboardInterrupt can follow a success of which this thread never learns
+            nonlocal has_begun
+            await self._client._begin_block()  # noqa: SLF001  both classes are one producer
+            has_begun = True
+
+        async def recover(error: BaseException) -> bool:
+            return has_begun and await self._client._recover_block(error)  # noqa: SLF001
+
+        try:
+            self._caller.run(begin)
+            yield
+            self._caller.run(self._client.commit_transaction)
+        except BaseException as error:
+            if not self._complete(partial(recover, error)):
+                raise
+        self._callbacks.wait()
+
+    def _complete(self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Run `work`, and wait for the callbacks of the records that it has written or failed."""
         try:
-            self._caller.run(work)
+            result = self._caller.run(work)
         except KafkaError:
             self._callbacks.wait()
             raise
         self._callbacks.wait()
+        return result
 
 
 def _serialized(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[str, bytes | None, bytes | None]:
@@ -240,14 +252,21 @@ class _InlineExecutor(ThreadPoolExecutor):
         return future
 
 
-@atexit.register
-def _close_open_producers() -> None:
+def _finish_open_producers(finish: Callable[[Producer], None]) -> None:
     for each in list(_open_producers):
         background_loop().set_default_executor(_InlineExecutor())
         try:
-            each.close()
+            finish(each)
         except KafkaError as error:
             _log.error("A producer was not closed, and records were lost at exit: %s", error)
 
 
+def _flush_at_end_of_child(_: object = None) -> None:
+    """A child of `multiprocessing` ends without `atexit`. Its other threads may still use the producers."""
+    Finalize(None, _finish_open_producers, (Producer.flush,), exitpriority=0)
+
+
+atexit.register(_finish_open_producers, Producer.close)
+_flush_at_end_of_child()
+register_after_fork(Producer, _flush_at_end_of_child)  # a new child forgets the earlier registration
 os.register_at_fork(after_in_child=_open_producers.clear)

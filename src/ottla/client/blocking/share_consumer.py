@@ -11,6 +11,7 @@ from ottla.client.blocking.calling import BlockingClient, plain, waiting
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consuming.record_reader import blocking_deserializer
 from ottla.client.consuming.stop_signals import stopped_by_signals
+from ottla.client.consuming.user_code import check_plain
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.share_consumer import AcknowledgementCallback, Topics
@@ -127,5 +128,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
 
     @on_acknowledged.setter
     def on_acknowledged(self, callback: AcknowledgementCallback | None) -> None:
+        if callback is not None:
+            check_plain("on_acknowledged", callback)
         self._on_acknowledged = callback
         self._client.on_acknowledged = None if callback is None else partial(self._callbacks.post, callback)

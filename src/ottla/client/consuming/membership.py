@@ -213,7 +213,10 @@ class Membership:
             response = await self._cluster.request(self._coordinator, request, timeout_ms=timeout_ms)
         except (Disconnected, RetriableError):
             return self._member.handle_disconnect(self._now_ms())
-        return self._member.handle_response(request, response, self._now_ms())
+        events = self._member.handle_response(request, response, self._now_ms())
+        if isinstance(self._member, ConsumerMember) and self._member.needs_metadata:
+            self._fetch_sender.metadata_is_stale.set()
+        return events
 
     async def _handle_events(self, events: list[MemberEvent]) -> None:
         began_ms, group_id = self._joining_since_ms or self._now_ms(), self._member.group_id
@@ -274,7 +277,7 @@ class Membership:
         self._stream.listener_task = asyncio.create_task(call_in_loop(method, partitions))
         return self._stream.listener_task
 
-    async def _stay_member_during(self, task: "asyncio.Task[None]") -> None:
+    async def _stay_member_during(self, task: "asyncio.Task[object]") -> None:
         """Send heartbeats until `task` ends. Leave the group if that takes `max_poll_interval_ms`."""
         ends_ms = self._now_ms() + self._settings.max_poll_interval_ms
         try:
@@ -329,8 +332,10 @@ class Membership:
         self._member.assign({topic: len(view.partitions_of(topic)) for topic in topics})
 
     async def _start_reading(self, partitions: tuple[TopicPartition, ...]) -> None:
-        """Read new partitions from their committed offsets."""
-        committed, topic_ids = await start_positions(self._cluster, self._member.group_id, partitions)
+        """Read new partitions from their committed offsets, which an open transaction can delay."""
+        asking = asyncio.create_task(start_positions(self._cluster, self._member.group_id, partitions))
+        await self._stay_member_during(asking)
+        committed, topic_ids = asking.result()
         self._fetch_sender.add(partitions)
         self._fetch_sender.seek_to_committed(committed, topic_ids)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)

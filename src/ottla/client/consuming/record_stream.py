@@ -126,6 +126,11 @@ class RecordStream:
         self._errors.append(error)
         self._update()
 
+    def raise_unless_pending(self, error: BaseException) -> None:
+        """Like `raise_once`, for an error that repeats while the application does not ask."""
+        if self.failure is None and not any(type(each) is type(error) for each in self._errors):
+            self.raise_once(error)
+
     def set_paused(self, *, is_paused: bool) -> None:
         """Stop or continue giving records to the application."""
         if is_paused != self.is_paused:

@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
@@ -12,6 +11,7 @@ from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.share_membership import ShareMembership
+from ottla.client.consuming.share_queue import Delivery, Lock, Place, ShareQueue
 from ottla.client.core.call import Node, RetriableError, error_code
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
@@ -43,16 +43,6 @@ class AcknowledgedOffsets(NamedTuple):
     """Why the broker did not accept them. The records may be delivered again."""
 
 
-class _Delivery(NamedTuple):
-    """A record of which the broker expects an acknowledgement."""
-
-    record: RawRecord
-    session: ShareSession
-    partition: TopicIdPartition
-    has_handler: bool = False
-    """Whether `finish` ends it. Its handler then keeps it after a renewal."""
-
-
 class ShareDeliveries:
     """The records that the brokers have locked for this consumer, as bytes. Both APIs use this one queue."""
 
@@ -66,17 +56,21 @@ class ShareDeliveries:
         """By node id."""
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
-        self._arrived: deque[_Delivery] = deque()
+        self._arrived = ShareQueue()
+        self._lock_ms = 0
+        """Duration of locks, according to the last fetch."""
+        self._extending: set[Place] = set()
+        """Records that this class renews, without the application's knowledge."""
         self._acknowledge_due_s = 0.0
         self.delivered_records = 0
-        self._delivered: dict[TopicPartition, dict[int, _Delivery]] = {}
+        self._delivered: dict[TopicPartition, dict[int, Delivery]] = {}
         """Records that the application has, but has not acknowledged yet, by offset."""
-        self._renewed: dict[tuple[TopicIdPartition, int], _Delivery] = {}
+        self._renewed: dict[Place, Delivery] = {}
         """Records that the application gets again when the broker has granted more time."""
         self.on_acknowledged: Callable[[Sequence[AcknowledgedOffsets]], None] | None = None
         """Called after a broker has accepted or refused acknowledgements."""
-        self._callback_error: Exception | None = None
-        """The first error of `on_acknowledged` that the application has not got."""
+        self._pending: Exception | None = None
+        cluster.on_refused_login = self.raise_once
         self.failure: Exception | None = RuntimeError(
             "The consumer is not started. Use `async with ShareConsumer(...) as consumer:`"
         )
@@ -90,9 +84,13 @@ class ShareDeliveries:
         self.failure = error
         self._changed.set()
 
-    def raise_callback_error(self) -> None:
-        """Raise the error of `on_acknowledged`, once. The consumer can read on afterwards."""
-        error, self._callback_error = self._callback_error, None
+    def raise_once(self, error: Exception) -> None:
+        """Raise `error` in the application's next call, unless an earlier one waits for that."""
+        self._pending = self._pending or error
+        self._changed.set()
+
+    def raise_pending(self) -> None:
+        error, self._pending = self._pending, None
         if error is not None:
             raise error
 
@@ -100,9 +98,9 @@ class ShareDeliveries:
         """Accept the delivered records, and return the next ones. Returns [] after `timeout_ms`."""
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         self.acknowledge_all(Acknowledgement.ACCEPT)
-        self.raise_callback_error()
         if self._renewed:
             await self.send_acknowledgements()
+        await self._prepare_delivery(max_records)
         now_s = asyncio.get_running_loop().time()
         if self._arrived and now_s >= self._acknowledge_due_s:  # locks may expire before the next fetch
             self._acknowledge_due_s = now_s + _ACKNOWLEDGE_INTERVAL_S
@@ -136,6 +134,7 @@ class ShareDeliveries:
 
     async def next_unfinished(self) -> RawRecord:
         """Return the next record, without accepting earlier ones."""
+        await self._prepare_delivery(1)
         while not self._arrived:
             await self._fetch()
         self._arrived[0] = self._arrived[0]._replace(has_handler=True)
@@ -151,6 +150,23 @@ class ShareDeliveries:
         while True:
             await asyncio.sleep(_ACKNOWLEDGE_INTERVAL_S)
             self._background.start(self._try_to_acknowledge())
+
+    async def _prepare_delivery(self, count: int) -> None:
+        """Renew the locks of waiting records, and drop those that the broker has given to others.
+
+        Only an application that asks for records causes this, so one that hangs keeps none from the others.
+        """
+        self.raise_pending()
+        now_s = asyncio.get_running_loop().time
+        if not self._arrived.needs_renewal(count, now_s()):
+            return
+        await self._try_to_acknowledge()  # separately, because the group may forbid renewals
+        self._arrived.start_renewal(now_s())
+        for each in self._arrived:
+            self._extending.add(each.place)
+            each.session.acknowledge(*each.place, Acknowledgement.RENEW)
+        await self._try_to_acknowledge()
+        self._arrived.keep(lambda each: now_s() < each.lock.end_s)
 
     async def _try_to_acknowledge(self) -> None:
         try:
@@ -172,7 +188,7 @@ class ShareDeliveries:
                 await self._acknowledge_at(node, close=True)
         with suppress(Disconnected, RetriableError):
             await self._membership.leave()
-        self.raise_callback_error()
+        self.raise_pending()
 
     def acknowledge(self, record: ConsumerRecord[Any, Any], kind: Acknowledgement) -> None:
         """Add an acknowledgement to the next request. Raises ValueError."""
@@ -185,6 +201,7 @@ class ShareDeliveries:
             waiting[record.offset] = delivery
         elif kind is Acknowledgement.RENEW:
             self._renewed[delivery.partition, record.offset] = delivery
+        self._extending.discard(delivery.place)
         delivery.session.acknowledge(delivery.partition, record.offset, kind)
 
     def acknowledge_all(self, kind: Acknowledgement) -> None:
@@ -253,14 +270,14 @@ class ShareDeliveries:
         outcomes: list[AcknowledgedOffsets] = []
         for partition, kinds in session.take_sent().items():
             error = error_of(partition)
-            renewed = [
-                self._renewed.pop((partition, offset))
-                for offset, kind in kinds.items()
-                if kind is Acknowledgement.RENEW and (partition, offset) in self._renewed
-            ]
-            if error is None:
+            places = [(partition, offset) for offset, kind in kinds.items() if kind is Acknowledgement.RENEW]
+            renewed = [self._renewed.pop(place) for place in places if place in self._renewed]
+            if error is None and places:
                 self._arrived.extendleft(reversed(renewed))
-            offsets = [offset for offset, kind in kinds.items() if kind is not Acknowledgement.GAP]
+                self._arrived.set_lock(set(places), self._new_lock())
+            own = {offset for _, offset in self._extending.intersection(places)}
+            self._extending.difference_update(places)
+            offsets = [at for at, kind in kinds.items() if kind is not Acknowledgement.GAP and at not in own]
             if offsets:
                 topic_partition = TopicPartition(
                     self._cluster.view.name_of(partition.topic_id) or "", partition.partition
@@ -269,8 +286,11 @@ class ShareDeliveries:
         if outcomes and self.on_acknowledged is not None:
             try:
                 self.on_acknowledged(outcomes)
-            except Exception as fault:  # noqa: BLE001  # the application gets it
-                self._callback_error = self._callback_error or fault
+            except Exception as error:  # noqa: BLE001  # the application gets it
+                self.raise_once(error)
+
+    def _new_lock(self) -> Lock:
+        return Lock.granted(asyncio.get_running_loop().time(), self._lock_ms)
 
     def _lose_session(self, session: ShareSession, error: ApiError | None = None) -> None:
         """Open a new session with the next request. The last acknowledgements may be lost.
@@ -278,7 +298,7 @@ class ShareDeliveries:
         The broker delivers the records of the old session again, so those that wait here are dropped.
         """
         session.reset()
-        self._arrived = deque(each for each in self._arrived if each.session is not session)
+        self._arrived.keep(lambda each: each.session is not session)
         failure = ApiError(ErrorCode.NETWORK_EXCEPTION) if error is None else error
         self._finish_acknowledgements(session, lambda partition: failure)
 
@@ -287,7 +307,7 @@ class ShareDeliveries:
         self._changed.clear()
         if self.failure is not None:
             raise self.failure
-        self.raise_callback_error()
+        self.raise_pending()
         for node, partitions in self._membership.by_leader().items():
             if node not in self._busy_nodes:
                 self._busy_nodes.add(node)
@@ -308,6 +328,7 @@ class ShareDeliveries:
             await self._membership.refresh()
         else:
             if self._check(session, response.error_code, response.error_message):
+                self._lock_ms = response.acquisition_lock_timeout_ms or self._lock_ms
                 await self._take(session, response.responses)
         finally:
             self._busy_nodes.discard(node)
@@ -326,6 +347,7 @@ class ShareDeliveries:
 
     async def _take(self, session: ShareSession, responses: Sequence[Any]) -> None:
         is_stale, refused = False, dict[TopicIdPartition, ApiError]()
+        lock = self._new_lock()
         for topic in responses:
             name = self._cluster.view.name_of(topic.topic_id) or ""
             for data in topic.partitions:
@@ -336,7 +358,7 @@ class ShareDeliveries:
                 error = error_code(data.error_code)
                 if error is ErrorCode.NONE:
                     records = session.acquired(TopicPartition(name, data.partition_index), id_, data)
-                    self._arrived.extend([_Delivery(record, session, id_) for record in records])
+                    self._arrived.extend([Delivery(record, session, id_, lock) for record in records])
                 elif error.retriable:
                     is_stale = True
                 else:

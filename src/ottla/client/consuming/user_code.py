@@ -28,6 +28,12 @@ def raising_exits() -> Iterator[None]:
         raise carrier.error from None
 
 
+def check_plain(name: str, function: object) -> None:
+    """Raise TypeError unless `function` is a plain function. Nobody would await a coroutine."""
+    if not callable(function) or inspect.iscoroutinefunction(function):
+        raise TypeError(f"{name} must be a plain function, without `async`.")
+
+
 async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
     """Call a coroutine function.
 

@@ -61,6 +61,11 @@ class ConsumerMember:
         """Until its first join, a static member may replace a process with the same instance id, once."""
         self._replacement: LeaveGroupRequest | None = None
 
+    @property
+    def needs_metadata(self) -> bool:
+        """Whether the assignment has a topic id that the metadata lacks, as for a recreated topic."""
+        return self._target is not None and None in map(self._topic_name, self._target)
+
     def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
         """Set the topics. Called after each metadata refresh, because new topics may have been assigned."""
         wanted = tuple(sorted(topics))

@@ -5,8 +5,8 @@ the next batch grows: the more there is to write, and the slower the connection,
 Batches of an idempotent producer keep their sequence numbers in all attempts (KIP-98).
 """
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from ottla.client.core.call import error_code
@@ -70,6 +70,8 @@ class Send:
 
     node: int
     batches: tuple[Batch, ...]
+    topic_ids: Mapping[str, bytes]
+    """By name. The metadata may have others when the response arrives."""
     version_max: int | None = None
     """The highest version of Produce to use."""
 
@@ -180,7 +182,7 @@ class ProducerCore:
             acks=settings.required_acks,
             timeout_ms=settings.request_timeout_ms,
             topic_data=[
-                TopicProduceData(name=name, topic_id=self._view.topic_id(name), partition_data=partitions)
+                TopicProduceData(name=name, topic_id=send.topic_ids[name], partition_data=partitions)
                 for name, partitions in topics.items()
             ],
         )
@@ -199,8 +201,9 @@ class ProducerCore:
         """Handle a response, or None for a request with acks=0. Returns the results of its batches."""
         if response is None:
             return [self._written(batch, -1) for batch in send.batches]
+        names = {id_: name for name, id_ in send.topic_ids.items()}
         results = {
-            TopicPartition(topic.name or self._view.name_of(topic.topic_id) or "", each.index): each
+            TopicPartition(topic.name or names.get(topic.topic_id, ""), each.index): each
             for topic in response.responses
             for each in topic.partition_responses
         }
@@ -251,7 +254,7 @@ class ProducerCore:
         """Return `send` without the batches that expired in flight. Call it before handling the result."""
         queues = self._all_queues
         batches = tuple(batch for batch in send.batches if batch in queues[batch.partition].batches)
-        return Send(send.node, batches, send.version_max)
+        return replace(send, batches=batches)
 
     def fail_all(self, error: ApiError) -> list[Outcome]:
         """Fail all records, also those in flight."""
@@ -299,10 +302,11 @@ class ProducerCore:
             self._set_sequence(queue.batches[0])
             queue.mark_first_sent()
         batches = tuple(queue.batches[0] for queue in queues)
+        topic_ids = {batch.partition.topic: self._view.topic_id(batch.partition.topic) for batch in batches}
         if self._transactions is None:
-            return Send(node, batches)
+            return Send(node, batches, topic_ids)
         self._transactions.mark_started()
-        return Send(node, batches, self._transactions.produce_version_max)
+        return Send(node, batches, topic_ids, self._transactions.produce_version_max)
 
     def _set_sequence(self, batch: Batch) -> None:
         """Set the sequence number before the first attempt. Retries keep it, even after a new producer id."""

@@ -1,0 +1,116 @@
+"""Blocking clients among threads, child processes and signals."""
+
+import subprocess
+import sys
+
+import pytest
+
+from ottla.client.blocking import Consumer
+
+
+def output_of(program: str, *arguments: str) -> str:
+    command = [sys.executable, "-W", "ignore", "-c", program, *arguments]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=100)
+    assert not done.returncode, done.stderr
+    return done.stdout.strip()
+
+
+CHILD = """
+import multiprocessing, sys
+
+servers, topic, importer = sys.argv[1:]
+if importer == "parent":
+    import ottla.client.blocking
+
+def write():
+    from ottla.client.blocking import Producer
+
+    producer = Producer(bootstrap_servers=servers, linger_ms=60_000)
+    producer.start()
+    producer.enqueue(topic, "last words")
+
+multiprocessing.get_context("fork").Process(target=write).start()
+"""
+
+
+@pytest.mark.parametrize("importer", ["parent", "child"])
+def test_a_child_of_multiprocessing_writes_its_records_before_it_ends(
+    ottla_servers: str, topic: str, importer: str
+) -> None:
+    output_of(CHILD, ottla_servers, topic, importer)
+    with Consumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer:
+        assert [record.value for record in consumer.poll(timeout_ms=10_000)] == [b"last words"]
+
+
+THREADS = """
+from concurrent.futures import ThreadPoolExecutor
+from threading import Barrier
+from ottla.client.blocking.calling import background_loop
+
+def first_use(_):
+    together.wait()
+    return background_loop()
+
+together = Barrier(8)
+print(len(set(ThreadPoolExecutor(8).map(first_use, range(8)))))
+"""
+
+
+def test_threads_that_start_at_the_same_time_get_one_event_loop() -> None:
+    assert output_of(THREADS) == "1"
+
+
+FORK = """
+import os, sys
+from ottla.client.blocking import Consumer, Producer
+
+servers, topic = sys.argv[1:]
+with Producer(bootstrap_servers=servers) as producer:
+    for value in "abc":
+        producer.send(topic, value)
+with Consumer(topic, bootstrap_servers=servers, auto_offset_reset="earliest") as consumer:
+    next(consumer)
+    if os.fork() == 0:
+        try:
+            print(next(consumer), flush=True)
+        except RuntimeError as error:
+            print(error, flush=True)
+        os._exit(0)
+    os.wait()
+"""
+
+
+def test_a_forked_process_gets_no_queued_records(ottla_servers: str, topic: str) -> None:
+    assert "can't be used after a fork" in output_of(FORK, ottla_servers, topic)
+
+
+INTERRUPTS = """
+import sys
+from concurrent.futures import Future
+from ottla.client.blocking import Producer
+
+def interrupt(frame, event, argument):
+    global left
+    if frame.f_code is Future.result.__code__:  # where a call waits
+        left -= 1
+        if left == 0:
+            raise KeyboardInterrupt
+
+servers, topic = sys.argv[1:]
+with Producer(bootstrap_servers=servers, transactional_id=topic) as producer:
+    for left in (1, 2, 3):
+        sys.settrace(interrupt)
+        try:
+            with producer.transaction():
+                producer.send(topic)
+        except KeyboardInterrupt:
+            print(producer.transaction_state.name)
+"""
+
+
+def test_a_transaction_has_ended_when_its_block_raises_keyboard_interrupt(
+    ottla_servers: str, topic: str
+) -> None:
+    states = output_of(INTERRUPTS, ottla_servers, topic).split()
+    assert len(states) == 3
+    assert set(states) <= {"READY", "ABORTED", "COMMITTED"}

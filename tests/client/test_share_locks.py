@@ -1,0 +1,47 @@
+"""A share consumer hands out only records that the broker has still locked for it."""
+
+import asyncio
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.client.share_consumer import AcknowledgedOffsets
+from ottla.testing import broker
+from tests.client.running import run
+from tests.client.test_share_acknowledgements import a_worker
+
+LOCK_MS = 2_000
+
+
+@pytest.fixture(scope="module")
+def servers() -> Iterator[str]:
+    with broker(
+        group_share_record_lock_duration_ms=LOCK_MS, group_share_min_record_lock_duration_ms=LOCK_MS
+    ) as node:
+        yield node.bootstrap
+
+
+def test_records_that_wait_for_longer_than_a_lock_lasts_are_delivered_once(servers: str, topic: str) -> None:
+    async def work() -> None:
+        outcomes: list[AcknowledgedOffsets] = []
+        async with await a_worker(servers, topic, *range(30)) as consumer:
+            consumer.on_acknowledged = outcomes.extend
+            for _ in range(30):
+                await anext(consumer)
+                await asyncio.sleep(LOCK_MS / 1000 / 20)  # the application's work
+            await consumer.commit()
+        assert [at for each in outcomes if each.error is None for at in each.offsets] == [*range(30)]
+
+    run(work)
+
+
+def test_a_record_whose_lock_has_ended_comes_only_from_the_next_delivery(servers: str, topic: str) -> None:
+    async def work() -> None:
+        async with await a_worker(servers, topic, 1, 2) as consumer:
+            await anext(consumer)
+            await consumer.commit()
+            await asyncio.sleep(LOCK_MS / 1000)  # the application's work
+            record = await anext(consumer)
+            assert (record.value, record.delivery_count) == (2, 2)
+
+    run(work)
