@@ -16,6 +16,7 @@ from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.records.records import Record
 from ottla.server.core.log.cleanable import cleanable
 from ottla.server.core.log.cleaner import Cleaned, CleaningAborted, clean
+from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
@@ -134,6 +135,27 @@ def test_a_tombstone_is_removed_after_its_retention() -> None:
     put_pairs(log, (b"x", b"1"))
     compact(rolled(log), since=4, ms=100 + HOUR_MS)
     assert kept(log)[0] == (2, b"z", b"end")
+
+
+@pytest.mark.parametrize(
+    ("retention_ms", "timestamp"), [(FOREVER, START_MS), (FOREVER - 1, -1), (HOUR_MS, START_MS - FOREVER)]
+)
+def test_a_tombstone_stays_unchanged_if_its_batch_can_t_hold_the_delete_horizon(
+    retention_ms: int, timestamp: int
+) -> None:
+    log = a_log(delete_retention_ms=retention_ms, **COMPACT)
+    put(log, build_batch([Record(0, timestamp, b"a", b"1"), Record(1, timestamp, b"a", None)]), at(0))
+    compact(rolled(log), ms=100)
+    compact(log, ms=200)
+    assert contents(log) == [Record(1, timestamp, b"a", None)]
+
+
+def test_a_marker_stays_if_tombstones_are_retained_forever() -> None:
+    log = a_log(delete_retention_ms=FOREVER, **COMPACT)
+    put_marker(log, producer=1, committed=True)
+    compact(rolled(log), ms=100)
+    compact(log, ms=200)
+    assert [header.record_count for header in headers(log)] == [1]
 
 
 def test_the_delete_horizon_is_set_once() -> None:

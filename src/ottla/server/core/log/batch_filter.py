@@ -13,6 +13,7 @@ from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.records import RecordSpan, record_bytes, spans
 from ottla.protocol.records.work import Allowance, Steps, within
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
+from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 
@@ -83,8 +84,9 @@ class BatchFilter:
         kept = self._retained_records(data, header)
         if not kept:
             return self._without_records(header)
-        if header.delete_horizon is None and any(span.value_size < 0 for span in kept):
-            return self._with_horizon(data, header, kept)
+        needs_horizon = header.delete_horizon is None and any(span.value_size < 0 for span in kept)
+        if needs_horizon and (with_horizon := self._with_horizon(data, header, kept)):
+            return with_horizon
         if len(kept) == header.record_count:
             return FilteredBatch(batch, len(kept))
         # The bytes of the records stay, because offsets and times are relative.
@@ -106,7 +108,8 @@ class BatchFilter:
             return self._without_records(header)
         if starts_horizon and header.delete_horizon is None:
             data = record_bytes(batch, 0, header)
-            return self._with_horizon(data, header, list(spans(data, header.record_count)))
+            if with_horizon := self._with_horizon(data, header, list(spans(data, header.record_count))):
+                return with_horizon
         return FilteredBatch(batch, header.record_count)
 
     def _batch_retention(self, header: BatchHeader) -> _BatchRetention:
@@ -141,16 +144,19 @@ class BatchFilter:
         key = data[span.key : span.key + span.key_size]
         return offset >= self._offsets.get(key) and (span.value_size >= 0 or keeps_tombstones)
 
-    def _with_horizon(self, data: bytes, header: BatchHeader, kept: list[RecordSpan]) -> FilteredBatch:
-        """Return the batch with a delete horizon.
+    def _with_horizon(self, data: bytes, header: BatchHeader, kept: list[RecordSpan]) -> FilteredBatch | None:
+        """Return the batch with a delete horizon, or None if 64 bits can't hold the times.
 
-        It replaces the base timestamp, so all records get another timestamp delta.
+        The horizon replaces the base timestamp, so all records get another timestamp delta. A batch without
+        a horizon keeps its tombstones, which is what `delete.retention.ms=9223372036854775807` asks for.
         """
         horizon = self._now_ms + self._delete_retention_ms
         if header.timestamp_type == LOG_APPEND_TIME:
             deltas = [header.max_timestamp - horizon] * len(kept)
         else:
             deltas = [header.base_timestamp + span.timestamp_delta - horizon for span in kept]
+        if max(horizon, -min(deltas)) > FOREVER:
+            return None
         return _with_records(
             header._replace(attributes=header.attributes | DELETE_HORIZON_FLAG, base_timestamp=horizon),
             max(deltas),
