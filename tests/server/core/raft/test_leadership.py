@@ -194,6 +194,15 @@ def test_a_response_with_a_second_leader_of_the_epoch_stops_the_node() -> None:
         replica.respond(fetch, told)
 
 
+@pytest.mark.parametrize("epoch", [4, 5])
+def test_a_node_that_led_before_it_lost_its_disk_waits_for_the_next_leader(epoch: int) -> None:
+    replica, fetch = a_follower(leader_id=2, epoch=4)
+    replica.respond(fetch, fetch_response(1, epoch, error_code=ErrorCode.FENCED_LEADER_EPOCH))
+    assert replica.core.leader_id != 1
+    assert error_of(replica, begin(3, 6, host="host3")) == ErrorCode.NONE
+    assert replica.core.leader_id == 3
+
+
 def test_the_preferred_successor_starts_a_pre_vote_immediately() -> None:
     replica, fetch = a_follower()
     replica.respond(fetch, fetch_response())

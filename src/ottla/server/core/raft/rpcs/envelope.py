@@ -145,6 +145,12 @@ def handle_common_response(replica: Replica, error: ErrorCode, leadership: Leade
         return False
     if leadership.epoch < before.epoch:
         return True
+    if leadership.leader_id == replica.node_id and not is_consistent(
+        replica, replica.node_id, leadership.epoch
+    ):
+        return (
+            False  # this node led the epoch before it lost its disk, and the others will elect a new leader
+        )
     if leadership.epoch > before.epoch or error in (
         ErrorCode.FENCED_LEADER_EPOCH,
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
