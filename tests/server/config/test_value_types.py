@@ -17,6 +17,11 @@ def test_a_number_may_have_blanks_around_it_and_a_plus_before_it() -> None:
     assert parse_type("k", " +5\t", "INT") == 5
 
 
+def test_thousands_of_digits_are_not_a_number() -> None:
+    with pytest.raises(ConfigException, match="Not a number of type LONG"):
+        parse_type("k", "1" * 5000, "LONG")
+
+
 def test_an_empty_text_is_an_empty_list() -> None:
     assert parse_type("k", " ", "LIST") == ()
 

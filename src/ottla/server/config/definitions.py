@@ -7,7 +7,7 @@ from ottla.protocol.config_exception import ConfigException, invalid
 from ottla.server.config import authorizer_keys, kafka_definitions
 from ottla.server.config.kafka_definitions import INTERNAL, REQUIRED, Row
 from ottla.server.config.validators import ensure_valid
-from ottla.server.config.value_types import Value, parse_type
+from ottla.server.config.value_types import Value, parse_type, value_text
 
 TOPOLOGY_DESCRIPTIONS: Final = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
 _CLASSES: Final = {"group.streams.topology.description.plugin.class": TOPOLOGY_DESCRIPTIONS}
@@ -80,6 +80,17 @@ class Definitions:
 
     def names(self) -> list[str]:
         return list(self._rows)
+
+    def canonical(self, name: str, text: str) -> str:
+        """Return the one spelling of a value, for example `true` for ` True`.
+
+        A key or type that only another version of Kafka knows keeps its text.
+        """
+        key = self.get(name)
+        try:
+            return text if key is None else value_text(parse_type(name, text, key.type)) or ""
+        except ConfigException:
+            return text
 
     def check(self, properties: Mapping[str, str], *, drop_duplicates: bool = True) -> None:
         """Raise ConfigException for the first invalid or missing key, in the order of definition."""

@@ -8,6 +8,8 @@ from ottla.protocol.config_exception import invalid, java_text
 Value = bool | int | float | str | tuple[str, ...] | None
 
 _BITS: Final = {"SHORT": 16, "INT": 32, "LONG": 64}
+_DIGITS_MAX: Final = 640
+"""The length that `int` accepts with any setting of the interpreter."""
 _JAVA_BLANK: Final = "".join(map(chr, range(33)))
 """Characters that Java's `trim` removes."""
 _BLANK: Final = " \t\n\x0b\f\r"
@@ -33,7 +35,8 @@ def _boolean(name: str, text: str, trimmed: str, type_: str) -> Value:
 
 
 def _integer(name: str, text: str, trimmed: str, type_: str) -> Value:
-    if trimmed.removeprefix("-" if trimmed.startswith("-") else "+").isdecimal():
+    digits = trimmed.removeprefix("-" if trimmed.startswith("-") else "+")
+    if digits.isdecimal() and len(digits) <= _DIGITS_MAX:
         value, limit = int(trimmed), 1 << (_BITS[type_] - 1)
         if -limit <= value < limit:
             return value

@@ -34,12 +34,12 @@ def effective_min_isr(context: ControllerContext, topic: Topic) -> int:
 
 
 def _effective_value(context: ControllerContext, topic: str, name: str, static: str) -> str:
-    for overrides in (
-        context.image.configs.topic(topic),
-        broker_overrides(context),
-        cluster_overrides(context),
+    for resource in (
+        ConfigResource(ConfigResourceType.TOPIC, topic),
+        ConfigResource(ConfigResourceType.BROKER, str(context.config.node_id)),
+        ALL_BROKERS,
     ):
-        value = overrides.get(name)
+        value = context.image.configs.value(resource, name)
         if value is not None:
             return value
     return static

@@ -45,8 +45,8 @@ class GroupsContext(Context[LogEntry, Soft]):
 
     def setting(self, group_id: str, setting: GroupSetting) -> int:
         """Return the value of a setting for a group, which may override it."""
-        overrides = self.image.configs.get(ConfigResource(ConfigResourceType.GROUP, group_id))
-        return setting.value(overrides.get(setting.key))
+        group = ConfigResource(ConfigResourceType.GROUP, group_id)
+        return setting.value(self.image.configs.value(group, setting.key))
 
     def keep(self, group: ClassicGroup) -> None:
         """Store the changed group in the soft state."""

@@ -94,7 +94,7 @@ class LogConfig:
 
     @classmethod
     def of(cls, configs: Mapping[str, str]) -> "LogConfig":
-        """Parse the configuration of a topic. Keys that do not belong to the log are ignored.
+        """Parse the values of a topic, in canonical spelling. Keys that do not belong to the log are ignored.
 
         `internal.segment.bytes`, which Kafka uses in tests, has priority over `segment.bytes`.
         """

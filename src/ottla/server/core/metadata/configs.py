@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ottla.protocol.authorization import CLUSTER, Operation, PermissionCheck, Resource, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
+from ottla.server.config.definitions import BROKER, CLIENT_METRICS, GROUP, TOPIC
 from ottla.server.core.metadata.record import ReplayError
 from ottla.server.core.state_machine.maps import PersistentMap
 
@@ -45,6 +46,11 @@ def permission_error(resource: ConfigResource, operation: Operation, authorize: 
 Overrides = PersistentMap[str, str]
 NO_OVERRIDES: Overrides = PersistentMap()
 ALL_BROKERS = ConfigResource(ConfigResourceType.BROKER, "")
+_DEFINITIONS = {
+    ConfigResourceType.TOPIC: TOPIC,
+    ConfigResourceType.GROUP: GROUP,
+    ConfigResourceType.CLIENT_METRICS: CLIENT_METRICS,
+}
 
 
 class ConfigsImage(NamedTuple):
@@ -53,8 +59,18 @@ class ConfigsImage(NamedTuple):
     resources: PersistentMap[ConfigResource, Overrides] = PersistentMap()
 
     def get(self, resource: ConfigResource) -> Overrides:
-        """Return the overrides of `resource`, which may be empty."""
+        """Return the overrides of `resource` as clients wrote them. To apply them, use `in_effect`."""
         return self.resources.get(resource, NO_OVERRIDES)
+
+    def in_effect(self, resource: ConfigResource) -> dict[str, str]:
+        """Return the overrides of `resource` as the validation read them, each in its canonical spelling."""
+        keys = _DEFINITIONS.get(resource.type, BROKER)
+        return {name: keys.canonical(name, text) for name, text in self.get(resource).sorted_items()}
+
+    def value(self, resource: ConfigResource, name: str) -> str | None:
+        """Return one override of `in_effect`, or None if it is not set."""
+        text = self.get(resource).get(name)
+        return None if text is None else _DEFINITIONS.get(resource.type, BROKER).canonical(name, text)
 
     def topic(self, name: str) -> Overrides:
         return self.resources.get(ConfigResource(ConfigResourceType.TOPIC, name), NO_OVERRIDES)

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from ottla.net.channel import Disconnected
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
@@ -81,7 +82,7 @@ class DeadLetterQueues:
     def _refusal(self, group_id: str, name: str) -> str | None:
         config, image = self._config(), self._image()
         exists = image.topics.by_name(name) is not None
-        is_enabled = image.configs.topic(name).get(ENABLE) == "true"
+        is_enabled = image.configs.value(ConfigResource(ConfigResourceType.TOPIC, name), ENABLE) == "true"
         return refusal(
             group_id,
             DeadLetterTopic(name, exists, is_enabled),

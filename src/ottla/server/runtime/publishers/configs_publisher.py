@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from ottla.protocol.config_resource import ConfigResourceType
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.ids import BrokerId
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.broker_values import BrokerValues
@@ -29,10 +29,10 @@ class ConfigsPublisher:
     def log_config(self, topic: str) -> LogConfig:
         """Return the configuration for the logs of `topic`: its overrides and this broker's defaults."""
         assert self._image is not None, "logs are opened after the first image"
-        overrides = self._image.configs.topic(topic)
+        overrides = self._image.configs.in_effect(ConfigResource(ConfigResourceType.TOPIC, topic))
         if not overrides:
             return self._default_log_config
-        return LogConfig.of({**self._defaults, **dict(overrides.sorted_items())})
+        return LogConfig.of({**self._defaults, **overrides})
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
         self._image = image

@@ -47,10 +47,9 @@ class SharePartitions:
     def settings(self, group_id: str) -> ShareGroupSettings:
         """Return the current settings of a group."""
         image = self._image()
-        overrides = image.configs.get(ConfigResource(ConfigResourceType.GROUP, group_id))
         return ShareGroupSettings.of(
             self._config,
-            dict(overrides.sorted_items()),
+            image.configs.in_effect(ConfigResource(ConfigResourceType.GROUP, group_id)),
             supports_dead_letters=(image.features.get(SHARE_VERSION) or 0) >= _WITH_DEAD_LETTERS,
         )
 
