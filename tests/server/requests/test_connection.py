@@ -66,6 +66,7 @@ class Script:
         self.deferreds: dict[bytes, Deferred[ResponseFrame]] = {}
         self.refusals: list[str] = []
         self.now_s = 0.0
+        self.closed: list[Connection] = []
 
     def open_session(self, connection: Connection) -> None:
         pass
@@ -90,6 +91,8 @@ class Script:
             ready = Deferred[ResponseFrame]()
             ready.settle(b"<ready>")
             return ready
+        if body.endswith(b"worker, later"):
+            connection.pause(PauseReason.WORKER)
         if body.endswith(b"later"):
             self.deferreds[body] = deferred = Deferred[ResponseFrame]()
             return deferred
@@ -125,7 +128,7 @@ def a_connection(
         response_memory=ResponseMemory(clock, Deadlines(clock)),
         identity=1,
         frame_bytes_max=frame_bytes_max,
-        on_close=lambda gone: None,
+        on_close=script.closed.append,
     )
     wire.connection = own.last_read = connection
     connection.connection_made(cast("asyncio.BaseTransport", wire))

@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from itertools import pairwise
 
 import pytest
@@ -152,5 +152,20 @@ def test_a_long_batch_is_stored_although_its_producer_disconnects_without_a_resp
             async with node.connection() as client:
                 client.send(produce_frame(with_headers(50_000), acks=0))
             await wait_until_async(lambda: partition.log.log_end_offset == 1, interval_s=0.01)
+
+    asyncio.run(live())
+
+
+def test_long_batches_that_wait_for_a_worker_are_stored_although_their_producers_disconnect() -> None:
+    frame = produce_frame(with_headers(50_000), acks=0)
+
+    async def live() -> None:
+        async with a_node() as node:
+            await node.create_topic("t")
+            (partition,) = partitions_of(node.node)
+            async with AsyncExitStack() as stack:
+                for client in [await stack.enter_async_context(node.connection()) for _ in range(24)]:
+                    client.send(frame)
+            await wait_until_async(lambda: partition.log.log_end_offset == 24, interval_s=0.01)
 
     asyncio.run(live())

@@ -76,3 +76,16 @@ def test_the_oldest_request_is_disconnected_only_when_it_stops_growing() -> None
         assert [each.is_aborted for each in transports] == [True, False, False, False]
 
     with_four_requests(story)
+
+
+def test_no_request_is_read_or_disconnected_while_complete_ones_fill_the_memory() -> None:
+    async def story(memory: RequestMemory, transports: list[Transport]) -> None:
+        memory.release(CLIENT, transports[0])
+        memory.hold_started(CLIENT, transports[0], 30 * MIB)
+        memory.hold(CLIENT, transports[1], 31 * MIB)
+        await asyncio.sleep(60)
+        assert all(each.is_paused and not each.is_aborted for each in transports[1:])
+        memory.release_started(CLIENT, transports[0])
+        assert [each.is_paused for each in transports[1:]] == [False, True, True]
+
+    with_four_requests(story)

@@ -107,14 +107,14 @@ class Acceptor:
         """Stop serving clients. Responses that are ready are still written."""
         await _close([server for server, listener in self._servers.items() if listener.kind == "broker"])
         for connection in list(self._clients):
-            connection.transport.close()
+            connection.close()
 
     async def close(self) -> None:
         """Close the listeners and all connections, and wait until their sockets are closed."""
         self._closed = True
         await _close(list(self._servers))
         for connection in list(self._connections.values()):
-            connection.transport.close()
+            connection.close()
         if self._sweep is not None:
             self._sweep.cancel()
         await asyncio.sleep(0)  # what can be sent without waiting for a peer is sent

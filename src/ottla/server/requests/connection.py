@@ -5,6 +5,9 @@ responses leave with one write. A request starts when all earlier ones have resp
 for this), except that produce requests may overlap. While a response is pending the connection reads up to
 one more small frame, so that it notices when the peer disconnects. Requests that do not fit into its
 slice of time wait for the next iteration of the event loop.
+
+A producer with acks=0 may disconnect at once. So a connection outlives its socket until its complete produce
+requests are served (Kafka's `closingChannels`), and counts for all limits until then.
 """
 
 import asyncio
@@ -57,6 +60,11 @@ class PauseReason(Enum):
     ENDING = "the connection closes after its last response"
 
 
+_WORKING = frozenset({PauseReason.WORKER, PauseReason.LARGE_REQUEST})
+_ENDING_WITHOUT_PEER = _WORKING | {PauseReason.TIME_SLICE, PauseReason.QUOTA}
+"""Pauses that end although the socket is closed."""
+
+
 class Connection(asyncio.BufferedProtocol):
     """Kafka's framing on one accepted socket."""
 
@@ -65,7 +73,9 @@ class Connection(asyncio.BufferedProtocol):
         "_batch",
         "_buffers",
         "_disconnect_callbacks",
+        "_has_peer_ended",
         "_holds_response",
+        "_is_draining",
         "_is_starting",
         "_kept",
         "_kept_bytes",
@@ -85,6 +95,7 @@ class Connection(asyncio.BufferedProtocol):
         "client_port",
         "frame_bytes_max",
         "gathered",
+        "has_ended",
         "identity",
         "last_active_ms",
         "login",
@@ -128,6 +139,11 @@ class Connection(asyncio.BufferedProtocol):
         self._is_starting = False
         """Whether requests are being started, so that their responses are written afterwards."""
         self._paused_reading = False
+        self._has_peer_ended = False
+        self._is_draining = False
+        """Whether the socket is closed, but produce requests are still served."""
+        self.has_ended = False
+        """Whether the socket is closed, and work for the remaining requests may be dropped."""
         self.pause_reasons: set[PauseReason] = set()
         self._abandon_callbacks: list[Callable[[], None]] = []
         self._disconnect_callbacks: tuple[Callable[[], object], ...] = ()
@@ -189,9 +205,28 @@ class Connection(asyncio.BufferedProtocol):
         self.resume(PauseReason.SLOW_READER)
 
     def eof_received(self) -> bool:
+        self._has_peer_ended = True
         return False
 
     def connection_lost(self, exc: Exception | None) -> None:
+        self._is_draining = True
+        self._end_if_drained()
+
+    def _has_produce_requests(self) -> bool:
+        """Return whether a produce request is in progress, or is complete and will start."""
+        if PauseReason.ENDING in self.pause_reasons or (self._pending and not self._pending[-1].overlaps):
+            return False
+        if self.pause_reasons & _WORKING:
+            return True
+        if self._kept is None or not self._has_peer_ended or self.pause_reasons - _ENDING_WITHOUT_PEER:
+            return False
+        kept = self._kept[: self._kept_bytes]
+        return _is_produce(kept, 0) and len(kept) >= SIZE_BYTES + _SIZE(kept)[0]
+
+    def _end_if_drained(self) -> None:
+        if self._is_starting or self._has_produce_requests():
+            return
+        self._is_draining, self.has_ended = False, True
         for response in self._pending:
             response.abandon()
         self._pending.clear()
@@ -203,6 +238,7 @@ class Connection(asyncio.BufferedProtocol):
             disconnected()
         self._kept = self.repeated = self.gathered = None
         self._request_memory.release(self.session, self.transport)
+        self._request_memory.release_started(self.session, self.transport)
         self._response_memory.release(self.transport)
         self.limit_session(None)
         self._on_close(self)
@@ -216,6 +252,8 @@ class Connection(asyncio.BufferedProtocol):
     def resume(self, reason: PauseReason) -> None:
         """Start requests again, unless there are other reasons to pause."""
         self.pause_reasons.discard(reason)
+        if reason in _WORKING and not self.pause_reasons & _WORKING:
+            self._request_memory.release_started(self.session, self.transport)
         self._start_waiting_soon()
         self.flush()
 
@@ -288,8 +326,12 @@ class Connection(asyncio.BufferedProtocol):
             if next_start == start:
                 break
             start, self._was_active = next_start, True
-        if (start < end or self._paused_reading) and not self.transport.is_closing():
+        if (start < end or self._paused_reading) and self._is_serving():
             self._keep(data, start)
+
+    def _is_serving(self) -> bool:
+        """Return False if this node has closed the socket, or the connection has ended."""
+        return not self.transport.is_closing() or (self._has_peer_ended and not self.has_ended)
 
     def _check_slice(self, ends_s: float | None) -> float:
         """Pause until the next iteration if the slice of time has ended. Return its end."""
@@ -340,7 +382,7 @@ class Connection(asyncio.BufferedProtocol):
 
     def _await_large_frame(self, received: memoryview) -> None:
         """Read the rest of a large frame only if it can start then, and if its client has memory left."""
-        if self._may_start(received, 0):
+        if not self.transport.is_closing() and self._may_start(received, 0):
             self._resume_reading()
             self._request_memory.hold(self.session, self.transport, len(received))
         else:
@@ -369,6 +411,8 @@ class Connection(asyncio.BufferedProtocol):
         except Exception as fault:  # noqa: BLE001  a bug costs one connection, not the node
             self.fail(fault)
         if isinstance(response, Deferred):
+            if self.pause_reasons and self.pause_reasons & _WORKING:
+                self._request_memory.hold_started(self.session, self.transport, next_start - start)
             self._enqueue_pending(response, overlaps=_is_produce(data, start))
         elif self._pending:
             if response is not None:
@@ -422,6 +466,10 @@ class Connection(asyncio.BufferedProtocol):
         """Write all responses that are ready, with one system call."""
         if self._pending or self._abandon_callbacks:
             self._collect_ready()
+        if self._is_draining:
+            self._unsent, self._unsent_bytes = [], 0
+            self._end_if_drained()
+            return
         if out := self._unsent:
             self._unsent, self._unsent_bytes = [], 0
             if self.transport.is_closing():
@@ -444,7 +492,7 @@ class Connection(asyncio.BufferedProtocol):
             asyncio.get_running_loop().call_soon(self._start_waiting)
 
     def _start_waiting(self) -> None:
-        if self._kept is None or self.transport.is_closing() or self._is_starting:
+        if self._kept is None or not self._is_serving() or self._is_starting:
             return
         self._is_starting = True
         self._start_kept_requests()
@@ -452,12 +500,12 @@ class Connection(asyncio.BufferedProtocol):
         self.flush()
 
     def _pause_reading(self) -> None:
-        if not self._paused_reading:
+        if not self._paused_reading and not self.transport.is_closing():
             self._paused_reading = True
             self.transport.pause_reading()
 
     def _resume_reading(self) -> None:
-        if self._paused_reading:
+        if self._paused_reading and not self.transport.is_closing():
             self._paused_reading = False
             self.transport.resume_reading()
 
@@ -468,9 +516,14 @@ class Connection(asyncio.BufferedProtocol):
             self._pipeline.log_protocol_error(self, str(fault))
         else:
             self._pipeline.log_fault(self, fault)
+        self.close()
+
+    def close(self) -> None:
+        """Write the responses that are ready, and serve no more requests."""
         self.pause(PauseReason.ENDING)
         self.flush()
-        self.transport.close()
+        if not self.transport.is_closing():
+            self.transport.close()
 
     def close_after_responses(self) -> None:
         """Start no more requests, and close the connection when all pending responses are written."""

@@ -28,7 +28,6 @@ from ottla.server.runtime.loop.tasks import Tasks
 Result = TypeVar("Result")
 _Call = Callable[[], Coroutine[Any, Any, tuple[Message, Any]]]
 """Returns the request, and what its handler returns."""
-_PRODUCE: Final = 0
 _WORKERS_MAX: Final = 2
 """The other threads of the event loop stay free to look up the addresses of other nodes."""
 _RESPONSE_BYTES_MAX: Final = 100 * 1024 * 1024
@@ -167,8 +166,8 @@ async def _run_in_slices(api: Api, steps: Steps[Any], context: RequestContext) -
 
 
 def _check_connected(context: RequestContext) -> None:
-    """Raise _Disconnected if the client has left. Producers with acks=0 may leave before their turn."""
-    if context.connection.transport.is_closing() and context.header.key != _PRODUCE:
+    """Raise _Disconnected if the client has left. A connection does not end during a produce request."""
+    if context.connection.has_ended:
         raise _Disconnected
 
 

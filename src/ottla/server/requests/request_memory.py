@@ -1,7 +1,8 @@
-"""Bounds the memory of the incomplete requests of each client, however many connections it has.
+"""Bounds the memory of the requests of each client, however many connections it has.
 
-Above the limit, the node reads only the client's oldest incomplete request, so that one always completes. The
-other connections wait. Kafka's `queued.max.request.bytes` would make all clients wait.
+Above the limit, the node first serves the client's complete requests. Then it reads only the oldest
+incomplete request, so that one always completes. The other connections wait. Kafka's
+`queued.max.request.bytes` would make all clients wait.
 """
 
 import asyncio
@@ -15,7 +16,7 @@ from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
 _log = logging.getLogger("ottla.server")
 SMALL_BYTES_MAX: Final = 64 * 1024
-"""Requests up to this size are not counted, and never wait."""
+"""Requests up to this size never wait for memory."""
 _HELD_BYTES_MAX: Final = 64 * 1024 * 1024
 _PATIENCE_MS: Final = 5_000
 """Time in which the oldest request must grow while others wait for it. Its peer may have crashed."""
@@ -23,10 +24,12 @@ _PATIENCE_MS: Final = 5_000
 
 @dataclass(slots=True)
 class _Client:
-    """The connections of one user from one address that have an incomplete request."""
+    """The connections of one user from one address that hold memory for a request."""
 
     received: dict[asyncio.Transport, int] = field(default_factory=dict)
-    """Bytes of each request, oldest first."""
+    """Bytes of each incomplete request, oldest first."""
+    started: dict[asyncio.Transport, int] = field(default_factory=dict)
+    """Bytes of each complete request that is not served yet."""
     held_bytes: int = 0
     paused: dict[asyncio.Transport, None] = field(default_factory=dict)
     check: Deadline | None = None
@@ -35,9 +38,18 @@ class _Client:
     def oldest(self) -> tuple[asyncio.Transport, int]:
         return next(iter(self.received.items()))
 
+    def may_read(self, transport: asyncio.Transport) -> bool:
+        return self.held_bytes <= _HELD_BYTES_MAX or (not self.started and transport is self.oldest[0])
+
+    def resume(self, transport: asyncio.Transport) -> None:
+        if transport in self.paused:
+            del self.paused[transport]
+            if not transport.is_closing():
+                transport.resume_reading()
+
 
 class RequestMemory:
-    """The large requests of one node, from their first bytes until they are complete."""
+    """The large requests of one node, from their first bytes until they are served."""
 
     def __init__(self, deadlines: Deadlines) -> None:
         self._deadlines = deadlines
@@ -50,31 +62,51 @@ class RequestMemory:
             client = self._clients[session] = _Client()
         client.held_bytes += size - client.received.get(transport, 0)
         client.received[transport] = size
-        if client.held_bytes <= _HELD_BYTES_MAX or transport in client.paused:
-            return
-        if transport is not client.oldest[0]:
+        if transport not in client.paused and not client.may_read(transport):
             client.paused[transport] = None
             transport.pause_reading()
-            if client.check is None:
-                self._watch_oldest(session, client)
+            self._update_check(session, client)
 
     def release(self, session: Session, transport: asyncio.Transport) -> None:
         """Forget the request of `transport`, because it is complete or its connection is closed."""
         client = self._clients.get(session)
-        if client is None or transport not in client.received:
-            return
-        client.held_bytes -= client.received.pop(transport)
-        has_room = client.held_bytes <= _HELD_BYTES_MAX
-        for each in list(client.paused) if has_room else (transport, client.oldest[0]):
-            if each in client.paused:
-                del client.paused[each]
-                if not each.is_closing():
-                    each.resume_reading()
-        if client.check is not None and not client.paused:
+        if client is not None and transport in client.received:
+            client.held_bytes -= client.received.pop(transport)
+            client.resume(transport)
+            self._use_room(session, client)
+
+    def hold_started(self, session: Session, transport: asyncio.Transport, size: int) -> None:
+        """Count a complete request of `size` bytes that waits for a worker thread, or for its turn."""
+        client = self._clients.setdefault(session, _Client())
+        client.held_bytes += size - client.started.get(transport, 0)
+        client.started[transport] = size
+        self._update_check(session, client)
+
+    def release_started(self, session: Session, transport: asyncio.Transport) -> None:
+        """Forget the complete request of `transport`, if it has one."""
+        client = self._clients.get(session)
+        if client is not None and transport in client.started:
+            client.held_bytes -= client.started.pop(transport)
+            self._use_room(session, client)
+
+    def _use_room(self, session: Session, client: _Client) -> None:
+        if client.held_bytes <= _HELD_BYTES_MAX:
+            for each in list(client.paused):
+                client.resume(each)
+        elif not client.started:
+            client.resume(client.oldest[0])
+        self._update_check(session, client)
+        if not client.received and not client.started:
+            del self._clients[session]
+
+    def _update_check(self, session: Session, client: _Client) -> None:
+        """Watch the oldest incomplete request exactly while others wait for it."""
+        if client.paused and not client.started:
+            if client.check is None:
+                self._watch_oldest(session, client)
+        elif client.check is not None:
             client.check.cancel()
             client.check = None
-        if not client.received:
-            del self._clients[session]
 
     def _watch_oldest(self, session: Session, client: _Client) -> None:
         check = partial(self._check_oldest, session, client, client.oldest)

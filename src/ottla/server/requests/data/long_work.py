@@ -41,6 +41,6 @@ def run_steps(
         last.read(result.settle, result.fail)
         connection.resume(PauseReason.WORKER)
 
-    finished = context.broker.workers.run_steps(remaining_steps(), connection.transport.is_closing)
+    finished = context.broker.workers.run_steps(remaining_steps(), lambda: connection.has_ended)
     finished.then(finish).read(lambda _: None, result.fail)
     return result
