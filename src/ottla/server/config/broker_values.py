@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import cast
 
-from ottla.server.config.definitions import BROKER, OWN_BROKER
+from ottla.server.config.definitions import BROKER, DYNAMIC_BROKER, OWN_BROKER
 from ottla.server.config.value_types import Value
 
 
@@ -21,7 +21,7 @@ class BrokerValues:
 
     def value(self, name: str) -> Value:
         if name not in self._parsed:
-            key = BROKER.get(name) or OWN_BROKER[name]
+            key = BROKER.get(name) or DYNAMIC_BROKER.get(name) or OWN_BROKER[name]
             self._parsed[name] = key.parse(self.given[name]) if name in self.given else key.default_value()
         return self._parsed[name]
 

@@ -19,7 +19,7 @@ from ottla.server.core.raft.batches import BATCH_BYTES_MAX
 from ottla.server.core.raft.config import QuorumConfig
 from ottla.server.core.raft.snapshot_policy import SnapshotRetention, SnapshotSchedule
 from ottla.server.core.replication.config import ReplicationConfig
-from ottla.server.core.replication.throttle import UNLIMITED, Throttles
+from ottla.server.core.replication.throttle import Throttles
 from ottla.server.core.shares.config import Limits, SharesConfig
 from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
 from ottla.server.core.transactions.config import TransactionsConfig
@@ -220,12 +220,9 @@ def quota_windows(values: BrokerValues, prefix: str = "") -> Windows:
 
 def throttle_replication(throttles: Throttles, values: BrokerValues) -> None:
     """Apply the rates of the replication throttles, which are dynamic configurations."""
-    given = values.given
-    throttles.leader.bytes_per_s = int(given.get("leader.replication.throttled.rate", UNLIMITED))
-    throttles.follower.bytes_per_s = int(given.get("follower.replication.throttled.rate", UNLIMITED))
-    throttles.directories.bytes_per_s = int(
-        given.get("replica.alter.log.dirs.io.max.bytes.per.second", UNLIMITED)
-    )
+    throttles.leader.bytes_per_s = values.number("leader.replication.throttled.rate")
+    throttles.follower.bytes_per_s = values.number("follower.replication.throttled.rate")
+    throttles.directories.bytes_per_s = values.number("replica.alter.log.dirs.io.max.bytes.per.second")
 
 
 def upkeep_schedule(values: BrokerValues) -> UpkeepSchedule:

@@ -13,8 +13,12 @@ from ottla.protocol.wire.messages.incremental_alter_configs_request import (
     AlterConfigsResource,
     IncrementalAlterConfigsRequest,
 )
+from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import GROUP, TOPIC, ConfigKey, Definitions
 from ottla.server.core.metadata.configs import ConfigsImage, set_config
+from ottla.server.core.replication.config import ReplicationConfig
+from ottla.server.core.replication.throttle import UNLIMITED, throttles
+from ottla.server.node.config_settings import throttle_replication
 from tests.server.requests.node_in_process import a_node, a_produce_request
 from tests.support.waiting import wait_until_async
 
@@ -79,3 +83,9 @@ def test_a_share_group_gets_settings_with_blanks_and_capitals() -> None:
             assert shares.settings("g").delivery.renew_acknowledge_enable
 
     asyncio.run(alter())
+
+
+def test_a_throttle_gets_its_rate_as_the_validation_read_it() -> None:
+    limits = throttles(ReplicationConfig())
+    throttle_replication(limits, BrokerValues({"leader.replication.throttled.rate": "1000\x01"}))
+    assert [each.bytes_per_s for each in limits] == [1000, UNLIMITED, UNLIMITED]
