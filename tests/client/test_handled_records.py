@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from typing import Any
 
 import pytest
@@ -18,6 +18,7 @@ from ottla.client import (
     blocking,
 )
 from ottla.client.schemas import RegistryError
+from ottla.testing import broker
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
@@ -285,3 +286,37 @@ def test_polls_without_waiting_return_the_records(ottla_servers: str, topic: str
             await wait_until_async(lambda: consumer.poll(timeout_ms=0), timeout_s=20)
 
     run(work)
+
+
+def test_transactions_wait_for_a_registry_that_is_away(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        await write(ottla_servers, topic, 20)
+        serde, values = RemoteNumbers(), set[int]()
+        serde.responds.set()
+
+        async def handle(record: ConsumerRecord[Any, int]) -> None:
+            values.add(record.value)
+            if record.value == 19:
+                consumer.stop()
+
+        async with (
+            Producer(bootstrap_servers=ottla_servers, transactional_id=topic) as producer,
+            Consumer(Topic(topic, value=serde), **member_settings(ottla_servers, topic)) as consumer,
+        ):
+            serde.failures_left = 2
+            await consumer.process_in_transactions(handle, producer, retry_delays_ms=())
+        assert values == {*range(20)}
+
+    run(work)
+
+
+def test_an_automatic_commit_that_fails_is_logged(caplog: pytest.LogCaptureFixture) -> None:
+    with ExitStack() as running:
+        kafka = running.enter_context(broker())
+        topic = kafka.topic()
+        kafka.produce(topic, b"1", b"2")
+        settings = member_settings(kafka.bootstrap, topic)
+        with blocking.Consumer(topic, default_api_timeout_ms=1_000, **settings) as consumer:
+            next(consumer)
+            running.close()
+    assert "Auto-commit of offsets for the group" in caplog.text

@@ -28,6 +28,7 @@ async def main() -> None:
     # --strict reports these comments if the wrong values are accepted.
     await Producer().send(pulses, "fast", key="ana")  # type: ignore
     blocking.Producer().send(pulses, "fast", key="ana")  # type: ignore
+    from ottla.client import Prodcuer  # type: ignore
 """
 
 

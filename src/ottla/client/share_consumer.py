@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
+from threading import Thread, current_thread
 from typing import Any, Generic, Self
 
 from ottla.client.arguments import checked
@@ -60,6 +61,8 @@ class ShareConsumer(Generic[Key, Value]):
         self._stopped = asyncio.Event()
         self._telemetry = Telemetry(self.cluster, "consumer", lambda: self._membership.member_id)
         self._starting, self._is_started = asyncio.Lock(), False
+        self._thread: Thread | None = None
+        """The thread of the event loop."""
         self.cluster.metrics.watch_total(
             "fetch.manager.records.consumed", lambda: self._deliveries.delivered_records
         )
@@ -75,6 +78,7 @@ class ShareConsumer(Generic[Key, Value]):
             if not self._is_started:
                 await connect(self.cluster)
                 self._is_started = True
+                self._thread, self._loop = current_thread(), asyncio.get_running_loop()
                 self._deliveries.start()
                 self._telemetry.start()
 
@@ -176,7 +180,14 @@ class ShareConsumer(Generic[Key, Value]):
             consumer.acknowledge(record, Acknowledgement.REJECT)
             ```
         """
-        self._deliveries.acknowledge(record, kind)
+
+        async def acknowledge() -> None:
+            self._deliveries.acknowledge(record, kind)
+
+        if self._thread in (None, current_thread()):
+            self._deliveries.acknowledge(record, kind)
+        else:  # a plain handler of `process`
+            asyncio.run_coroutine_threadsafe(acknowledge(), self._loop).result()
 
     async def commit(self) -> None:
         """Accept the records that you got, and send all acknowledgements.

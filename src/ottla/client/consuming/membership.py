@@ -349,11 +349,13 @@ class Membership:
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
 
     async def _try_commit(self) -> None:
-        """Commit and ignore errors: the next automatic commit includes these offsets."""
+        """Commit, and only log errors: the next automatic commit includes these offsets."""
         if self.has_left:
             return
-        with suppress(ApiError, CallTimedOut):
+        try:
             await self.commit(self._fetch_sender.without_deleted(self._stream.queue.handled()))
+        except (ApiError, CallTimedOut) as error:
+            _log.warning("Auto-commit of offsets for the group %s failed: %s", self._member.group_id, error)
 
     async def _wait(self) -> None:
         deadlines = [self._member.next_deadline()]

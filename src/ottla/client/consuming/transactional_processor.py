@@ -20,11 +20,13 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.producer import Producer
+from ottla.client.serde import RegistryError
 from ottla.client.topic import Key, UndecodableRecord, Value
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 _log = logging.getLogger("ottla.client")
+_REGISTRY_RETRY_S = 0.5
 _TRANSACTION_S = 0.1
 """How long to add records to a transaction, as in Kafka Streams. Consumers of results wait for its end."""
 _REFUSED_RESULT = frozenset(
@@ -46,6 +48,10 @@ class _RecordFailed(Exception):
     def __init__(self, processed: int, error: Exception) -> None:
         super().__init__()
         self.processed, self.error = processed, error
+
+
+class _SchemaUnavailable(Exception):
+    """A record can't be decoded while the schema registry is away. This uses up no retries."""
 
 
 class TransactionalProcessor(Generic[Key, Value]):
@@ -125,6 +131,9 @@ class TransactionalProcessor(Generic[Key, Value]):
                 if failed.processed:
                     records = records[: failed.processed]
                     continue
+                if isinstance(failed.error, _SchemaUnavailable):
+                    _log.warning("%s needs its schema, retrying: %s", described(records[0]), failed.error)
+                    return await asyncio.sleep(_REGISTRY_RETRY_S)
                 if not delays_ms or isinstance(failed.error, UndecodableRecord):
                     if self._dead_letters is None:
                         raise
@@ -187,7 +196,10 @@ class TransactionalProcessor(Generic[Key, Value]):
                 self._membership.offsets_in_doubt = {}
 
     async def _handle(self, record: RawRecord) -> None:
-        decoded = await call_in_loop(decode, self._topics, record)
+        try:
+            decoded = await call_in_loop(decode, self._topics, record)
+        except RegistryError as error:
+            raise _SchemaUnavailable(error) from error
         try:
             await call_handler(self._thread, self._handler, decoded)
         except asyncio.CancelledError:

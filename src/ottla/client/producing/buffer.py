@@ -292,7 +292,7 @@ def check_record(
 ) -> None:
     """Raise TypeError or ValueError if an argument for a record is invalid."""
     if not isinstance(topic, str):
-        raise TypeError(f"A topic is a text or a Topic, not {topic!r}.")
+        raise TypeError(f"A topic is a text or a Topic, not {type(topic).__name__}.")
     if partition is not None and not isinstance(partition, int):
         raise TypeError(f"partition is the number of a partition, not {partition!r}.")
     if timestamp_ms is not None:

@@ -46,7 +46,7 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
         Raises ApiError if `partition` does not exist, or at `deadline_s`. Default: after `max_block_ms`.
         """
         if not isinstance(topic, str):
-            raise TypeError(f"A topic is a text or a Topic, not {topic!r}.")
+            raise TypeError(f"A topic is a text or a Topic, not {type(topic).__name__}.")
         within_ms = self._settings.max_block_ms
         if deadline_s is None:
             deadline_s = asyncio.get_running_loop().time() + within_ms / 1000
