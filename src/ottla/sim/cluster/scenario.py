@@ -43,7 +43,7 @@ _SETTINGS = {
     "broker.session.timeout.ms": "3000",
     "replica.lag.time.max.ms": "4000",
     "log.retention.check.interval.ms": "1000",
-    "internal.metadata.log.segment.bytes": "3000",
+    "internal.metadata.log.segment.bytes": "4500",
     "metadata.log.max.record.bytes.between.snapshots": "2000",
     "metadata.max.retention.bytes": "10000",
     "max.incremental.fetch.session.cache.slots": str(FETCH_SESSIONS_MAX),
