@@ -1,9 +1,12 @@
 """The partitions of a large broker change in passes, so that no decision blocks the controller."""
 
+import pytest
+
 from ottla.server.core.controller.activation import Activate
-from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX
+from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX, ContinueFailover
 from ottla.server.core.metadata.partitions import NO_LEADER
 from tests.server.core.controller.cluster import Cluster
+from tests.server.requests.node_in_process import called_files
 
 _MANY = 2 * CHANGES_PER_PASS_MAX + 1
 
@@ -57,3 +60,14 @@ def test_a_broker_that_returns_gets_its_partitions_in_passes() -> None:
     assert _led_by(cluster, 1) == CHANGES_PER_PASS_MAX
     cluster.pass_ms(100)
     assert _led_by(cluster, 1) == _MANY
+
+
+@pytest.mark.parametrize("elr", [False, True])
+def test_a_pass_builds_no_changes_for_partitions_that_stay_without_a_leader(elr: bool) -> None:
+    cluster = Cluster(elr=elr).start_brokers(1, 2)
+    cluster.create_topic("wide", [(1,)] * 3)
+    cluster.heartbeat(1, want_fence=True)
+    with called_files() as files:
+        cluster.run(ContinueFailover())
+    assert "server/core/controller/failover.py" in files
+    assert "server/core/controller/partition_change.py" not in files

@@ -11,7 +11,7 @@ from ottla.server.core.controller.partition_search import PartitionKey
 from ottla.server.core.controller.reassignment import without
 from ottla.server.core.controller.topic_configs import effective_min_isr, unclean_election_enabled
 from ottla.server.core.metadata import metadata_version
-from ottla.server.core.metadata.partitions import MIGRATING, NO_LEADER
+from ottla.server.core.metadata.partitions import MIGRATING, NO_LEADER, PartitionRegistration
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.metadata.topics import Topic
 
@@ -74,10 +74,16 @@ def leader_and_isr_updates(
         return broker_id not in removed and (broker_id == add or context.image.brokers.is_active(broker_id))
 
     records = []
+    has_elr = context.image.features.elr_enabled
     for topic_id, of_topic in groupby(keys, attrgetter("topic_id")):
         topic = context.image.topics.topics[topic_id]
         election = Election.UNCLEAN if unclean_election_enabled(context, topic.name) else Election.ONLINE
         for _, partition_id in of_topic:
+            partition = topic.partitions[partition_id]
+            if unclean_shutdown == NO_LEADER and _stays_offline(
+                partition, election, is_active, has_elr=has_elr
+            ):
+                continue
             change = change_of(context, topic, partition_id, is_active)
             change.election = election
             if unclean_shutdown != NO_LEADER:
@@ -89,3 +95,22 @@ def leader_and_isr_updates(
             if len(records) == limit:
                 return records
     return records
+
+
+def _stays_offline(
+    partition: PartitionRegistration, election: Election, is_active: Callable[[int], bool], *, has_elr: bool
+) -> bool:
+    """Return True only if a partition has no leader, can't get one, and has no replica to leave its ISR.
+
+    Each pass of a failover meets these partitions again, and building their empty changes would take long.
+    """
+    if partition.leader != NO_LEADER or partition.is_reassigning:
+        return False
+    # Without eligible leader replicas, the last replica stays in the ISR.
+    is_final = not partition.isr if has_elr else len(partition.isr) == 1 and not partition.elr
+    candidates = (
+        partition.replicas
+        if election is Election.UNCLEAN
+        else (*partition.isr, *partition.elr, *partition.last_known_elr)
+    )
+    return is_final and not any(map(is_active, candidates))
