@@ -4,7 +4,10 @@ import asyncio
 
 from ottla.client.core.admin.features import Direction, update_features
 from ottla.client.core.admin.topics import create_topic
+from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
+from ottla.server.core.raft.election_state import is_of_dynamic_quorum
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 
 _KAFKA_4_4 = {"metadata.version": 33, "kraft.version": 1, "share.version": 2}
@@ -56,5 +59,34 @@ def test_the_upgrade_is_refused_if_the_leader_does_not_know_all_voters() -> None
         (error,) = await _upgrade(cluster)
         assert "not all of the voters support it" in error
         assert await _kraft_versions(cluster) == {0}
+
+    in_a_cluster(check, controllers=3)
+
+
+def test_the_upgrade_does_not_succeed_unless_a_majority_has_its_records() -> None:
+    update = FeatureUpdateKey(feature="kraft.version", max_version_level=1, upgrade_type=1)
+
+    async def check(cluster: SmallCluster) -> None:
+        await asyncio.sleep(5)
+        dry_run = UpdateFeaturesRequest(feature_updates=[update], validate_only=True)
+        controllers = cluster.members.controllers
+        (leader,) = [each for each in controllers if not (await cluster.ask(each, dry_run)).error_code]
+        for each in controllers:
+            if each is not leader:
+                each.kill()
+        response = await cluster.ask(leader, UpdateFeaturesRequest(feature_updates=[update]))
+        assert response.error_code == ErrorCode.NOT_CONTROLLER
+
+    in_a_cluster(check, controllers=3)
+
+
+def test_the_quorum_state_shows_the_upgrade_before_the_next_election() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        assert not await _upgrade(cluster)
+        states = [
+            each.disk.read_all(f"{each.running.config.metadata_log_dir}/__cluster_metadata-0/quorum-state")
+            for each in cluster.members.controllers
+        ]
+        assert any(map(is_of_dynamic_quorum, states))
 
     in_a_cluster(check, controllers=3)

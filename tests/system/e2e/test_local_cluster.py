@@ -3,13 +3,16 @@
 import os
 import shutil
 import signal
+import socket
 from pathlib import Path
 
 import pytest
 from confluent_kafka.admin import AdminClient
 
+from ottla.protocol.config_exception import ConfigException
+from ottla.server.core.raft.election_state import ElectionState, encode_quorum_state
 from ottla.server.node.config_files import file_properties
-from ottla.server.node.local_cluster.configuration import local_nodes, prepare
+from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
 from tests.cli.test_start import refused, started, stop
 from tests.support.waiting import wait_until
 
@@ -77,3 +80,29 @@ def test_a_node_whose_folder_was_lost_is_created_again(tmp_path: Path, lost: int
     assert (
         nodes[lost].settings["controller.quorum.voters"] == before[lost].settings["controller.quorum.voters"]
     )
+
+
+def _controller_address(node: LocalNode) -> tuple[str, int]:
+    return "127.0.0.1", int(node.settings["listeners"].rpartition(":")[2])
+
+
+def _stopped_cluster(directory: Path, kraft_version: int) -> list[LocalNode]:
+    """Return the nodes of a cluster whose last node has seen an election with this kraft.version."""
+    nodes = local_nodes(directory, 3, 0, [])
+    prepare(nodes)
+    state = nodes[-1].folder / "data/__cluster_metadata-0/quorum-state"
+    state.parent.mkdir(exist_ok=True)
+    state.write_bytes(encode_quorum_state(ElectionState(1), kraft_version, [1, 2, 3]))
+    return nodes
+
+
+def test_a_static_quorum_gets_other_ports_if_one_is_taken(tmp_path: Path) -> None:
+    address = _controller_address(_stopped_cluster(tmp_path, 0)[0])
+    with socket.create_server(address):
+        assert address not in map(_controller_address, local_nodes(tmp_path, 3, 0, []))
+
+
+def test_a_dynamic_quorum_does_not_start_if_one_of_its_ports_is_taken(tmp_path: Path) -> None:
+    address = _controller_address(_stopped_cluster(tmp_path, 1)[0])
+    with socket.create_server(address), pytest.raises(ConfigException, match=f"Port {address[1]} is taken"):
+        local_nodes(tmp_path, 3, 0, [])

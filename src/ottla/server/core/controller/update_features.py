@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.feature_level_record import FeatureLevelRecord
+from ottla.protocol.wire.messages.no_op_record import NoOpRecord
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
 from ottla.protocol.wire.messages.update_features_response import (
     UpdatableFeatureResult,
@@ -65,6 +66,19 @@ class UpdateFeatures(NamedTuple):
         """Whether the Raft layer must upgrade kraft.version if the command succeeds."""
         levels = {update.feature: update.max_version_level for update in self.request.feature_updates}
         return levels.get(KRAFT_VERSION, 0) > 0 and not self.request.validate_only
+
+    def refused(self, error: ApiError) -> UpdateFeaturesResponse:
+        return UpdateFeaturesResponse(error_code=error.code, error_message=message_of(error))
+
+
+class AwaitQuorumUpgrade(NamedTuple):
+    """Return `response` when a record after those of the Raft layer is committed, and so these are too."""
+
+    response: UpdateFeaturesResponse
+
+    def decide(self, context: ControllerContext) -> UpdateFeaturesResponse:
+        context.write(MetadataRecord(NoOpRecord(), 0))
+        return self.response
 
     def refused(self, error: ApiError) -> UpdateFeaturesResponse:
         return UpdateFeaturesResponse(error_code=error.code, error_message=message_of(error))

@@ -73,6 +73,11 @@ def decode_quorum_state(content: bytes) -> ElectionState:
     )
 
 
+def is_of_dynamic_quorum(content: bytes) -> bool:
+    """Return whether `quorum-state` was written with kraft.version 1. Raises `QuorumStateError`."""
+    return bool(_field(_read_object(content), "data_version", int))
+
+
 def _read_object(content: bytes) -> dict[str, Any]:
     line = content.split(b"\n", 1)[0]
     if not line:

@@ -8,12 +8,13 @@ from ottla.net.system_entropy import SystemEntropy
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.properties_file import properties_text
 from ottla.protocol.uuid import uuid_text
+from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError, is_of_dynamic_quorum
 from ottla.server.node.config import node_config, with_overrides
 from ottla.server.node.config_files import file_properties
 from ottla.server.node.formatting import format_node
 from ottla.server.node.ports import free_port, is_free
 from ottla.server.node.storage.formatter import FormatOptions
-from ottla.server.node.storage.log_directories import load_log_directories
+from ottla.server.node.storage.log_directories import METADATA_PARTITION_DIRECTORY, load_log_directories
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 
@@ -57,9 +58,13 @@ def local_nodes(directory: Path, count: int, port: int, overrides: Sequence[str]
             "another --dir."
         )
     clients = _client_ports(count, port)
-    # After an upgrade of kraft.version the log contains these ports.
-    can_reuse = earlier and all(is_free(each) and each not in clients for each in earlier)
-    controllers = earlier if can_reuse else _free_ports(count)
+    taken = [each for each in earlier if each in clients or not is_free(each)]
+    if taken and _has_dynamic_quorum(directory):
+        raise ConfigException(
+            f"Port {taken[0]} is taken, but a controller of {directory} needs it: since the upgrade of "
+            "kraft.version the ports of the controllers can't change. Free the port, and start again."
+        )
+    controllers = earlier if earlier and not taken else _free_ports(count)
     voters = ",".join(f"{node_id}@127.0.0.1:{each}" for node_id, each in enumerate(controllers, 1))
     return [
         LocalNode(
@@ -114,6 +119,17 @@ def _earlier_controller_ports(directory: Path) -> list[int]:
     for path in sorted(directory.glob("node-*/server.properties")):
         return [address.port for address in node_config(file_properties(str(path))).voters.values()]
     return []
+
+
+def _has_dynamic_quorum(directory: Path) -> bool:
+    """Return whether the metadata log names the voters and their ports. Raises ConfigException."""
+    for path in sorted(directory.glob(f"node-*/data/{METADATA_PARTITION_DIRECTORY}/{QUORUM_STATE_FILE}")):
+        try:
+            if is_of_dynamic_quorum(path.read_bytes()):
+                return True
+        except (OSError, QuorumStateError) as error:
+            raise ConfigException(f"Can't read {path}: {error}") from error
+    return False
 
 
 def _client_ports(count: int, port: int) -> list[int]:

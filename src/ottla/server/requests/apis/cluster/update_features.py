@@ -6,11 +6,12 @@ Permission: ALTER on the cluster.
 """
 
 from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.update_features_request import UpdateFeaturesRequest
 from ottla.protocol.wire.messages.update_features_response import UpdateFeaturesResponse
-from ottla.server.core.controller.update_features import UpdateFeatures
+from ottla.server.core.controller.update_features import AwaitQuorumUpgrade, UpdateFeatures
 from ottla.server.core.raft.events import UpgradeRequested
-from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import submit
 
@@ -21,10 +22,19 @@ def update_features(
     request: UpdateFeaturesRequest, context: RequestContext
 ) -> Deferred[UpdateFeaturesResponse]:
     command = UpdateFeatures(request, context.version)
+    controller = context.controller
 
-    def upgrade_quorum(response: UpdateFeaturesResponse) -> UpdateFeaturesResponse:
-        if command.upgrades_quorum and not response.error_code:
-            context.controller.driver.step(UpgradeRequested())
-        return response
+    def upgrade_quorum(response: UpdateFeaturesResponse) -> Deferred[UpdateFeaturesResponse]:
+        if response.error_code or not command.upgrades_quorum:
+            return settled(response)
+        controller.driver.step(UpgradeRequested())
+        return controller.submit(AwaitQuorumUpgrade(response)).then(check_upgraded)
 
-    return submit(command, Operation.ALTER, context).then(upgrade_quorum)
+    def check_upgraded(response: UpdateFeaturesResponse) -> UpdateFeaturesResponse:
+        """The Raft layer does nothing if a voter has withdrawn its support since the command was decided."""
+        if response.error_code or controller.active_controller.config.quorum().kraft_version:
+            return response
+        reason = "kraft.version was not upgraded, because not all of the voters support it."
+        return command.refused(ApiError(ErrorCode.INVALID_UPDATE_VERSION, reason))
+
+    return submit(command, Operation.ALTER, context).and_then(upgrade_quorum)
