@@ -1,5 +1,8 @@
 """Findings in the overview of a cluster."""
 
+import pytest
+
+from ottla.client.core.admin.topics import DescribedPartition
 from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.overview.findings import Severity
@@ -61,6 +64,23 @@ def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() 
     assert worst.what == "Clients can't read or write orders-0: no leader."
     assert worst.suggestion is not None
     assert worst.suggestion.text.startswith("Start broker 2")
+
+
+@pytest.mark.parametrize(
+    ("elr", "advice"),
+    [
+        ((2,), "Start broker 2, which has all records"),
+        ((2, 1), "Start broker 1 or 2, which has all records"),
+        ((), "Start the brokers that are down. None is known to have all records."),
+    ],
+)
+def test_the_advice_for_an_empty_isr_names_only_eligible_leader_replicas(
+    elr: tuple[int, ...], advice: str
+) -> None:
+    partitions = {ORDERS: DescribedPartition(0, None, (1, 2), (), elr, (1,))}
+    worst, *_ = findings(ClusterState("id", "a:9092", cluster(down=2).nodes, partitions))
+    assert worst.suggestion is not None
+    assert worst.suggestion.text.startswith(advice)
 
 
 def test_partitions_below_min_insync_replicas_have_their_own_finding() -> None:

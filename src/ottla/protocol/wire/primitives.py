@@ -320,12 +320,15 @@ class Reader:
         for _ in range(count):
             _, self.at = self.next_tag()
 
+    def _spend_on_text(self, size: int) -> None:
+        self._spend(size // _SHORT_STRING_MAX)
+
     def _text(self, start: int, size: int) -> str:
         end = start + size
         if end > len(self.frame) or size > _SHORT_STRING_MAX:
             if end > len(self.frame) or size > STRING_MAX:
                 raise self._short(size)
-            self._spend(size // _SHORT_STRING_MAX)
+            self._spend_on_text(size)
         self.at = end
         try:
             return str(self.frame[start:end], "utf-8")

@@ -14,6 +14,7 @@ from ottla.server.core.security.authorizer import ANY_RESOURCE, StandardAuthoriz
 from ottla.server.requests import permission_log
 from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.request_metrics import RequestMetrics
+from ottla.server.runtime.limited_log import LimitedLog
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     from ottla.server.requests.pipeline import RequestPipeline
     from ottla.server.requests.throttler import Mutations, Throttler
 
+_groups_log = logging.getLogger("org.apache.kafka.coordinator.group.GroupMetadataManager")
 Response = TypeVar("Response")
 _new = tuple.__new__  # half the time of `Resource(…)`, which most requests need
 _TOPIC, _GROUP = ResourceType.TOPIC, ResourceType.GROUP  # reading an enum member costs as much as a call
@@ -70,6 +72,7 @@ class Services:
         self.request_metrics = RequestMetrics(clock)
         self.throttler, self.tasks, self.response_memory = throttler, tasks, response_memory
         self.denials = permission_log.limit_denials()
+        self.refused_consumers = LimitedLog(_groups_log, "%s more consumers could not join", period_ms=60_000)
 
     def image(self) -> "MetadataImage":
         """Return the latest metadata that this node has applied."""
@@ -227,6 +230,10 @@ class RequestContext:
     def title(self) -> str:
         """Kafka's name of the request, such as JoinGroup."""
         return self.apis[self.header.key].title
+
+    @property
+    def refused_consumers(self) -> LimitedLog:
+        return self._services.refused_consumers
 
     @property
     def request_metrics(self) -> RequestMetrics:

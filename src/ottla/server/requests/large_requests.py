@@ -15,12 +15,17 @@ from weakref import WeakValueDictionary
 from ottla.protocol.authorization import Session
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.message import Message
-from ottla.protocol.wire.primitives import ProtocolError, Reader, TooManyElements
+from ottla.protocol.wire.primitives import ProtocolError, TooManyElements
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.api import Api
 from ottla.server.requests.connection import SLICE_S, PauseReason, ResponseFrame
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX, elements_max
+from ottla.server.requests.request_limits import (
+    SMALL_ELEMENTS_MAX,
+    LimitedReader,
+    elements_max,
+    free_text_bytes,
+)
 from ottla.server.requests.request_metrics import RequestCounts
 from ottla.server.requests.steps import Steps
 from ottla.server.runtime.loop.tasks import Tasks
@@ -48,9 +53,10 @@ class LargeRequests:
         if limit == SMALL_ELEMENTS_MAX:
             raise _too_large(api, limit, context)
         data = bytearray(frame)  # the connection reuses its buffer, and appending sets offsets in place
+        free = free_text_bytes(context)
+        source = LimitedReader(data, context.header.body_at, elements_max=limit, free_text_bytes=free)
 
         async def decode_and_call() -> tuple[Message, Any]:
-            source = Reader(data, context.header.body_at, elements_max=limit)
             try:
                 request = await self._in_worker(partial(api.request.read, source, context.version))
             except TooManyElements:

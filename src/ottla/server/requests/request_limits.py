@@ -3,7 +3,7 @@
 from typing import Final
 
 from ottla.protocol.authorization import CLUSTER, Operation
-from ottla.protocol.wire.primitives import ELEMENTS_MAX, ProtocolError
+from ottla.protocol.wire.primitives import ELEMENTS_MAX, Bytes, ProtocolError, Reader
 from ottla.server.requests.context import RequestContext
 
 SMALL_ELEMENTS_MAX: Final = 1_000
@@ -15,6 +15,32 @@ _IN_STEPS: Final = 20_000
 """Additional elements if the handler works in steps."""
 _FORWARDED_BYTES_PER_ELEMENT: Final = 500
 """The largest forwarded request then fits into an Envelope that a controller accepts by default."""
+_WITH_OFFSET_METADATA: Final = frozenset({8, 28})
+"""The keys of OffsetCommit and TxnOffsetCommit."""
+_OFFSET_METADATA_BYTES_MAX: Final = 20_000_000
+
+
+class LimitedReader(Reader):
+    """Decodes a large request. The first `free_text_bytes` of its long strings do not count as elements."""
+
+    __slots__ = ("_free_text_bytes",)
+
+    def __init__(self, frame: Bytes, start: int, *, elements_max: int, free_text_bytes: int) -> None:
+        super().__init__(frame, start, elements_max=elements_max)
+        self._free_text_bytes = free_text_bytes
+
+    def _spend_on_text(self, size: int) -> None:
+        free = min(size, self._free_text_bytes)
+        self._free_text_bytes -= free
+        super()._spend_on_text(size - free)
+
+
+def free_text_bytes(context: RequestContext) -> int:
+    """Return the bytes of strings beyond the limit of elements: a commit has metadata for each partition."""
+    if context.header.key not in _WITH_OFFSET_METADATA:
+        return 0
+    each = context.broker.groups.config.offset_metadata_max_bytes
+    return min(_OFFSET_METADATA_BYTES_MAX, each * context.image.topics.count_partitions())
 
 
 def elements_max(context: RequestContext, *, is_in_steps: bool) -> int:

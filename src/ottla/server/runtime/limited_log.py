@@ -23,8 +23,14 @@ class LimitedLog:
         self._period = self._logged = self._omitted = 0
 
     def info(self, now: Now, text: str, *arguments: object) -> None:
+        self._write(logging.INFO, now, text, arguments)
+
+    def warning(self, now: Now, text: str, *arguments: object) -> None:
+        self._write(logging.WARNING, now, text, arguments)
+
+    def _write(self, level: int, now: Now, text: str, arguments: tuple[object, ...]) -> None:
         if self.admits(now.mono_ms):
-            self._logger.info(text, *arguments)
+            self._logger.log(level, text, *arguments)
             self._logged += len(ascii(arguments)) // _LINE_CHARACTERS
 
     def admits(self, mono_ms: int) -> bool:

@@ -13,6 +13,11 @@ from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, C
 from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
 from ottla.protocol.wire.messages.fetch_request import FetchPartition
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
+from ottla.protocol.wire.messages.offset_commit_request import (
+    OffsetCommitRequest,
+    OffsetCommitRequestPartition,
+    OffsetCommitRequestTopic,
+)
 from ottla.protocol.wire.messages.offset_delete_request import OffsetDeleteRequest, OffsetDeleteRequestTopic
 from ottla.protocol.wire.messages.produce_request import PartitionProduceData
 from ottla.server.requests import large_requests
@@ -132,3 +137,24 @@ def test_a_large_fetch_request_gets_records() -> None:
 def test_an_expression_may_list_as_many_topics_as_fit_into_a_string() -> None:
     names = [f"{number * 7_919:x}.vitals" for number in range(2_300)]
     assert compile_expression("|".join(names)).fullmatch(names[-1])
+
+
+def _commit(partitions: int, metadata_bytes: int) -> OffsetCommitRequest:
+    offsets = [
+        OffsetCommitRequestPartition(partition_index=index, committed_metadata="m" * metadata_bytes)
+        for index in range(partitions)
+    ]
+    return OffsetCommitRequest(group_id="g", topics=[OffsetCommitRequestTopic(name="t", partitions=offsets)])
+
+
+def test_a_permitted_client_may_send_the_longest_metadata_for_each_partition_and_no_more() -> None:
+    async def story(members: Members) -> None:
+        topic = CreatableTopic(name="t", num_partitions=300, replication_factor=1)
+        await (await connect(members, "admin")).request(CreateTopicsRequest(topics=[topic]))
+        await allow_eve(members, Operation.READ, "t")
+        eve = await connect(members, "eve")
+        assert len((await eve.request(_commit(300, 4_096), version=9)).topics[0].partitions) == 300
+        with pytest.raises(Disconnected):
+            await eve.request(_commit(300, 9_000), version=9)
+
+    run_secured(story)

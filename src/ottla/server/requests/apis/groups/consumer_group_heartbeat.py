@@ -8,7 +8,6 @@ NOT_COORDINATOR.
 Permissions: READ on the group, DESCRIBE on the topics.
 """
 
-import logging
 from collections.abc import Iterable
 from functools import partial
 
@@ -40,7 +39,6 @@ from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.permissions import check_group, permitted_topics
 from ottla.server.runtime.limited_log import shortened
 
-_log = logging.getLogger("org.apache.kafka.coordinator.group.GroupMetadataManager")
 _MEMBER_CHOOSES_ID_FROM = 1
 _UNCHANGED_TIMEOUT = -1
 
@@ -56,14 +54,20 @@ def consumer_group_heartbeat(
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     _check(request, context)
     decided = context.broker.groups.submit(request.group_id, _command(request, context))
-    return (decided.then(_log_refusal) if request.member_epoch == JOINING else decided).then(_response)
+    if request.member_epoch == JOINING:
+        decided = decided.then(partial(_log_refusal, context))
+    return decided.then(_response)
 
 
-def _log_refusal(response: HeartbeatResponse | Refused) -> HeartbeatResponse | Refused:
+def _log_refusal(
+    context: RequestContext, response: HeartbeatResponse | Refused
+) -> HeartbeatResponse | Refused:
     """Log why a group of another type has refused a new member. Some clients show only the error code."""
     if isinstance(response, Refused) and response.error is ErrorCode.GROUP_ID_NOT_FOUND:
-        _log.warning(
-            "A consumer with group.protocol=consumer can't join: %s", shortened(response.message or "")
+        context.refused_consumers.warning(
+            context.clock.now(),
+            "A consumer with group.protocol=consumer can't join: %s",
+            shortened(response.message or ""),
         )
     return response
 
