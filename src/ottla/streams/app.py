@@ -17,7 +17,7 @@ from ottla.client.topic import Key, Topic, Value
 from ottla.metrics.sensors import MetricName
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.error_messages import errors_as_messages
-from ottla.streams.failures import loggable
+from ottla.streams.failures import loggable_traceback
 from ottla.streams.pool import Pool
 from ottla.streams.queries.client import ask_application
 from ottla.streams.queries.errors import QueryFailed, Unavailable
@@ -160,7 +160,7 @@ class App:
             _log.error(
                 "%s has failed, and processes no more records: %s",
                 self.topology.application_id,
-                loggable(error),
+                loggable_traceback(error),
             )
 
     async def __aexit__(self, *error: object) -> None:

@@ -67,7 +67,7 @@ def place_of(record: RawRecord) -> str:
     return f"{record.topic}-{record.partition}, offset {record.offset}"
 
 
-def loggable(error: BaseException) -> str:
+def loggable_traceback(error: BaseException) -> str:
     """Return an error with its traceback, but without a text that could quote a record."""
     is_ours = isinstance(error, KafkaError | RegistryError | WrongResult | BufferFull)
     text = f"{type(error).__name__}: {error}" if is_ours else describe_error(error)

@@ -7,7 +7,14 @@ from typing import Final
 
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serde import RegistryError
-from ottla.streams.failures import BufferFull, Failure, WrongResult, log_and_continue, loggable, place_of
+from ottla.streams.failures import (
+    BufferFull,
+    Failure,
+    WrongResult,
+    log_and_continue,
+    loggable_traceback,
+    place_of,
+)
 from ottla.streams.results import Change, Output
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.topic_limits import Limits
@@ -70,7 +77,7 @@ class Skipper:
         """
         record, error = failure
         if self._topic is None or is_global:
-            _log.warning("Skipped %s: %s", place_of(record), loggable(error))
+            _log.warning("Skipped %s: %s", place_of(record), loggable_traceback(error))
             return []
         _log.warning(
             "Skipped %s, because of %s. See the topic %s.",

@@ -17,7 +17,7 @@ DECOMPRESSED_MIN_CAP = 64 * 1024 * 1024
 DECOMPRESSED_RATIO_CAP = 200
 """Limit for decompressed data: 64 MiB or 200 times the compressed size, whichever is larger."""
 
-_COMPRESSED_BYTES_PER_STEP = 16
+_DECOMPRESSION_INPUT_BYTES_PER_STEP = 16
 """Compressed data can consist of tiny blocks, each of which costs as much as a record."""
 _XERIAL_MAGIC = b"\x82SNAPPY\x00"
 _XERIAL_HEADER = _XERIAL_MAGIC + b"\x00\x00\x00\x01\x00\x00\x00\x01"
@@ -86,7 +86,7 @@ def decompress(
     cap = max(DECOMPRESSED_MIN_CAP, DECOMPRESSED_RATIO_CAP * len(data))
     allowed = cap
     if allowance is not None:
-        allowance.spend(len(data) // _COMPRESSED_BYTES_PER_STEP)
+        allowance.spend(len(data) // _DECOMPRESSION_INPUT_BYTES_PER_STEP)
         allowed = min(cap, allowance.steps * BYTES_PER_STEP)
     content = _decompress_up_to(codec, data, allowed)
     if content is None and allowed == cap:

@@ -67,11 +67,11 @@ class Job(Generic[T]):
         return self._outcome[0]
 
 
-Steps = Generator[Job[Any], None, T]
+WithJobs = Generator[Job[Any], None, T]
 """A computation that pauses at each job, so that its caller can run the job in a worker thread."""
 
 
-def within(allowance: Allowance, work: Callable[[Allowance], T]) -> Steps[T]:
+def within(allowance: Allowance, work: Callable[[Allowance], T]) -> WithJobs[T]:
     """Return the result of `work`. Yield it as a job if it needs more than `allowance`."""
     try:
         return work(allowance)

@@ -11,7 +11,7 @@ from ottla.protocol.records.batch import BatchHeader, batches, validate
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record, records
-from ottla.protocol.records.work import Allowance, Steps
+from ottla.protocol.records.work import Allowance, WithJobs
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.loading import LoadingStep, open_log
@@ -186,7 +186,7 @@ def values(log: PartitionLog, start: int | None = None) -> list[bytes | None]:
     return [record.value for record in contents(log, start)]
 
 
-def _run_inline(steps: Steps[FoundOffset | None]) -> FoundOffset | None:
+def _run_inline(steps: WithJobs[FoundOffset | None]) -> FoundOffset | None:
     """Return the result of `steps`, with all jobs done in this thread."""
     while True:
         try:

@@ -11,13 +11,14 @@ from ottla.protocol.records.batch_builder import assemble, empty_batch, with_tim
 from ottla.protocol.records.compression import codec_of, compress
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.records import RecordSpan, record_bytes, spans
-from ottla.protocol.records.work import Allowance, Steps, within
+from ottla.protocol.records.work import Allowance, WithJobs, within
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 
-_COMPRESSED_BYTES_PER_STEP = 32
+_DEFAULT_LEVEL_BYTES_PER_STEP = 32
+"""Bytes of records that one step compresses again, at the default level of their codec."""
 
 
 class FilteredBatch(NamedTuple):
@@ -61,7 +62,7 @@ class BatchFilter:
 
     def apply(
         self, batch: memoryview, header: BatchHeader, allowance: Allowance
-    ) -> Steps[FilteredBatch | None]:
+    ) -> WithJobs[FilteredBatch | None]:
         """Return what replaces the batch, or None to remove it."""
         if header.is_control:
             decided = self._transactions.can_discard_marker(header, end_transaction(batch, 0, header))
@@ -80,7 +81,7 @@ class BatchFilter:
     ) -> FilteredBatch | None:
         data = record_bytes(batch, 0, header, allowance)
         if header.compression:
-            allowance.spend(len(data) // _COMPRESSED_BYTES_PER_STEP)
+            allowance.spend(len(data) // _DEFAULT_LEVEL_BYTES_PER_STEP)
         kept = self._retained_records(data, header)
         if not kept:
             return self._without_records(header)

@@ -36,7 +36,7 @@ Batch = memoryview | bytearray
 CheckedBatch = tuple[Batch, BatchHeader]
 
 _CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
-_COMPRESSED_BYTES_PER_STEP = 8
+_ANY_LEVEL_BYTES_PER_STEP = 8
 """Compression at a high level is much slower than decompression."""
 
 
@@ -132,7 +132,7 @@ def _recompress(
     allowance: Allowance,
 ) -> CheckedBatch:
     assert config.codec is not None, "the topic has a codec of its own"
-    allowance.spend(len(content) // _COMPRESSED_BYTES_PER_STEP)
+    allowance.spend(len(content) // _ANY_LEVEL_BYTES_PER_STEP)
     attributes = header.attributes & TRANSACTIONAL_FLAG | config.codec
     built = assemble(
         header._replace(attributes=attributes), compress(config.codec, content, config.compression_level)

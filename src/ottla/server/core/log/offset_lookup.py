@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_TIMESTAMP, BatchHeader
 from ottla.protocol.records.records import record_bytes, spans
-from ottla.protocol.records.work import Allowance, Steps, within
+from ottla.protocol.records.work import Allowance, WithJobs, within
 from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.segment import BatchAt, Segment
 from ottla.server.core.log.segments import Segments
@@ -36,7 +36,7 @@ def latest(log_end: int, epochs: LeaderEpochs) -> FoundOffset:
     return FoundOffset(NO_TIMESTAMP, log_end, epochs.latest)
 
 
-def of_max_timestamp(segments: Segments, allowance: Allowance) -> Steps[FoundOffset | None]:
+def of_max_timestamp(segments: Segments, allowance: Allowance) -> WithJobs[FoundOffset | None]:
     """Return the first record with the largest timestamp."""
     segment = max(segments, key=lambda segment: segment.largest.timestamp)
     timestamp, offset = segment.largest
@@ -49,7 +49,7 @@ def of_max_timestamp(segments: Segments, allowance: Allowance) -> Steps[FoundOff
 
 def of_timestamp(
     segments: Segments, timestamp: int, start: int, allowance: Allowance, is_deleted: Callable[[], bool]
-) -> Steps[FoundOffset | None]:
+) -> WithJobs[FoundOffset | None]:
     """Return the first record from the offset `start` on with this timestamp or a later one.
 
     Raises LogGone.

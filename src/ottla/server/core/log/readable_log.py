@@ -9,7 +9,7 @@ from ottla.protocol.records.invalid_record import (
     UnsupportedBatchFormat,
     UnsupportedCompression,
 )
-from ottla.protocol.records.work import Allowance, Steps
+from ottla.protocol.records.work import Allowance, WithJobs
 from ottla.server.core.log import offset_lookup
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.offset_lookup import FoundOffset
@@ -102,11 +102,11 @@ class ReadableLog(ABC):
     def latest_offset(self) -> FoundOffset:
         return offset_lookup.latest(self.log_end_offset, self.epochs)
 
-    def offset_of_max_timestamp(self, allowance: Allowance) -> Steps[FoundOffset | None]:
+    def offset_of_max_timestamp(self, allowance: Allowance) -> WithJobs[FoundOffset | None]:
         """Return the first record with the largest timestamp, or None if the log is empty."""
         return offset_lookup.of_max_timestamp(self.segments, allowance)
 
-    def offset_for_timestamp(self, timestamp: int, allowance: Allowance) -> Steps[FoundOffset | None]:
+    def offset_for_timestamp(self, timestamp: int, allowance: Allowance) -> WithJobs[FoundOffset | None]:
         """Return the first record with this timestamp or a later one, or None."""
         return offset_lookup.of_timestamp(
             self.segments, timestamp, self.log_start_offset, allowance, lambda: self.is_deleted

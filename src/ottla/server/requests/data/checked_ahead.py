@@ -6,7 +6,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader
-from ottla.protocol.records.work import Allowance, Steps, within
+from ottla.protocol.records.work import Allowance, WithJobs, within
 from ottla.protocol.wire.messages.produce_request import PartitionProduceData, ProduceRequest
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
@@ -54,7 +54,7 @@ class CheckedAhead:
         return result
 
 
-def check_ahead(request: ProduceRequest, context: RequestContext) -> Steps[CheckedAhead]:
+def check_ahead(request: ProduceRequest, context: RequestContext) -> WithJobs[CheckedAhead]:
     """Check the batches of the partitions that this broker leads and the client may write to."""
     checked, allowance = CheckedAhead(context.version, context.now.wall_ms), Allowance()
     for topic in request.topic_data:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import TypeVar
 
-from ottla.protocol.records.work import Steps
+from ottla.protocol.records.work import WithJobs
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.connection import PauseReason
 from ottla.server.requests.context import RequestContext
@@ -11,18 +11,18 @@ from ottla.server.requests.context import RequestContext
 Response = TypeVar("Response")
 
 
-def run_steps(
-    steps: Steps[Response | Deferred[Response]],
+def respond_after_jobs(
+    computation: WithJobs[Response | Deferred[Response]],
     context: RequestContext,
     keep_request: Callable[[], None] | None = None,
 ) -> Response | Deferred[Response]:
-    """Return the result of `steps`, whose jobs run in worker threads.
+    """Return the result of `computation`, whose jobs run in worker threads.
 
     Meanwhile the connection starts no request, so that no batch overtakes an earlier one. `keep_request` is
     called before the first job, because the receive buffer is used again.
     """
     try:
-        job = next(steps)
+        job = next(computation)
     except StopIteration as end:
         response: Response | Deferred[Response] = end.value
         return response
@@ -32,15 +32,15 @@ def run_steps(
     connection.pause(PauseReason.WORKER)
     result: Deferred[Response] = Deferred()
 
-    def remaining_steps() -> Steps[Response | Deferred[Response]]:
+    def remaining() -> WithJobs[Response | Deferred[Response]]:
         yield job
-        return (yield from steps)
+        return (yield from computation)
 
     def finish(response: Response | Deferred[Response]) -> None:
         last = response if isinstance(response, Deferred) else settled(response)
         last.read(result.settle, result.fail)
         connection.resume(PauseReason.WORKER)
 
-    finished = context.broker.workers.run_steps(remaining_steps(), lambda: connection.has_ended)
+    finished = context.broker.workers.run_jobs(remaining(), lambda: connection.has_ended)
     finished.then(finish).read(lambda _: None, result.fail)
     return result

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
-from ottla.protocol.records.work import Steps
+from ottla.protocol.records.work import WithJobs
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.tasks import Tasks
 
@@ -32,13 +32,13 @@ class Workers:
         task.add_done_callback(self._running.pop)
         return done
 
-    def run_steps(self, steps: Steps[T], is_abandoned: Callable[[], bool]) -> Deferred[T]:
-        """Return the result of `steps`, whose jobs run in threads. Without jobs it is available at once."""
+    def run_jobs(self, computation: WithJobs[T], is_abandoned: Callable[[], bool]) -> Deferred[T]:
+        """Return the result of `computation`, whose jobs run in threads. Without jobs it is immediate."""
         result: Deferred[T] = Deferred()
 
         def resume(_: None) -> None:
             try:
-                job = next(steps)
+                job = next(computation)
             except StopIteration as end:
                 result.settle(end.value)
             else:

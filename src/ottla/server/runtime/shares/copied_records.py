@@ -8,7 +8,7 @@ from typing import Final
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.records import record_bytes, spans
-from ottla.protocol.records.work import Allowance, Steps, within
+from ottla.protocol.records.work import Allowance, WithJobs, within
 from ottla.server.core.log.readable_log import UNREADABLE, ReadableLog
 from ottla.server.core.shares.dead_letter_queue import Original
 
@@ -16,7 +16,7 @@ _log = logging.getLogger("org.apache.kafka.server.share.dlq.ShareGroupDLQRecordF
 _BYTES_MAX: Final = 1_048_576
 
 
-def read_records(log: ReadableLog, offsets: range, high_watermark: Offset) -> Steps[dict[int, Original]]:
+def read_records(log: ReadableLog, offsets: range, high_watermark: Offset) -> WithJobs[dict[int, Original]]:
     """Return the records at `offsets`, without those that can't be read."""
     found: dict[int, Original] = {}
     allowance = Allowance()

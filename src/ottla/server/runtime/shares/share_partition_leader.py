@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ottla.protocol.durations import duration_ms
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.work import Allowance, Steps
+from ottla.protocol.records.work import Allowance, WithJobs
 from ottla.protocol.wire.messages import (
     read_share_group_state_request,
     read_share_group_state_response,
@@ -152,14 +152,14 @@ class SharePartitionLeader:
             )
             self.close(ErrorCode.CORRUPT_MESSAGE)
 
-    def _run(self, steps: Steps[None]) -> None:
+    def _run(self, computation: WithJobs[None]) -> None:
         """Run work on records. If it is long, it continues in a worker thread."""
 
         def on_fault(fault: Exception) -> None:
             _log.error("Unexpected error in share partition %s", self.key, exc_info=fault)
             self.close(ErrorCode.UNKNOWN_SERVER_ERROR)
 
-        self._workers.run_steps(steps, lambda: self.failure is not None).read(lambda _: None, on_fault)
+        self._workers.run_jobs(computation, lambda: self.failure is not None).read(lambda _: None, on_fault)
 
     def acquire(
         self, member_id: str, found: FoundRecords, max_records: int, batch_size: int, *, is_strict: bool
@@ -208,7 +208,7 @@ class SharePartitionLeader:
         self._state_epoch = result.state_epoch
         self._run(self._load(result))
 
-    def _load(self, result: read_share_group_state_response.PartitionResult) -> Steps[None]:
+    def _load(self, result: read_share_group_state_response.PartitionResult) -> WithJobs[None]:
         start_offset = result.start_offset
         try:
             if start_offset == UNKNOWN:
@@ -227,7 +227,7 @@ class SharePartitionLeader:
         self._copy_dead_letters()
         self._wake()
 
-    def _first_offset(self) -> Steps[int]:
+    def _first_offset(self) -> WithJobs[int]:
         """Return the offset at which a new group starts (`share.auto.offset.reset`)."""
         log, policy = self.partition.log, self._settings().auto_offset_reset
         if policy == "earliest":
@@ -285,7 +285,7 @@ class SharePartitionLeader:
             self._open_writes += 1
             self._run(self._copy(letters))
 
-    def _copy(self, letters: DeadLetters) -> Steps[None]:
+    def _copy(self, letters: DeadLetters) -> WithJobs[None]:
         settings, partition = self._settings(), self.partition
         originals: dict[int, Original] = {}
         if settings.copies_dead_letters:

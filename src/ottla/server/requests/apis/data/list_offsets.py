@@ -16,7 +16,7 @@ from collections import Counter
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.work import Allowance, Steps
+from ottla.protocol.records.work import Allowance, WithJobs
 from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsPartition,
     ListOffsetsRequest,
@@ -31,7 +31,7 @@ from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.data.long_work import run_steps
+from ottla.server.requests.data.long_work import respond_after_jobs
 from ottla.server.runtime.partitions.partition import Partition
 
 _log = logging.getLogger("kafka.server.ReplicaManager")
@@ -47,10 +47,10 @@ _NOT_FOUND = FoundOffset(-1, -1, -1)
 def list_offsets(
     request: ListOffsetsRequest, context: RequestContext
 ) -> ListOffsetsResponse | Deferred[ListOffsetsResponse]:
-    return run_steps(_topics(request, context), context)
+    return respond_after_jobs(_topics(request, context), context)
 
 
-def _topics(request: ListOffsetsRequest, context: RequestContext) -> Steps[ListOffsetsResponse]:
+def _topics(request: ListOffsetsRequest, context: RequestContext) -> WithJobs[ListOffsetsResponse]:
     named = Counter(
         (topic.name, partition.partition_index) for topic in request.topics for partition in topic.partitions
     )
@@ -67,7 +67,7 @@ def _partitions(
     context: RequestContext,
     request: ListOffsetsRequest,
     allowance: Allowance,
-) -> Steps[list[ListOffsetsPartitionResponse]]:
+) -> WithJobs[list[ListOffsetsPartitionResponse]]:
     """Return the results of one topic. `named` counts how often the request names each partition."""
     if not context.authorize_topic(Operation.DESCRIBE, topic.name):
         return [_error_result(each, ErrorCode.TOPIC_AUTHORIZATION_FAILED) for each in topic.partitions]
@@ -86,7 +86,7 @@ def _find_offset(
     context: RequestContext,
     request: ListOffsetsRequest,
     allowance: Allowance,
-) -> Steps[ListOffsetsPartitionResponse]:
+) -> WithJobs[ListOffsetsPartitionResponse]:
     if requested.timestamp < EARLIEST_PENDING_UPLOAD or context.version < _SINCE_VERSION.get(
         requested.timestamp, 0
     ):
@@ -138,7 +138,9 @@ def _last_fetchable(partition: Partition, request: ListOffsetsRequest) -> Offset
     return partition.last_stable_offset if read_committed else partition.high_watermark
 
 
-def _look_up(partition: Partition, timestamp: int, end: Offset, allowance: Allowance) -> Steps[FoundOffset]:
+def _look_up(
+    partition: Partition, timestamp: int, end: Offset, allowance: Allowance
+) -> WithJobs[FoundOffset]:
     log = partition.log
     match timestamp:
         case -1:

@@ -20,7 +20,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset, ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.records.batch import read_header
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.protocol.records.work import Steps
+from ottla.protocol.records.work import WithJobs
 from ottla.protocol.topics import is_internal
 from ottla.protocol.wire.messages.produce_request import (
     PartitionProduceData,
@@ -40,7 +40,7 @@ from ottla.server.core.state_machine.deferred import Deferred, all_of
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.checked_ahead import CheckedAhead, check_ahead
 from ottla.server.requests.data.current_leader import add_leaders
-from ottla.server.requests.data.long_work import run_steps
+from ottla.server.requests.data.long_work import respond_after_jobs
 from ottla.server.requests.data.produced_batch import BatchRefused, is_cheap, is_transactional, one_batch
 from ottla.server.requests.fast.repeated_produce import remember
 from ottla.server.requests.transactional_writes import when_verified
@@ -75,10 +75,10 @@ def produce(request: ProduceRequest, context: RequestContext) -> _Result:
         return _error_response(request, context, *refusal)
     if is_cheap(request):
         return _verify_and_append(request, context, None)
-    return run_steps(_check_and_append(request, context), context, lambda: _keep_records(request))
+    return respond_after_jobs(_check_and_append(request, context), context, lambda: _keep_records(request))
 
 
-def _check_and_append(request: ProduceRequest, context: RequestContext) -> Steps[_Result]:
+def _check_and_append(request: ProduceRequest, context: RequestContext) -> WithJobs[_Result]:
     """Check the records first, because a transaction could end during a long check after its verification."""
     checked = yield from check_ahead(request, context)
     return _verify_and_append(request, context, checked)
