@@ -126,8 +126,9 @@ def test_a_call_ends_in_time_without_a_coordinator() -> None:
 def test_a_consumer_tries_again(request_class: type[Message]) -> None:
     async def check(address: str) -> None:
         group = "g" if request_class is FindCoordinatorRequest else None
+        settings = FAST | {"socket_connection_setup_timeout_ms": 10_000}  # connecting must succeed
         async with Consumer(
-            "t", bootstrap_servers=address, group_id=group, auto_offset_reset="earliest", **FAST
+            "t", bootstrap_servers=address, group_id=group, auto_offset_reset="earliest", **settings
         ) as consumer:
             assert await consumer.poll(timeout_ms=500) == []
 

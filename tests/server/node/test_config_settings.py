@@ -87,6 +87,7 @@ OF_WHOLE_NODES = {
 
 
 OF_SECURITY = {name for name in BROKER_SUPPORTED if name.startswith(("ssl.", "sasl."))} | {
+    "config.providers",
     "connection.failed.authentication.delay.ms",
     "connections.max.reauth.ms",
 }
