@@ -3,6 +3,7 @@
 import os
 import ssl
 from collections.abc import Mapping
+from http.client import HTTPException
 from typing import Any, Final
 from urllib.error import HTTPError
 from urllib.request import HTTPRedirectHandler, HTTPSHandler, Request, build_opener
@@ -46,6 +47,8 @@ class ProviderEndpoint:
         except HTTPError as error:
             error.close()  # it holds the connection
             raise
+        except HTTPException as error:
+            raise OSError(f"{self.url} sent an invalid response: {type(error).__name__}") from None
         return content
 
 

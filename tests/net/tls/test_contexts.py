@@ -142,6 +142,7 @@ def test_wrong_stores_are_refused_with_the_reason(files: Certificates, tmp_path:
     assert reason(keystore_location=str(empty)).endswith("empty.pem is not a PEM, PKCS12 or JKS file.")
     keys = {"keystore_location": str(files.server)}
     assert reason(**keys, truststore_location=missing).startswith("Failed to load SSL truststore")
+    assert reason(**keys, truststore_location="/dev/null").endswith("it is not a regular file")
 
 
 def test_unknown_cipher_suites_are_refused(files: Certificates) -> None:

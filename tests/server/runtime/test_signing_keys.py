@@ -70,11 +70,42 @@ def test_keys_are_fetched_again_after_an_interval(tmp_path: Path) -> None:
     asyncio.run(story())
 
 
-def test_a_file_without_keys_is_refused(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "content", ["{}", "[]", "null", '{"keys": [1]}', pytest.param("[" * 10**5, id="deep")]
+)
+def test_a_file_without_keys_is_refused(content: str, tmp_path: Path) -> None:
     async def story() -> None:
         file = tmp_path / "keys.json"
-        file.write_text("{}")
+        file.write_text(content)
         with pytest.raises(ValueError, match="has no usable keys"):
             await SigningKeys(ProviderEndpoint(file.as_uri()), 10, Clock(), Tasks(fail)).start()
+
+    asyncio.run(story())
+
+
+def test_a_key_for_encryption_signs_no_tokens(tmp_path: Path) -> None:
+    async def story() -> None:
+        file, tasks = tmp_path / "keys.json", Tasks(fail)
+        IdentityProvider().properties(file)
+        file.write_text(file.read_text().replace('"sig"', '"enc"'))
+        keys = SigningKeys(ProviderEndpoint(file.as_uri()), 3_600_000, Clock(), tasks)
+        await keys.start()
+        await tasks.cancel()
+        assert keys.find(KEY_ID) is None
+
+    asyncio.run(story())
+
+
+def test_a_response_that_is_not_http_counts_as_a_failed_connection() -> None:
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readuntil(b"\r\n\r\n")
+        writer.write(b"nonsense\r\n")
+        writer.close()
+
+    async def story() -> None:
+        async with await asyncio.start_server(respond, "127.0.0.1", 0) as server:
+            endpoint = ProviderEndpoint(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}")
+            with pytest.raises(OSError, match="BadStatusLine"):
+                await SigningKeys(endpoint, 10, Clock(), Tasks(fail)).start()
 
     asyncio.run(story())

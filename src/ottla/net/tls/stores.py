@@ -7,6 +7,7 @@ needed.
 import re
 from pathlib import Path
 from secrets import token_hex
+from stat import S_ISREG
 from typing import NamedTuple
 
 from ottla.net.tls.settings import TlsError, TlsSettings
@@ -93,6 +94,8 @@ def _with_line_breaks(pem: str) -> str:
 
 def _read(kind: str, path: str) -> bytes:
     try:
+        if not S_ISREG(Path(path).stat().st_mode):  # reading a pipe or a device may never end
+            raise TlsError(f"Failed to load SSL {kind} {path}: it is not a regular file")
         data = Path(path).read_bytes()
     except OSError as error:
         raise TlsError(f"Failed to load SSL {kind} {path}: {error.strerror}") from None

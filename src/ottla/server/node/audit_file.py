@@ -38,7 +38,8 @@ def _append_or_report(path: str, line: str) -> None:
 
 def append_line(path: str, line: str) -> None:
     """Append to the file. It is opened for each line, so that other programs can rename it."""
-    with open(path, "a", encoding="utf-8", opener=partial(os.open, mode=_MODE)) as file:
+    opener = partial(os.open, mode=_MODE)
+    with open(path, "a", encoding="utf-8", errors="backslashreplace", opener=opener) as file:
         file.write(line)
         is_full = file.tell() >= BYTES_MAX
     if is_full:

@@ -88,10 +88,7 @@ class Logins:
 
     def check_request(self, key: int, login: SaslLogin) -> None:
         """Raise ProtocolError if a client that is not logged in may not send this request."""
-        if login.identity is None:
-            login.early_requests += 1
-            if login.early_requests > _EARLY_REQUESTS_MAX:
-                raise ProtocolError(f"no login within {_EARLY_REQUESTS_MAX} requests")
+        _count_early_request(login)
         allowed = (_AUTHENTICATE,) if login.is_started else (_HANDSHAKE, _API_VERSIONS)
         if key in allowed:
             return
@@ -129,12 +126,16 @@ class Logins:
             if step.session_ms is not None:
                 end = self._services.deadlines.after(step.session_ms, partial(_expire, login, connection))
             connection.limit_session(end)
+            if step.session_ms == 0:  # requests that came with the login would start before the deadline
+                _expire(login, connection)
         return step
 
     def respond_without_header(
         self, message: bytes, connection: Connection
     ) -> ResponseFrame | Deferred[ResponseFrame]:
         """Return the response frame for clients that send the messages of the mechanism as they are."""
+        assert connection.login is not None, "this listener has logins"
+        _count_early_request(connection.login)
         try:
             response = self.respond(message, connection).response
         except LoginFailed as failure:
@@ -164,6 +165,14 @@ class Logins:
             user=login.claimed_user,
             is_repeated=login.identity is not None,
         )
+
+
+def _count_early_request(login: SaslLogin) -> None:
+    """Raise ProtocolError if the client has sent too many requests before its first login."""
+    if login.identity is None:
+        login.early_requests += 1
+        if login.early_requests > _EARLY_REQUESTS_MAX:
+            raise ProtocolError(f"no login within {_EARLY_REQUESTS_MAX} requests")
 
 
 def _expire(login: SaslLogin, connection: Connection) -> None:

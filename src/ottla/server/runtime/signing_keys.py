@@ -58,9 +58,10 @@ class SigningKeys:
 
 
 def _fetch(endpoint: ProviderEndpoint) -> dict[str | None, Any]:
-    """Return the keys at a URL. Raises OSError, ValueError."""
+    """Return the keys for signatures at a URL. Raises OSError, ValueError."""
+    content = endpoint.fetch()
     try:
-        found = jwt.PyJWKSet.from_json(endpoint.fetch().decode())
-    except jwt.PyJWTError as error:
+        found = jwt.PyJWKSet.from_json(content.decode())
+    except Exception as error:  # noqa: BLE001  the library raises all kinds for JSON of another shape
         raise ValueError(f"{endpoint.url} has no usable keys: {error}") from None
-    return {each.key_id: each.key for each in found.keys}
+    return {each.key_id: each.key for each in found.keys if each.public_key_use in (None, "sig")}

@@ -40,6 +40,8 @@ def test_a_token_names_the_user_and_when_the_login_expires() -> None:
         ({"aud": "other"}, "Audience"),
         ({"aud": None}, "aud"),
         ({"exp": NOW_S - 31}, "expired"),
+        ({"exp": float("nan")}, "not a time"),
+        ({"exp": 1e17}, "not a time"),
         ({"nbf": NOW_S + 60}, "not valid yet"),
         ({"sub": None}, "names no user"),
         ({"sub": " "}, "names no user"),

@@ -21,6 +21,8 @@ _ALGORITHMS: Final = [
     "EdDSA",
 ]
 """Signatures with private keys. Others could be made with the public key of the provider."""
+_TIME_MAX_S: Final = 2**63 // 1000
+"""A response states the lifetime of a session in milliseconds, with 64 bits."""
 
 
 class TokenRules(NamedTuple):
@@ -81,7 +83,9 @@ class AccessTokens:
         )
         if not isinstance(user, str) or not user.strip():
             raise InvalidToken(f"{self._rules.sub_claim_name} names no user")
-        if not isinstance(expires_s, int | float) or not isinstance(valid_from_s, int | float):
+        if not all(
+            isinstance(time, int | float) and time < _TIME_MAX_S for time in (expires_s, valid_from_s)
+        ):
             raise InvalidToken("exp or nbf is not a time")
         now_s, skew_s = self._wall_ms() / 1000, self._rules.clock_skew_seconds
         if now_s - skew_s >= expires_s:

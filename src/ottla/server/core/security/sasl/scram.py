@@ -13,7 +13,7 @@ from ottla.server.core.security.sasl.mechanism import SASL_NAME, Identity, Login
 _VALUE = r"[\x01-\x2b\x2d-\x7f]+"
 _PRINTABLE = r"[\x21-\x2b\x2d-\x7e]+"
 _BASE64 = r"(?:[a-zA-Z0-9/+]{4})*(?:[a-zA-Z0-9/+]{3}=|[a-zA-Z0-9/+]{2}==)?"
-_EXTENSIONS = rf"(?:,[A-Za-z]+={_VALUE})*"
+_EXTENSIONS = rf"(?:,[A-Za-z]+={_VALUE}){{0,100}}"
 _FIRST = re.compile(
     rf"n,(?:a=(?P<authorization_id>{SASL_NAME}))?,"
     rf"(?P<bare>(?:m={_VALUE},)?n=(?P<user>{SASL_NAME}),r=(?P<nonce>{_PRINTABLE})(?P<extensions>{_EXTENSIONS}))"
