@@ -56,3 +56,21 @@ def test_a_refused_access_token_is_written_once_even_if_the_client_abandons_the_
 
     asyncio.run(run())
     assert [event["mechanism"] for event in _events(file, "failed login")] == ["OAUTHBEARER"]
+
+
+def test_renewing_a_token_again_and_again_does_not_fill_the_log(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ottla.server.requests.audit_log._LINES_PER_HOUR_MAX", 3)
+    file = tmp_path / "audit.log"
+    settings = {"ottla.audit.log.file": str(file), "delegation.token.secret.key": "key"}
+
+    async def run() -> None:
+        async with node_with_logins(settings) as port, connection(port, "secret") as ana:
+            token = await ana.request(CreateDelegationTokenRequest(max_lifetime_ms=-1))
+            for minutes in range(1, 10):
+                renewal = RenewDelegationTokenRequest(hmac=token.hmac, renew_period_ms=minutes * 60_000)
+                await ana.request(renewal)
+
+    asyncio.run(run())
+    assert len(_events(file, "changed")) <= 2 * 3  # a new hour may have begun

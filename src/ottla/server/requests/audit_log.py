@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
 from ottla.protocol.authorization import Operation, Resource, Session
-from ottla.server.requests.audited_changes import changes
+from ottla.server.requests.audited_changes import AuditedChange, changes
 from ottla.server.requests.permission_log import rule_text
 from ottla.server.runtime.limited_log import shortened
 from ottla.server.runtime.loop.clock import Clock
@@ -92,7 +92,8 @@ class AuditLog:
     def changed(self, delta: "MetadataDelta", session: Session, request: str) -> None:
         """Record each changed topic, configuration, ACL, credential and quota."""
         for change in changes(delta):
-            self._write("changed", _client(session) | {"request": request, **change._asdict()})
+            if _needs_permission(change, session) or self._admits(_name(session), "changed"):
+                self._write("changed", _client(session) | {"request": request, **change._asdict()})
 
     def _admits(self, client: str, event: str) -> bool:
         """Count an event of a client, and return whether it may be written."""
@@ -110,6 +111,13 @@ class AuditLog:
         time = datetime.fromtimestamp(self._clock.now().wall_ms / 1_000, UTC)
         shown = time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
         self._write_line(json.dumps({"time": shown, "event": event, **details}, ensure_ascii=False))
+
+
+def _needs_permission(change: AuditedChange, session: Session) -> bool:
+    """Every user may create tokens for itself, and renew and end them."""
+    if change.kind != "delegation token":
+        return True
+    return change.before is None and (change.after or {}).get("owner") != str(session.principal)
 
 
 def _name(session: Session) -> str:

@@ -146,7 +146,7 @@ class Connection(asyncio.BufferedProtocol):
         """Whether the socket is closed, and work for the remaining requests may be dropped."""
         self.pause_reasons: set[PauseReason] = set()
         self._abandon_callbacks: list[Callable[[], None]] = []
-        self._disconnect_callbacks: tuple[Callable[[], object], ...] = ()
+        self._disconnect_callbacks: tuple[Callable[[Connection], None], ...] = ()
         self._was_active = True
         self.identity = identity
         self.repeated: Repeated | None = None
@@ -235,7 +235,7 @@ class Connection(asyncio.BufferedProtocol):
             callback()
         disconnect_callbacks, self._disconnect_callbacks = self._disconnect_callbacks, ()
         for disconnected in disconnect_callbacks:
-            disconnected()
+            disconnected(self)
         self._kept = self.repeated = self.gathered = None
         self._request_memory.release(self.session, self.transport)
         self._request_memory.release_started(self.session, self.transport)
@@ -267,9 +267,10 @@ class Connection(asyncio.BufferedProtocol):
         """Call `callback` if the peer disconnects before the response to the current request."""
         self._abandon_callbacks.append(callback)
 
-    def on_disconnect(self, callback: Callable[[], object]) -> None:
-        """Call `callback` when the connection is closed."""
-        self._disconnect_callbacks += (callback,)
+    def on_disconnect(self, callback: "Callable[[Connection], None]") -> None:
+        """Call `callback` once when the connection is closed."""
+        if callback not in self._disconnect_callbacks:
+            self._disconnect_callbacks += (callback,)
 
     @property
     def held_bytes(self) -> int:

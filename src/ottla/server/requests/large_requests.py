@@ -77,6 +77,18 @@ class LargeRequests:
 
         return self._start(api, call, size, context)
 
+    def finish(self, api: Api, steps: Steps[Any], context: RequestContext) -> Deferred[Any]:
+        """Return the result of `steps`, or None if the client has left."""
+
+        async def run() -> Deferred[Any]:
+            async with self._locks.setdefault(context.session, asyncio.Lock()):
+                try:
+                    return settled(await _run_in_slices(api, steps, context))
+                except _Disconnected:
+                    return settled(None)
+
+        return self._run(run())
+
     def _start(self, api: Api, call: _Call, size: int, context: RequestContext) -> Deferred[ResponseFrame]:
         if not context.is_forwarded:  # the connection of a broker must outlive a request that fails
             context.connection.pause(PauseReason.LARGE_REQUEST)  # or a produce request would overtake it

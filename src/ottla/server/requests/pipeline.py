@@ -24,7 +24,7 @@ from ottla.protocol.wire.primitives import (
     TooManyElements,
     UnsupportedVersion,
 )
-from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.api import Api
 from ottla.server.requests.connection import SLICE_S, Connection, ResponseFrame
 from ottla.server.requests.context import RequestContext, Services
@@ -36,6 +36,7 @@ from ottla.server.requests.listener_security import OPEN, ListenerSecurity
 from ottla.server.requests.logins import Logins
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
+from ottla.server.requests.steps import Result, Steps
 from ottla.server.requests.throttler import Used
 from ottla.server.runtime.limited_log import LimitedLog
 
@@ -153,19 +154,31 @@ class RequestPipeline:
                 return forward(frame, context)
             response = api.handle(request, context)
             if type(response) is GeneratorType:
-                mono_s, ends_s = self._clock.mono_s, context.started_s + SLICE_S
-                try:
-                    for _ in _STEPS_AT_ONCE:
-                        next(response)
-                        if mono_s() > ends_s:
-                            break
-                except StopIteration as end:
-                    return end.value
+                return self._take_first_steps(response, context.started_s)
         except ApiError as error:
             return api.error_response(error)
         if api.remember is not None and not (self.services.throttler.is_used and _is_measured(context)):
             context.connection.repeated = api.remember(frame, request, context)
         return response
+
+    def finish_in_steps(self, steps: Steps[Result], context: RequestContext) -> Deferred[Result]:
+        """Return the result of steps that a handler can take only after it has waited for something."""
+        result = self._take_first_steps(steps, self._clock.mono_s())
+        if result is not steps:
+            return settled(result)
+        return self._large.finish(self.apis[context.header.key], steps, context)
+
+    def _take_first_steps(self, steps: Steps[Any], started_s: float) -> Any:
+        """Return the result of `steps`, or `steps` if they do not end within one slice of time."""
+        mono_s, ends_s = self._clock.mono_s, started_s + SLICE_S
+        try:
+            for _ in _STEPS_AT_ONCE:
+                next(steps)
+                if mono_s() > ends_s:
+                    break
+        except StopIteration as end:
+            return end.value
+        return steps
 
     def account(
         self, api: Api, request: Message, response: Any, size: int, context: RequestContext

@@ -106,3 +106,18 @@ def test_a_cluster_without_a_secret_has_no_tokens() -> None:
         expire(Cluster(), b"").error_code,
     }
     assert codes == {ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED}
+
+
+@pytest.mark.parametrize("names", [["bob"] * 21, ["b" * 2_000]], ids=["many", "long"])
+def test_the_renewers_of_a_token_are_limited(names: list[str], cluster: Cluster) -> None:
+    renewers = [CreatableRenewers(principal_type="User", principal_name=name) for name in names]
+    command = CreateDelegationToken(CreateDelegationTokenRequest(renewers=renewers), ALICE, ALICE, 3)
+    assert cluster.run(command).error_code == ErrorCode.POLICY_VIOLATION
+
+
+def test_a_user_with_too_many_tokens_gets_no_more_but_others_do(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ottla.server.core.controller.delegation_tokens.TOKENS_PER_REQUESTER_MAX", 2)
+    assert [create(cluster).error_code for _ in range(3)] == [0, 0, ErrorCode.POLICY_VIOLATION]
+    assert not cluster.run(CreateDelegationToken(CreateDelegationTokenRequest(), BOB, BOB, 3)).error_code

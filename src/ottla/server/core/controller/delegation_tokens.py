@@ -22,6 +22,10 @@ from ottla.server.core.metadata.record import MetadataRecord
 
 REQUESTER_SINCE_VERSION: Final = 3
 """Earlier versions of responses do not contain who requested a token."""
+TOKENS_PER_REQUESTER_MAX: Final = 5_000
+_RENEWERS_MAX: Final = 20
+_RENEWER_CHARACTERS_MAX: Final = 2_000
+"""For all renewers of a token together."""
 
 
 class CreateDelegationToken(NamedTuple):
@@ -49,6 +53,8 @@ class CreateDelegationToken(NamedTuple):
             max_ms=now_ms + lifetime_ms,
             expiry_ms=now_ms + min(lifetime_ms, config.delegation_token_expiry_time_ms),
         )
+        if _exceeds_limits(token, context):
+            return no_token(ErrorCode.POLICY_VIOLATION, self.owner, self.requester, self.version)
         context.write(MetadataRecord(record_of(token), 0))
         response = _created(ErrorCode.NONE, self.owner, self.requester, self.version)
         response.issue_timestamp_ms, response.max_timestamp_ms = token.issue_ms, token.max_ms
@@ -119,6 +125,16 @@ def _created(
         response.token_requester_principal_type = requester.type
         response.token_requester_principal_name = requester.name
     return response
+
+
+def _exceeds_limits(new: DelegationToken, context: ControllerContext) -> bool:
+    """Tokens are limited, because they need no permission, and all nodes keep them in memory."""
+    if len(new.renewers) > _RENEWERS_MAX or sum(map(len, new.renewers)) > _RENEWER_CHARACTERS_MAX:
+        return True
+    tokens = context.image.delegation_tokens
+    return len(tokens) >= TOKENS_PER_REQUESTER_MAX and (
+        sum(each.requester == new.requester for _, each in tokens.sorted_items()) >= TOKENS_PER_REQUESTER_MAX
+    )
 
 
 def _secret(context: ControllerContext) -> TokenSecret:

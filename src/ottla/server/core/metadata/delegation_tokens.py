@@ -26,9 +26,10 @@ class DelegationToken(NamedTuple):
     max_ms: int
     expiry_ms: int
 
-    def belongs_to(self, principal: str) -> bool:
-        """Return whether a principal owns, requested or may renew the token."""
-        return principal in (self.owner, self.requester, *self.renewers)
+    @property
+    def principals(self) -> tuple[str, ...]:
+        """Those who own, requested or may renew the token."""
+        return (self.owner, self.requester, *self.renewers)
 
 
 DelegationTokensImage = PersistentMap[str, DelegationToken]

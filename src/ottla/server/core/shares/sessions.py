@@ -22,6 +22,8 @@ class ShareSession:
     """An ordered set."""
     epoch: int = 1
     """The epoch of the next request."""
+    connection: object = None
+    """The connection that opened the session, and with which it ends."""
 
 
 class ShareSessions:
@@ -59,6 +61,10 @@ class ShareSessions:
         if is_open:
             del self._sessions[key]
         return is_open
+
+    def of_connection(self, connection: object) -> list[ShareSession]:
+        """Return the sessions that a connection has opened."""
+        return [session for session in self._sessions.values() if session.connection is connection]
 
     def has_members(self, group_id: str) -> bool:
         """Return whether the group has a session."""

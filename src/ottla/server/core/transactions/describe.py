@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.regular_expressions import Pattern
 from ottla.server.core.transactions.context import TransactionsContext
 from ottla.server.core.transactions.transaction_metadata import NOT_STARTED, Status, TransactionMetadata
 
@@ -28,26 +27,23 @@ class ListTransactions(NamedTuple):
     statuses: frozenset[Status] | None
     running_longer_than_ms: int
     """-1 for no limit."""
-    id_pattern: Pattern | None = None
 
     def decide(self, context: TransactionsContext) -> Sequence[tuple[str, TransactionMetadata]] | ErrorCode:
         return [
             (transactional_id, transaction)
             for transactional_id, transaction in context.state.transactions.sorted_items()
-            if self._matches(transactional_id, transaction, context.now.wall_ms)
+            if self._matches(transaction, context.now.wall_ms)
         ]
 
     def refused(self, error: ApiError) -> Sequence[tuple[str, TransactionMetadata]] | ErrorCode:
         return error.code
 
-    def _matches(self, transactional_id: str, transaction: TransactionMetadata, now_ms: int) -> bool:
+    def _matches(self, transaction: TransactionMetadata, now_ms: int) -> bool:
         if self.producer_ids and transaction.producer.id not in self.producer_ids:
             return False
         if self.statuses is not None and transaction.status not in self.statuses:
             return False
-        if self.running_longer_than_ms >= 0 and (
-            transaction.started_at_ms == NOT_STARTED
-            or now_ms - transaction.started_at_ms <= self.running_longer_than_ms
-        ):
-            return False
-        return self.id_pattern is None or self.id_pattern.fullmatch(transactional_id) is not None
+        return self.running_longer_than_ms < 0 or (
+            transaction.started_at_ms != NOT_STARTED
+            and now_ms - transaction.started_at_ms > self.running_longer_than_ms
+        )

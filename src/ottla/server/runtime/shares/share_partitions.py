@@ -85,6 +85,11 @@ class SharePartitions:
         released = all_of([leader.release(session.member_id) for leader in leaders])
         return released.then(partial(self._drop_unused, session.group_id))
 
+    def disconnect(self, connection: object) -> None:
+        """Close the sessions of a connection that has ended."""
+        for session in self.sessions.of_connection(connection):
+            self.leave(session)
+
     def _drop_unused(self, group_id: str, failures: list[Failure | None]) -> None:
         """Forget the state of a group that has no member on this broker. The share coordinator has it."""
         del failures

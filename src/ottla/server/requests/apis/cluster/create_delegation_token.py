@@ -2,7 +2,8 @@
 
 Versions: 1 to 3; 2 is flexible, 3 can create tokens for other users (KIP-373).
 Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED for clients without a login, and for those that used a token;
-DELEGATION_TOKEN_AUTH_DISABLED, INVALID_PRINCIPAL_TYPE, NOT_CONTROLLER.
+DELEGATION_TOKEN_AUTH_DISABLED, INVALID_PRINCIPAL_TYPE, NOT_CONTROLLER; POLICY_VIOLATION for too many tokens
+or renewers.
 Permission: for another user, CREATE_TOKENS on this user.
 """
 

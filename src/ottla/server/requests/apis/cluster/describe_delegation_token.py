@@ -18,11 +18,12 @@ from ottla.server.core.controller.delegation_tokens import REQUESTER_SINCE_VERSI
 from ottla.server.core.metadata.delegation_tokens import DelegationToken
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import may_use_tokens
+from ottla.server.requests.steps import Steps
 
 
 def describe_delegation_token(
     request: DescribeDelegationTokenRequest, context: RequestContext
-) -> DescribeDelegationTokenResponse:
+) -> Steps[DescribeDelegationTokenResponse]:
     if context.listener.kind == "controller":  # Kafka's controllers do not implement it
         raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
     if not may_use_tokens(context):
@@ -33,21 +34,19 @@ def describe_delegation_token(
     owners = (
         None
         if request.owners is None
-        else [f"{each.principal_type}:{each.principal_name}" for each in request.owners]
+        else {f"{each.principal_type}:{each.principal_name}" for each in request.owners}
     )
-    return DescribeDelegationTokenResponse(
-        tokens=[
-            _described(token, secret.hmac_of(token.token_id), context.version)
-            for _, token in context.image.delegation_tokens.sorted_items()
-            if (owners is None or any(token.belongs_to(owner) for owner in owners))
-            and _is_visible(token, context)
-        ]
-    )
+    response = DescribeDelegationTokenResponse()
+    for _, token in context.image.delegation_tokens.sorted_items():
+        if (owners is None or not owners.isdisjoint(token.principals)) and _is_visible(token, context):
+            response.tokens.append(_described(token, secret.hmac_of(token.token_id), context.version))
+        yield
+    return response
 
 
 def _is_visible(token: DelegationToken, context: RequestContext) -> bool:
     return (
-        token.belongs_to(str(context.session.principal))
+        str(context.session.principal) in token.principals
         or context.authorize(Operation.DESCRIBE, Resource(ResourceType.DELEGATION_TOKEN, token.token_id))
         or context.authorize(Operation.DESCRIBE_TOKENS, Resource(ResourceType.USER, token.owner))
     )

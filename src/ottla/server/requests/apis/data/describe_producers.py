@@ -17,23 +17,26 @@ from ottla.protocol.wire.messages.describe_producers_response import (
 )
 from ottla.server.core.log.producer_entry import ProducerEntry
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.steps import Steps, map_in_steps
 
 
 def describe_producers(
     request: DescribeProducersRequest, context: RequestContext
-) -> DescribeProducersResponse:
-    return DescribeProducersResponse(
-        topics=[
-            TopicResponse(
-                name=topic.name,
-                partitions=[_partition(topic.name, index, context) for index in topic.partition_indexes],
-            )
-            for topic in request.topics
-        ]
-    )
+) -> Steps[DescribeProducersResponse]:
+    response = DescribeProducersResponse()
+    described: dict[tuple[str, int], PartitionResponse] = {}  # a request may repeat a large partition
+    for topic in request.topics:
+        partitions = []
+        for index in topic.partition_indexes:
+            if (topic.name, index) not in described:
+                described[topic.name, index] = yield from _partition(topic.name, index, context)
+            partitions.append(described[topic.name, index])
+            yield
+        response.topics.append(TopicResponse(name=topic.name, partitions=partitions))
+    return response
 
 
-def _partition(topic: str, index: int, context: RequestContext) -> PartitionResponse:
+def _partition(topic: str, index: int, context: RequestContext) -> Steps[PartitionResponse]:
     refusal = name_refusal(topic)
     if refusal is not None:
         return PartitionResponse(
@@ -52,9 +55,8 @@ def _partition(topic: str, index: int, context: RequestContext) -> PartitionResp
     if partition is None:
         return PartitionResponse(partition_index=index, error_code=error)
     producers = sorted(partition.log.producers(), key=lambda producer: producer.producer_id)
-    return PartitionResponse(
-        partition_index=index, active_producers=[_producer(producer) for producer in producers]
-    )
+    states = yield from map_in_steps(_producer, producers)
+    return PartitionResponse(partition_index=index, active_producers=states)
 
 
 def _producer(producer: ProducerEntry) -> ProducerState:

@@ -16,32 +16,30 @@ from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permission_log import TRACE
+from ottla.server.requests.steps import Steps
 
 
 def list_groups(request: ListGroupsRequest, context: RequestContext) -> Deferred[ListGroupsResponse]:
     states, types = frozenset(request.states_filter), frozenset(request.types_filter)
     responses = context.broker.groups.submit_all(ListGroups(states, types))
-    return responses.then(lambda of_shards: _remove_hidden_groups(_response(of_shards, request), context))
-
-
-def _remove_hidden_groups(response: ListGroupsResponse, context: RequestContext) -> ListGroupsResponse:
-    """Leave out the groups that the client may not describe."""
-    if not context.authorize(Operation.DESCRIBE, CLUSTER, if_denied=TRACE):
-        response.groups = [
-            group
-            for group in response.groups
-            if context.authorize_group(Operation.DESCRIBE, group.group_id, if_denied=TRACE)
-        ]
-    return response
+    return responses.and_then(
+        lambda of_shards: context.pipeline.finish_in_steps(_response(of_shards, request, context), context)
+    )
 
 
 def _response(
-    of_shards: list[tuple[groups.ListedGroup, ...] | Refused], request: ListGroupsRequest
-) -> ListGroupsResponse:
-    response = ListGroupsResponse()
+    of_shards: list[tuple[groups.ListedGroup, ...] | Refused],
+    request: ListGroupsRequest,
+    context: RequestContext,
+) -> Steps[ListGroupsResponse]:
+    """Leave out the groups that the client may not describe."""
+    response, sees_all = ListGroupsResponse(), context.authorize(Operation.DESCRIBE, CLUSTER, if_denied=TRACE)
     for listed in of_shards:
         if not isinstance(listed, Refused):
-            response.groups += [_group(group, request) for group in listed]
+            for group in listed:
+                if sees_all or context.authorize_group(Operation.DESCRIBE, group.id, if_denied=TRACE):
+                    response.groups.append(_group(group, request))
+                yield
         elif listed.error is not ErrorCode.NOT_COORDINATOR:
             return ListGroupsResponse(error_code=listed.error)
     return response

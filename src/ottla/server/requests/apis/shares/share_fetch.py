@@ -39,6 +39,8 @@ from ottla.server.runtime.shares.share_partition_leader import Failure, SharePar
 
 _STRICT_MODE: Final = 1
 """`share.acquire.mode=record_limit`"""
+_USELESS_MAX: Final = 500
+"""A session ends if it has more partitions that do not exist, or that its member may not read."""
 
 
 def share_fetch(request: ShareFetchRequest, context: RequestContext) -> Deferred[ShareFetchResponse]:
@@ -104,7 +106,8 @@ def _session(
         if _has_acknowledgements(request):
             raise ApiError(ErrorCode.INVALID_REQUEST)
         session = partitions.sessions.open(group_id, member_id, named)
-        context.connection.on_disconnect(partial(partitions.leave, session))
+        session.connection = context.connection
+        context.connection.on_disconnect(partitions.disconnect)
         return session
     session = partitions.sessions.find(group_id, member_id, request.share_session_epoch)
     if request.share_session_epoch != FINAL_EPOCH:
@@ -131,8 +134,12 @@ def _fetch(
     start = request.share_session_epoch % len(keys) if keys else 0
     leaders: list[SharePartitionLeader] = []
     refused: list[ShareFetched] = []
-    for key in keys[start:] + keys[:start]:
-        found = partition_error(key, context) or context.broker.share_partitions.open(key)
+    errors = {key: partition_error(key, context) for key in keys[start:] + keys[:start]}
+    if sum(map(bool, errors.values())) > _USELESS_MAX:
+        context.broker.share_partitions.leave(session)
+        return settled([ShareFetched(key, Failure(error)) for key, error in errors.items() if error])
+    for key, error in errors.items():
+        found = error or context.broker.share_partitions.open(key)
         if isinstance(found, SharePartitionLeader):
             leaders.append(found)
         else:

@@ -15,6 +15,7 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.transactions.describe import ListTransactions
 from ottla.server.core.transactions.transaction_metadata import BY_NAME, TransactionMetadata
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.steps import Steps
 
 
 def list_transactions(
@@ -26,10 +27,12 @@ def list_transactions(
         frozenset(request.producer_id_filters),
         None if not request.state_filters else frozenset(statuses),
         request.duration_filter,
-        _pattern(request.transactional_id_pattern),
     )
+    pattern = _pattern(request.transactional_id_pattern)
     found = context.broker.transactions.submit_all(command)
-    return found.then(lambda found: _response(found, unknown, context))
+    return found.and_then(
+        lambda found: context.pipeline.finish_in_steps(_response(found, pattern, unknown, context), context)
+    )
 
 
 def _pattern(text: str | None) -> Pattern | None:
@@ -47,22 +50,25 @@ def _pattern(text: str | None) -> Pattern | None:
 
 def _response(
     found: Sequence[Sequence[tuple[str, TransactionMetadata]] | ErrorCode],
+    pattern: Pattern | None,
     unknown: list[str],
     context: RequestContext,
-) -> ListTransactionsResponse:
+) -> Steps[ListTransactionsResponse]:
+    """Permissions are checked before the pattern, which can take long."""
     response = ListTransactionsResponse(unknown_state_filters=unknown)
     for transactions in found:
         if isinstance(transactions, ErrorCode):
             return ListTransactionsResponse(error_code=transactions)
-        response.transaction_states += [
-            TransactionState(
-                transactional_id=transactional_id,
-                producer_id=transaction.producer.id,
-                transaction_state=transaction.status.kafka_name,
-            )
-            for transactional_id, transaction in transactions
-            if context.authorize(
-                Operation.DESCRIBE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
-            )
-        ]
+        for transactional_id, transaction in transactions:
+            resource = Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
+            if context.authorize(Operation.DESCRIBE, resource) and (
+                pattern is None or pattern.fullmatch(transactional_id) is not None
+            ):
+                state = TransactionState(
+                    transactional_id=transactional_id,
+                    producer_id=transaction.producer.id,
+                    transaction_state=transaction.status.kafka_name,
+                )
+                response.transaction_states.append(state)
+            yield
     return response
