@@ -112,3 +112,9 @@ def test_other_messages_are_refused(message: bytes) -> None:
 def test_a_client_may_not_act_for_another_user() -> None:
     with pytest.raises(LoginFailed, match="different from the token's principal name"):
         server().respond(f"n,a=ben,\x01auth=Bearer {PROVIDER.new_token()}\x01\x01".encode())
+
+
+def test_a_huge_token_is_refused_before_it_is_parsed() -> None:
+    assert tokens().validate(PROVIDER.new_token(groups="g" * 70_000))
+    with pytest.raises(InvalidToken, match="more than 100000 characters"):
+        tokens().validate(PROVIDER.new_token(groups="g" * 80_000))

@@ -21,6 +21,8 @@ _ALGORITHMS: Final = [
     "EdDSA",
 ]
 """Signatures with private keys. Others could be made with the public key of the provider."""
+_CHARACTERS_MAX: Final = 100_000
+"""Anyone can send a token, and others wait while it is parsed."""
 _TIME_MAX_S: Final = 2**63 // 1000
 """A response states the lifetime of a session in milliseconds, with 64 bits."""
 
@@ -48,6 +50,8 @@ class AccessTokens:
 
     def validate(self, token: str) -> Identity:
         """Return the user of a token. Raises InvalidToken."""
+        if len(token) > _CHARACTERS_MAX:
+            raise InvalidToken(f"The token has more than {_CHARACTERS_MAX} characters")
         rules = self._rules
         try:
             key_id = jwt.get_unverified_header(token).get("kid")
