@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Consumer, Producer
+from ottla.client.core.call import Node
 from ottla.protocol.errors import ApiError
 from tests.cli.kafka import our_tools
 from tests.client.running import run
@@ -106,3 +107,56 @@ def test_kafka_tools_read_the_same_properties(node: Secured, topic: str, tmp_pat
     command = ["kafka-topics", "--bootstrap-server", node.sasl, "--command-config", str(config)]
     done = our_tools.output_of([*command, "--create", "--topic", topic], [], {})
     assert done.out == f"Created topic {topic}.\n"
+
+
+def token_settings(node: Secured) -> dict[str, Any]:
+    return {
+        "bootstrap_servers": node.sasl,
+        "security_protocol": "SASL_SSL",
+        "sasl_mechanism": "OAUTHBEARER",
+        **node.trust,
+    }
+
+
+def test_clients_outlast_any_error_of_their_token_function(node: Secured, topic: str) -> None:
+    failures: list[Exception] = []
+
+    def token() -> str:
+        if failures:
+            raise failures.pop()
+        return node.new_token()
+
+    async def work() -> None:
+        settings = token_settings(node) | {"sasl_oauth_token": token}
+        async with Producer(**settings) as producer:
+            for id_ in producer.cluster.view.nodes:
+                (await producer.cluster.channel(Node(id_))).abort()
+            failures.append(KeyError("access_token"))
+            await producer.send(topic, b"first")
+            assert not failures
+        async with Consumer(topic, auto_offset_reset="earliest", **settings) as consumer:
+            failures.append(KeyError("access_token"))
+            assert (await anext(aiter(consumer))).value == b"first"
+        assert not failures
+
+    run(work)
+
+
+def test_a_start_that_gets_no_token_says_so(node: Secured) -> None:
+    def token() -> str:
+        raise FileNotFoundError
+
+    producer = Producer(
+        **token_settings(node), sasl_oauth_token=token, socket_connection_setup_timeout_ms=1000
+    )
+    with pytest.raises(ApiError, match="sasl_oauth_token raised FileNotFoundError"):
+        run(producer.start)
+
+
+def test_a_token_function_with_async_is_refused(node: Secured) -> None:
+    async def token() -> str:
+        return "token"
+
+    settings = token_settings(node) | {"sasl_oauth_token": token}
+    with pytest.raises(TypeError, match="plain function"):
+        Producer(**settings)

@@ -27,7 +27,7 @@ from ottla.client.ports import current_ports
 from ottla.metrics.collector import Collector
 from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected
-from ottla.net.client_security import security_of
+from ottla.net.client_security import NoToken, security_of
 from ottla.net.client_settings import ClientSettings
 from ottla.protocol.errors import ApiError, AuthenticationFailed, ErrorCode
 from ottla.protocol.wire.message import Message
@@ -293,7 +293,9 @@ class Cluster:
             await asyncio.sleep(backoff.delay_s(failures, current_ports().entropy))
         try:
             await channel.open(settings.socket_connection_setup_timeout_ms / 1000)
-        except Disconnected:
+        except Disconnected as error:
+            if not failures and isinstance(error.__cause__, NoToken):
+                _log.warning("%s. Trying again.", error)
             self._failures[node.id] = failures + 1
             self.notify(Unreachable(node))
             raise

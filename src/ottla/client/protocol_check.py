@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.ports import current_ports
 from ottla.net.channel import Channel, Disconnected
-from ottla.net.client_security import security_of
+from ottla.net.client_security import NoToken, security_of
 from ottla.net.client_settings import ClientSettings
 from ottla.protocol.errors import AuthenticationFailed
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
@@ -47,7 +47,9 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
     except AuthenticationFailed as error:
         advice = [advice for part, advice in _ADVICE.items() if part in str(error)]
         return Finding(f"it refuses the connection: {error}", advice[0] if advice else "")
-    except Disconnected:
+    except Disconnected as error:
+        if isinstance(error.__cause__, NoToken):
+            return Finding(f"the client has no token: {error.__cause__}", "Check the identity provider.")
         return await _explain_disconnection(host, port, settings, timeout_s)
     finally:
         channel.abort()

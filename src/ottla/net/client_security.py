@@ -15,6 +15,10 @@ if TYPE_CHECKING:
     from ottla.net.tls.settings import TlsSettings
 
 
+class NoToken(OSError):
+    """The function for access tokens has failed. As after any failed connection, the client tries again."""
+
+
 def security_of(settings: ClientSettings, entropy: Entropy) -> Security:
     """Return the encryption and authentication for a client's settings. Raises ValueError."""
     tls = None
@@ -29,9 +33,16 @@ def security_of(settings: ClientSettings, entropy: Entropy) -> Security:
         if name == "GSSAPI":
             return _kerberos_login(settings, host)
         found = login_with_password(name, username, password, entropy, settings.sasl_tokenauth)
-        return found or OauthBearer(token() if callable(token) else token or "")
+        return found or OauthBearer(_new_token(token) if callable(token) else token or "")
 
     return Security(tls, mechanism)
+
+
+def _new_token(source: Callable[[], str]) -> str:
+    try:
+        return source()
+    except Exception as error:  # each library for HTTP or a cloud has its own errors
+        raise NoToken(f"sasl_oauth_token raised {type(error).__name__}: {error}") from error
 
 
 def _kerberos_login(settings: ClientSettings, host: str) -> ClientLogin:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, fields
+from inspect import iscoroutinefunction
 from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
 Address = tuple[str, int]
@@ -123,6 +124,8 @@ class ClientSettings:
                         f"{name} has no effect with security_protocol={self.security_protocol!r}. "
                         f"Set security_protocol to {suitable}."
                     )
+        if iscoroutinefunction(self.sasl_oauth_token):
+            raise TypeError("sasl_oauth_token must be a plain function, without `async`. It may block.")
         if not self.security_protocol.startswith("SASL"):
             return
         check_choice("sasl_mechanism", self.sasl_mechanism, get_args(SaslMechanism))
