@@ -7,6 +7,7 @@ from decimal import Decimal
 from enum import Enum
 from traceback import format_exception
 from typing import Any
+from zoneinfo import ZoneInfo
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -230,3 +231,10 @@ def test_valid_values_read_back_equal_and_others_do_so_or_are_refused(kind: str,
 def test_a_signaling_nan_is_refused(type_: Any, value: Any) -> None:
     with pytest.raises(TypeError, match="Decimal"):
         Topic("doses", value=type_).serialize(value, None)
+
+
+@pytest.mark.parametrize("fold", [0, 1])
+def test_json_keeps_a_time_of_the_hour_that_repeats_in_autumn(fold: int) -> None:
+    serde = serde_for(list[datetime])
+    moment = datetime(2025, 10, 26, 2, 30, tzinfo=ZoneInfo("Europe/Madrid"), fold=fold)
+    assert serde.deserialize(serde.serialize([moment])) == [datetime(2025, 10, 26, fold, 30, tzinfo=UTC)]

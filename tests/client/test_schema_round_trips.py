@@ -8,6 +8,7 @@ from decimal import Decimal
 from traceback import format_exception
 from typing import Any
 from uuid import UUID
+from zoneinfo import ZoneInfo
 
 import pytest
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
@@ -213,3 +214,42 @@ def test_invalid_message_indexes_are_undecodable(indexes: bytes) -> None:
 def test_protobuf_refuses_a_message_of_another_class() -> None:
     with pytest.raises(TypeError, match="Expected `Timestamp`, got `StringValue`"):
         protobuf(Timestamp).serialize(StringValue(value=SECRET))
+
+
+@pytest.mark.parametrize("is_union", [False, True])
+@pytest.mark.parametrize(
+    ("type_", "default", "expected"),
+    [
+        (logical("int", "date"), 1, date(1970, 1, 2)),
+        ([MILLIS, "null"], 0, datetime(1970, 1, 1, tzinfo=UTC)),
+        (MONEY, "\xff", Decimal("-0.01")),
+        ({"type": "array", "items": MONEY}, ["\x01"], [Decimal("0.01")]),
+        ({"type": "map", "values": MONEY}, {"fee": "\x01"}, {"fee": Decimal("0.01")}),
+        (record("Bill", fee=MONEY), {"fee": "\x01"}, {"fee": Decimal("0.01")}),
+    ],
+)
+def test_a_field_that_an_older_record_lacks_has_its_default_in_the_logical_type(
+    type_: Any, default: Any, expected: Any, *, is_union: bool
+) -> None:
+    old, new = record("Visit", bed="int"), record("Visit", bed="int")
+    new["fields"].append({"name": "added", "type": type_, "default": default})
+    writer, reader = (avro("mock://defaults", [each] if is_union else each, dict) for each in (old, new))
+    assert reader.deserialize(writer.serialize({"bed": 1})) == {"bed": 1, "added": expected}
+
+
+@pytest.mark.parametrize("type_", ["int", {"type": "int"}, ["null", "int"]])
+def test_an_avro_int_has_32_bits(type_: Any) -> None:
+    serde = avro("mock://ints", record("Count", field=type_), dict)
+    for number in (-(2**31), 2**31 - 1):
+        serde.serialize({"field": number})
+    for number in (-(2**31) - 1, 2**31):
+        with pytest.raises(TypeError, match="does not match"):
+            serde.serialize({"field": number})
+
+
+@pytest.mark.parametrize("fold", [0, 1])
+def test_avro_keeps_a_time_of_the_hour_that_repeats_in_autumn(fold: int) -> None:
+    moment = datetime(2025, 10, 26, 2, 30, 0, 1500, ZoneInfo("Europe/Madrid"), fold=fold)
+    serde = avro("mock://autumn", record("Dose", field=MILLIS), dict)
+    read = serde.deserialize(serde.serialize({"field": moment}))
+    assert read["field"] == datetime(2025, 10, 26, fold, 30, 0, 1000, UTC)

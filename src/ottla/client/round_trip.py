@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import fields, is_dataclass
+from datetime import datetime
 from decimal import InvalidOperation
 from typing import Any
 
@@ -44,7 +45,10 @@ def from_msgspec(error: Exception) -> InvalidData:
     return InvalidData(f"Invalid value{path[0] if path else ''}")
 
 
-def _is_equal(written: Any, read: Any) -> bool:
+def is_equal(written: Any, read: Any) -> bool:
+    """Like `==`, which never finds a time of the hour that repeats in autumn equal to one in another zone."""
+    if isinstance(written, datetime) and isinstance(read, datetime) and written.tzinfo and read.tzinfo:
+        return not written - read
     try:
         return bool(written == read)
     except InvalidOperation:  # a signaling NaN
@@ -52,7 +56,7 @@ def _is_equal(written: Any, read: Any) -> bool:
 
 
 def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) -> None:
-    if _is_equal(written, read):
+    if is_equal(written, read):
         return
     if type(written) is type(read) and (names := field_names(written)) is not None:
         for name in names:

@@ -12,7 +12,8 @@ from fastavro.validation import ValidationError, validate
 from msgspec import convert
 
 from ottla.client.invalid_data import InvalidData
-from ottla.client.round_trip import check_reads_back, from_msgspec
+from ottla.client.round_trip import check_reads_back, from_msgspec, is_equal
+from ottla.client.schemas.avro_defaults import convert_defaults
 from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
 from ottla.client.schemas.backends import Schema
 from ottla.client.schemas.registered import RegisteredSerde
@@ -42,6 +43,7 @@ class Avro(RegisteredSerde[T]):
         super().__init__(registry, Schema("AVRO", json.dumps(whole) if references else schema))
         self._named: dict[str, Any] = {}
         self._type, self._parsed = type_, parse_schema(whole, self._named)
+        convert_defaults(self._parsed, self._named)
         self._writers: dict[Schema, Any] = {self._schema: self._parsed}
         self._needs_names = _has_union_of_records(self._parsed, self._named)
 
@@ -90,7 +92,7 @@ def _is_rounded(written: Any, read: Any) -> bool:
         is_close = math.isclose(written, read, rel_tol=_FLOAT_PRECISION, abs_tol=_FLOAT_MIN)
         return is_close or (math.isnan(written) and math.isnan(read))
     if isinstance(written, datetime | time):
-        return bool(written.replace(microsecond=written.microsecond // 1000 * 1000) == read)
+        return is_equal(written.replace(microsecond=written.microsecond // 1000 * 1000), read)
     return False
 
 

@@ -15,6 +15,8 @@ from ottla.client.round_trip import field_names
 
 _LOGICAL_TYPES: Final = (datetime, date, time, Decimal, UUID)
 _SCALARS: Final = frozenset({NoneType, bool, int, float, str, bytes})
+_INT_MIN, _INT_MAX = -(2**31), 2**31 - 1
+_INT_SCHEMAS: Final = ("int", {"type": "int"})
 _RECORD_NAME: Final = "-type"
 """fastavro's key for the name of a record in a union. Its other notation is a tuple of name and record."""
 
@@ -22,6 +24,8 @@ _RECORD_NAME: Final = "-type"
 def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
     """Return what fastavro writes for `data`. `named` has the parsed schemas of all named types."""
     if type(data) in _SCALARS:
+        if type(data) is int and not _INT_MIN <= data <= _INT_MAX and schema in _INT_SCHEMAS:
+            raise OverflowError  # fastavro would write it, and Java could not read it
         return data
     if isinstance(schema, list):
         return _to_branch(data, schema, named)

@@ -1,0 +1,44 @@
+"""Gives the defaults of an Avro schema their logical types. fastavro leaves them numbers or bytes."""
+
+from collections.abc import Mapping
+from io import BytesIO
+from typing import Any
+
+from fastavro import schemaless_reader, schemaless_writer
+
+
+def convert_defaults(schema: Any, named: Mapping[str, Any]) -> None:
+    """Change the defaults in a parsed schema. `named` has the parsed schemas of all its named types."""
+    outermost = schema if isinstance(schema, list) else [schema]
+    if any(isinstance(each, dict) and each["type"] in ("array", "map") for each in outermost):
+        return  # fastavro parses these again for each use, and would refuse the new defaults
+    fields = [field for each in named.values() for field in each.get("fields", ()) if "default" in field]
+    for field in fields:
+        field["default"] = _converted(field["default"], field["type"], named)
+
+
+def _converted(default: Any, schema: Any, named: Mapping[str, Any]) -> Any:
+    if isinstance(schema, list):  # the default of a union has its first type
+        return _converted(default, schema[0], named)
+    if isinstance(schema, str):
+        schema = named.get(schema, {"type": schema})
+    if "logicalType" in schema and isinstance(default, int | str):
+        return _logical_value(default, schema)
+    if schema["type"] == "array" and isinstance(default, list):
+        return [_converted(item, schema["items"], named) for item in default]
+    if schema["type"] in ("map", "record") and isinstance(default, dict):
+        types = {each["name"]: each["type"] for each in schema.get("fields", ())}
+        others = schema.get("values", "null")
+        return {key: _converted(item, types.get(key, others), named) for key, item in default.items()}
+    return default
+
+
+def _logical_value(default: int | str, schema: dict[str, Any]) -> Any:
+    """Return what is read from a record that contains `default`."""
+    is_binary = isinstance(default, str) and schema["type"] in ("bytes", "fixed")
+    out = BytesIO()
+    try:
+        schemaless_writer(out, schema, str(default).encode("latin-1") if is_binary else default)
+        return schemaless_reader(BytesIO(out.getvalue()), schema, None)
+    except (ValueError, TypeError, OverflowError):  # it stands for "none", such as "" for a UUID
+        return default
