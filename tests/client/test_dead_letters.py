@@ -7,6 +7,7 @@ import pytest
 from pydantic import BaseModel
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, Topic
+from ottla.client.serde import RawBytes
 from tests.client.running import run
 
 LARGE = Random(0).randbytes(2_000_000)
@@ -94,3 +95,48 @@ def test_only_the_place_of_a_record_arrives_if_the_topic_refuses_its_size(
     letter = dead_letter_of(ottla_servers, topic, LARGE, in_transactions=in_transactions)
     assert (letter.key, letter.value) == (f"{topic}-0, offset 0".encode(), None)
     assert dict(letter.headers)["__connect.errors.offset"] == b"0"
+
+
+def test_a_record_waits_for_a_serde_that_has_lost_a_connection(ottla_servers: str, topic: str) -> None:
+    failures = [ConnectionResetError(), TimeoutError()]
+    handled: list[bytes | None] = []
+
+    class Decrypting(RawBytes):
+        def deserialize(self, data: bytes | None) -> bytes | None:
+            if failures:
+                raise failures.pop()
+            return data
+
+    async def work() -> None:
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            for value in (b"1", b"2", b"3"):
+                await producer.send(topic, value, partition=0)
+        async with Consumer(
+            Topic(topic, value=Decrypting()), bootstrap_servers=ottla_servers, auto_offset_reset="earliest"
+        ) as consumer:
+
+            async def handle(record: ConsumerRecord[Any, Any]) -> None:
+                handled.append(record.value)
+                consumer.stop()
+
+            await consumer.process(handle, dead_letter_topic=f"{topic}.dead")
+
+    run(work)
+    assert handled[0] == b"1"
+
+
+def test_a_dead_letter_that_fails_again_is_not_copied_for_ever(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.send(topic, b"1")
+        async with Consumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer:
+
+            async def fail(record: ConsumerRecord[Any, Any]) -> None:
+                if record.headers:
+                    consumer.stop()
+                raise LookupError
+
+            with pytest.raises(LookupError):
+                await consumer.process(fail, retry_delays_ms=(), dead_letter_topic=topic)
+
+    run(work)

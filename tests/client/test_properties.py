@@ -75,3 +75,8 @@ def test_an_invalid_value_is_refused() -> None:
 def test_security_settings_that_the_protocol_does_not_use_are_refused(settings: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match="has no effect with security_protocol"):
         Admin(**settings)
+
+
+def test_a_mapping_can_have_lists_and_none() -> None:
+    consumer = Consumer("vitals", properties={"bootstrap.servers": ["a:1", "b:2"], "group.id": None})
+    assert values(consumer, "addresses", "group_id") == [[("a", 1), ("b", 2)], None]

@@ -1,5 +1,6 @@
 """One trace follows a record from its producer to its handler."""
 
+import asyncio
 from collections.abc import Iterator
 from typing import Any
 
@@ -54,3 +55,11 @@ def test_a_span_has_the_class_of_an_error_but_not_its_text(exporter: InMemorySpa
     (span,) = exporter.get_finished_spans()
     assert "ValueError" in span.to_json()
     assert "HIV" not in span.to_json()
+
+
+def test_an_object_with_an_async_call_runs_in_its_span(exporter: InMemorySpanExporter) -> None:
+    class Handler:
+        async def __call__(self, record: ConsumerRecord[Any, Any]) -> bool:
+            return trace.get_current_span().is_recording()
+
+    assert asyncio.run(traced(Handler())(ConsumerRecord("results", 0, 7, 0, None, None, ())))

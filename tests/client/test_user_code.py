@@ -4,7 +4,7 @@ import asyncio
 import signal
 import sys
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
 import pytest
@@ -240,3 +240,21 @@ def test_the_end_of_a_block_does_not_commit_the_last_record(ottla_servers: str, 
     with blocking.Consumer(topic, **member_settings(ottla_servers, topic)) as reader:
         assert [next(reader).offset, next(reader).offset] == [2, 3]
     assert asyncio.run(committed(ottla_servers, topic)) == 3
+
+
+def yielding(record: Record) -> Iterator[Record]:
+    yield record
+
+
+async def yielding_later(record: Record) -> AsyncIterator[Record]:
+    yield record
+
+
+@pytest.mark.parametrize("handler", [yielding, yielding_later])
+def test_a_handler_with_yield_is_refused_because_it_would_never_run(
+    ottla_servers: str, topic: str, handler: Any
+) -> None:
+    with blocking.Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
+        consumer.stop()
+        with pytest.raises(TypeError, match="yield"):
+            consumer.process(handler)

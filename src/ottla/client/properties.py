@@ -61,7 +61,7 @@ def with_properties(
         ValueError: A property has an invalid value.
     """
     if isinstance(properties, Mapping):
-        texts = {key: str(value) for key, value in properties.items()}
+        texts = {key: _text(value) for key, value in properties.items() if value is not None}
     else:
         texts = parse_properties(Path(properties).read_bytes())
     texts = resolve_variables(texts)
@@ -79,6 +79,10 @@ def with_properties(
         mechanism = {"sasl.mechanism": given["sasl_mechanism"]} if "sasl_mechanism" in given else {}
         return sasl_arguments(texts | mechanism) | settings
     return settings
+
+
+def _text(value: object) -> str:
+    return ",".join(map(str, value)) if isinstance(value, list | tuple) else str(value)
 
 
 def _is_known(key: str) -> bool:

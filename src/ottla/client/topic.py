@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from ottla.client.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.invalid_data import describe_error
-from ottla.client.serde import RawBytes, Serde, all_schema_serdes, schema_serde, serde_for
+from ottla.client.serde import RawBytes, RegistryError, Serde, all_schema_serdes, schema_serde, serde_for
 from ottla.protocol.errors import KafkaError
 
 if TYPE_CHECKING:  # the standard library has defaults for type variables from Python 3.13 on
@@ -90,6 +90,10 @@ class Topic(Generic[Key, Value]):
             value = self.value.deserialize(record.value)
         except (TypeError, ValueError) as error:
             raise UndecodableRecord(record, f"The {part} can't be decoded: {describe_error(error)}") from None
+        except (ConnectionError, TimeoutError) as error:  # the record may be valid
+            raise RegistryError(
+                f"The {part}'s serde can't reach a service: {describe_error(error)}"
+            ) from None
         return ConsumerRecord(
             record.topic, record.partition, record.offset, record.timestamp, key, value, *record[6:]
         )

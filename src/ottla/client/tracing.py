@@ -61,7 +61,8 @@ def traced(handler: Handler) -> Handler:
         with processing(record):
             return handler(record)
 
-    return cast(Handler, wraps(handler)(await_in_span if iscoroutinefunction(handler) else call_in_span))
+    is_async = iscoroutinefunction(handler) or iscoroutinefunction(type(handler).__call__)
+    return cast(Handler, wraps(handler)(await_in_span if is_async else call_in_span))
 
 
 @contextmanager

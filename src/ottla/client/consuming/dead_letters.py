@@ -36,9 +36,10 @@ class DeadLetters:
         """Write a dead letter. If it is too large, write one without the content of the record.
 
         In a transaction the error is raised instead, because the transaction must be aborted first.
-        If `error` is a RegistryError, it is raised: the record is valid.
+        If `error` is a RegistryError, it is raised: the record is valid. So is the error of a record from the
+        dead-letter topic itself, which would be copied and read again for ever.
         """
-        if isinstance(error, RegistryError):
+        if isinstance(error, RegistryError) or record.topic == self._topic:
             raise error
         _log.warning("%s goes to topic %s: %s", described(record), self._topic, loggable(error))
         headers = [*record.headers, *_error_headers(record, error)]

@@ -10,7 +10,7 @@ from typing import Generic, Protocol, TypeVar
 
 from ottla.client.consuming.dead_letters import DeadLetters, described, loggable
 from ottla.client.consuming.record_reader import TypedTopics, decode
-from ottla.client.consuming.user_code import call_handler, call_in_loop
+from ottla.client.consuming.user_code import call_handler, call_in_loop, check_handler
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.serde import RegistryError
 
@@ -46,6 +46,7 @@ class RecordProcessor(Generic[Key, Value]):
         stopped: asyncio.Event,
     ) -> None:
         """Without `dead_letters`, a record that can't be processed ends the processing."""
+        check_handler(handler)
         self._source, self._topics, self._handler = source, topics, handler
         self._retry_delays_ms, self._dead_letters = retry_delays_ms, dead_letters
         self._free = asyncio.Semaphore(concurrency)

@@ -15,7 +15,7 @@ from ottla.client.consuming.record_processor import Handler
 from ottla.client.consuming.record_queue import first_positions, partition_of
 from ottla.client.consuming.record_reader import RecordReader, TypedTopics, decode
 from ottla.client.consuming.record_stream import RecordStream
-from ottla.client.consuming.user_code import call_handler, call_in_loop
+from ottla.client.consuming.user_code import call_handler, call_in_loop, check_handler
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.transactions import TransactionState
@@ -70,6 +70,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         dead_letters: DeadLetters | None,
         stopped: asyncio.Event,
     ) -> None:
+        check_handler(handler)
         self._stream, self._topics, self._membership = stream, topics, membership
         self._reader = RecordReader[bytes | None, bytes | None](stream, {})
         self._producer, self._handler, self._max_records = producer, handler, max_records

@@ -34,6 +34,12 @@ def check_plain(name: str, function: object) -> None:
         raise TypeError(f"{name} must be a plain function, without `async`.")
 
 
+def check_handler(handler: Callable[[Any], Any]) -> None:
+    """Raise TypeError for a generator function. Its records would count as handled, but it would not run."""
+    if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+        raise TypeError("handler must be a function without `yield`.")
+
+
 async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
     """Call a coroutine function.
 
