@@ -126,17 +126,20 @@ def test_clients_outlast_any_error_of_their_token_function(node: Secured, topic:
             raise failures.pop()
         return node.new_token()
 
+    async def fail_next_login(client: Producer | Consumer) -> None:
+        (await client.cluster.channel(Node(*client.cluster.view.nodes))).abort()
+        failures.append(KeyError("access_token"))
+
     async def work() -> None:
         settings = token_settings(node) | {"sasl_oauth_token": token}
         async with Producer(**settings) as producer:
-            for id_ in producer.cluster.view.nodes:
-                (await producer.cluster.channel(Node(id_))).abort()
-            failures.append(KeyError("access_token"))
+            await fail_next_login(producer)
             await producer.send(topic, b"first")
             assert not failures
         async with Consumer(topic, auto_offset_reset="earliest", **settings) as consumer:
-            failures.append(KeyError("access_token"))
+            await fail_next_login(consumer)
             assert (await anext(aiter(consumer))).value == b"first"
+            await consumer.end_offsets(consumer.assignment)
         assert not failures
 
     run(work)
