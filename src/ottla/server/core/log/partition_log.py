@@ -492,6 +492,10 @@ class PartitionLog(ReadableLog):
         assert self._flusher.on_failure is None, "a log reports its failure to one partition"
         self._flusher.on_failure = report
 
+    def adopt_producers(self, original: ReadableLog) -> None:
+        """Detect the same duplicates as `original`. A log that was opened knows only each last batch."""
+        self._state.adopt(original.producers())
+
     def remove_expired_producers(self, now: Now) -> None:
         self._state.remove_expired(now.wall_ms, self._producers.expiration_ms)
 

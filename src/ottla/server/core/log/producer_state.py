@@ -120,6 +120,13 @@ class ProducerState:
             if entry.transaction_start != NO_OFFSET:
                 self._ongoing[entry.transaction_start] = entry.producer_id
 
+    def adopt(self, entries: Iterable[ProducerEntry]) -> None:
+        """Use the entries of another log with the same records. The open transactions stay as they are."""
+        for entry in entries:
+            own = self.producers.get(entry.producer_id) or ProducerEntry(entry.producer_id)
+            if own.transaction_start == entry.transaction_start:
+                self.producers[entry.producer_id] = entry
+
     def clear(self) -> None:
         self.producers.clear()
         self._ongoing.clear()

@@ -69,6 +69,8 @@ class Cleaner:
             log = partition.log
             if partition.is_offline or log.directory in self._given_up:
                 continue
+            if self._directories.is_moving(log.partition):
+                continue
             if log.config.compacts and len(log.segments) > 1:
                 checkpoint = self._directories.cleaned_offset(partition.topic_partition)
                 # Records that are not on disk must not replace others: a power cut could remove both.
@@ -113,6 +115,9 @@ class Cleaner:
         steps = clean(found, OffsetMap(self.buffer_bytes), self._clock.now())
         began_ms = self._clock.mono_ms()
         while True:
+            if self._directories.is_moving(found.log.partition):
+                steps.close()
+                raise CleaningAborted(f"{found.log.partition} is moving to another directory")
             try:
                 pause = next(steps)
             except StopIteration as done:

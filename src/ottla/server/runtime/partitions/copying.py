@@ -23,7 +23,8 @@ from ottla.server.core.replication.follower import (
 from ottla.server.runtime.partitions.partition import Partition
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
-_UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
+UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
+"""Errors of batches that can't be copied. Other logs are not affected."""
 
 
 def carry_out(
@@ -38,7 +39,7 @@ def carry_out(
             if isinstance(effect, Locate):
                 return effect
             _change(partition, replica, effect, now)
-    except _UNSOUND as error:
+    except UNSOUND as error:
         _log.error(
             "Found invalid messages during fetch for partition %s: %s", partition.topic_partition, error
         )
@@ -73,7 +74,7 @@ def _change(partition: Partition, replica: FollowerReplica, effect: Effect, now:
 
 
 def append_copied(log: PartitionLog, records: Records, epoch: LeaderEpoch, now: Now) -> None:
-    """Append batches from another replica. Raises the errors in `_UNSOUND`."""
+    """Append batches from another replica. Raises the errors in `UNSOUND`."""
     try:
         log.append_as_follower(records, epoch, now)
     except UnexpectedOffset as unexpected:

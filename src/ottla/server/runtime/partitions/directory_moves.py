@@ -1,20 +1,21 @@
 """Moves replicas between the log directories of a broker while they are in use (KIP-113).
 
 The batches are copied in parts into a folder with a `-future` name (`ReplicaAlterLogDirsThread`). When the
-copy is complete, it replaces the log within one event-loop iteration.
+copy is complete, it replaces the log within one event-loop iteration. The log is not compacted meanwhile:
+the copy could get an old value, and miss the tombstone that deletes it.
 """
 
 import asyncio
 import logging
 from collections.abc import Callable
+from typing import NamedTuple
 
-from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
+from ottla.protocol.ids import TopicPartition
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.replication.throttle import Throttle
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
-from ottla.server.runtime.partitions.copying import append_copied
+from ottla.server.runtime.partitions.copying import UNSOUND, append_copied
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.log_directory import LogDirectory
 from ottla.server.runtime.partitions.partition import Partition
@@ -23,6 +24,12 @@ from ottla.server.runtime.partitions.partitions import Partitions
 _log = logging.getLogger("kafka.server.ReplicaAlterLogDirsThread")
 _SLICE_BYTES = 1 << 20
 _THROTTLED_S = 0.1
+
+
+class _Move(NamedTuple):
+    partition: Partition
+    target: LogDirectory
+    task: "asyncio.Task[None]"
 
 
 class DirectoryMoves:
@@ -41,13 +48,17 @@ class DirectoryMoves:
         self._partitions, self._directories, self._throttle = partitions, directories, throttle
         self._clock, self._tasks = clock, tasks
         self._on_moved = on_moved
-        self._running: dict[TopicPartition, asyncio.Task[None]] = {}
+        self._running: dict[TopicPartition, _Move] = {}
 
     def start(self, partition: Partition, target: LogDirectory) -> None:
         """Move the partition to `target`. If it is there already, only cancel the move in progress."""
+        running = self._running.get(partition.topic_partition)
+        if running is not None and (running.partition, running.target) == (partition, target):
+            return
         self.cancel(partition.topic_partition)
         if self._directories.directory_of(partition.topic_partition) is not target:
-            task = self._running[partition.topic_partition] = self._tasks.start(self._move(partition, target))
+            task = self._tasks.start(self._move(partition, target))
+            self._running[partition.topic_partition] = _Move(partition, target, task)
             task.add_done_callback(lambda done: self._ended(partition.topic_partition, done))
 
     def resume(self) -> None:
@@ -60,35 +71,37 @@ class DirectoryMoves:
 
     def close(self) -> None:
         """Cancel all moves. The next start of the broker restarts them."""
-        for task in self._running.values():
-            task.cancel()
+        for running in self._running.values():
+            running.task.cancel()
 
     def cancel(self, topic_partition: TopicPartition) -> None:
-        task = self._running.pop(topic_partition, None)
-        if task is not None:
-            task.cancel()
+        running = self._running.pop(topic_partition, None)
+        if running is not None:
+            running.task.cancel()
             self._directories.drop_future(topic_partition)
 
     def _ended(self, topic_partition: TopicPartition, task: "asyncio.Task[None]") -> None:
-        if self._running.get(topic_partition) is task:
+        running = self._running.get(topic_partition)
+        if running is not None and running.task is task:
             del self._running[topic_partition]
 
     async def _move(self, partition: Partition, target: LogDirectory) -> None:
         topic_partition = partition.topic_partition
         try:
             future = target.create_future(topic_partition, partition.topic_id, self._clock.now())
-            future.truncate_fully_and_start_at(partition.log.log_start_offset, self._clock.now())
-            await self._copy(partition, future)
+            copy = _Copy(partition, future, self._clock)
+            await self._catch_up(partition, target, copy)
             await _synced(future)
-            while self._copy_slice(partition, future):
+            while not self._is_moot(partition, target) and copy.extend():
                 pass  # Copy what was appended during the sync. No other task runs from here on.
-            if self._is_moot(partition):
+            if self._is_moot(partition, target):
                 return self._directories.drop_future(topic_partition)
             future.advance_log_start(partition.log.log_start_offset)
             log = self._directories.replace_log(topic_partition, target, self._clock.now())
         except OSError as error:
-            return target.fail(f"Error while moving {topic_partition}", error)
-        except UNREADABLE as damage:
+            target.fail(f"Error while moving {topic_partition}", error)
+            return self._directories.drop_future(topic_partition)
+        except UNSOUND as damage:
             _log.error("Partition %s can't be moved to %s: %s", topic_partition, target.path, damage)
             return self._directories.drop_future(topic_partition)
         self._partitions.replace_log(partition, log)
@@ -96,38 +109,53 @@ class DirectoryMoves:
         self._on_moved(partition)
         return None
 
-    def _is_moot(self, partition: Partition) -> bool:
-        """Return whether the partition was deleted or its directory has failed."""
-        return partition.is_offline or self._partitions.find(*partition.topic_partition) is not partition
+    def _is_moot(self, partition: Partition, target: LogDirectory) -> bool:
+        """Return whether the partition was deleted or one of the two directories has failed."""
+        is_deleted = self._partitions.find(*partition.topic_partition) is not partition
+        return is_deleted or partition.is_offline or target.offline
 
-    async def _copy(self, partition: Partition, future: PartitionLog) -> None:
-        while self._copy_slice(partition, future):
-            throttled = self._throttle.is_exceeded(self._clock.mono_ms())
-            await asyncio.sleep(_THROTTLED_S if throttled else 0)
+    async def _catch_up(self, partition: Partition, target: LogDirectory, copy: "_Copy") -> None:
+        while not self._is_moot(partition, target):
+            if self._throttle.is_exceeded(self._clock.mono_ms()):
+                await asyncio.sleep(_THROTTLED_S)
+                continue
+            size = copy.extend()
+            if not size:
+                return
+            self._throttle.record(size, self._clock.mono_ms())
+            await asyncio.sleep(0)
 
-    def _copy_slice(self, partition: Partition, future: PartitionLog) -> bool:
-        """Copy the next part.
 
-        Return whether there was one. Truncate the copy first if the log was truncated.
+class _Copy:
+    """Keeps `future` a beginning of the partition's log, which may change between the parts."""
+
+    def __init__(self, partition: Partition, future: PartitionLog, clock: Clock) -> None:
+        self._partition, self._future, self._clock = partition, future, clock
+        self._truncations = -1
+        """How often the log was truncated when the copy started."""
+
+    def extend(self) -> int:
+        """Copy the next part, and return its size. Raises OSError and the errors in `UNSOUND`.
+
+        The copy starts again if the log was truncated, or if the records that come next were deleted.
         """
-        if self._is_moot(partition):
-            return False
-        log, now = partition.log, self._clock.now()
-        epoch, end = log.end_offset_for_epoch(LeaderEpoch(future.latest_epoch))
-        if future.latest_epoch >= 0 and (epoch < future.latest_epoch or end < future.log_end_offset):
-            future.truncate_to(Offset(min(max(end, 0), future.log_end_offset)), now)
-        start = Offset(max(future.log_end_offset, log.log_start_offset))
-        if start >= log.log_end_offset:
-            return False
-        found = log.read(start, _SLICE_BYTES, end_offset=log.log_end_offset, min_one_message=True)
+        partition, future, now = self._partition, self._future, self._clock.now()
+        log = partition.log
+        future.update_config(log.config)
+        if log.truncations != self._truncations or future.log_end_offset < log.log_start_offset:
+            future.truncate_fully_and_start_at(log.log_start_offset, now)
+            self._truncations = log.truncations
+        start, end = future.log_end_offset, log.log_end_offset
+        if start >= end:
+            return 0
         try:
+            found = log.read(start, _SLICE_BYTES, end_offset=end, min_one_message=True)
             records = found.file.read(found.position, found.length)
         except OSError as error:
             partition.disk_failed("reading records of", error)
-            return False
+            return 0
         append_copied(future, records, partition.replica.epoch, now)
-        self._throttle.record(found.length, now.mono_ms)
-        return found.length > 0
+        return found.length
 
 
 async def _synced(log: PartitionLog) -> None:

@@ -114,6 +114,10 @@ class LogDirectories:
             target.set_cleaned_offset(partition, cleaned)
         return log
 
+    def is_moving(self, partition: TopicPartition) -> bool:
+        """Return whether the log is being copied to another directory."""
+        return any(partition in each.futures for each in self._directories)
+
     def drop_future(self, partition: TopicPartition) -> None:
         """Delete the copy of a log that is no longer needed."""
         for directory in self._directories:

@@ -165,10 +165,14 @@ class Partitions:
     def replace_log(self, partition: Partition, log: PartitionLog) -> None:
         """Use another log with the same records, after a move between log directories."""
         committed, replica = partition.high_watermark, partition.replica
+        log.adopt_producers(partition.log)
         partition.log = log
         log.on_disk_failure(partial(partition.disk_failed, "flushing log for"))
         if isinstance(replica, FollowerReplica):
             partition.replica = self._follower(log, committed, replica.leader, replica.epoch)
+        else:
+            # The copy knows only the epochs of its batches.
+            log.epochs.assign(replica.epoch, max(replica.epoch_start, log.log_start_offset))
         partition.advance_high_watermark(self.now())
 
     def _get_or_create(

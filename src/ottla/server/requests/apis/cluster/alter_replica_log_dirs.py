@@ -3,7 +3,7 @@
 Versions: 1 and 2, which is flexible.
 Errors, per partition: LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR while any directory is offline,
 INVALID_TOPIC_EXCEPTION for a name that is too long to be moved, UNKNOWN_TOPIC_OR_PARTITION;
-NOT_LEADER_OR_FOLLOWER if this broker has no replica, which it will create in that directory.
+REPLICA_NOT_AVAILABLE if this broker has no replica, which it will create in that directory.
 Permission: ALTER on the cluster.
 """
 
@@ -52,6 +52,7 @@ def _move(topic_partition: TopicPartition, path: str, context: RequestContext) -
     if partition is None:
         if error is ErrorCode.NOT_LEADER_OR_FOLLOWER:
             broker.directories.prefer(topic_partition, target)
+            return ErrorCode.REPLICA_NOT_AVAILABLE  # the only error after which Kafka's tool retries
         return error
     if any(each.offline for each in broker.directories.all()):
         return ErrorCode.KAFKA_STORAGE_ERROR
