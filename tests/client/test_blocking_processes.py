@@ -86,12 +86,11 @@ def test_a_forked_process_gets_no_queued_records(ottla_servers: str, topic: str)
 
 INTERRUPTS = """
 import sys
-from concurrent.futures import Future
 from ottla.client.blocking import Producer
 
 def interrupt(frame, event, argument):
     global left
-    if frame.f_code is Future.result.__code__:  # where a call waits
+    if event == "c_call" and argument.__qualname__ == "SimpleQueue.get":  # where a call waits
         left -= 1
         if left == 0:
             raise KeyboardInterrupt
@@ -99,7 +98,7 @@ def interrupt(frame, event, argument):
 servers, topic = sys.argv[1:]
 with Producer(bootstrap_servers=servers, transactional_id=topic) as producer:
     for left in (1, 2, 3):
-        sys.settrace(interrupt)
+        sys.setprofile(interrupt)
         try:
             with producer.transaction():
                 producer.send(topic)

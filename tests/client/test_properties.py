@@ -80,3 +80,16 @@ def test_security_settings_that_the_protocol_does_not_use_are_refused(settings: 
 def test_a_mapping_can_have_lists_and_none() -> None:
     consumer = Consumer("vitals", properties={"bootstrap.servers": ["a:1", "b:2"], "group.id": None})
     assert values(consumer, "addresses", "group_id") == [[("a", 1), ("b", 2)], None]
+
+
+def test_a_token_function_in_a_mapping_stays_a_function() -> None:
+    def token() -> str:
+        return "secret"
+
+    login = {
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "OAUTHBEARER",
+        "sasl.oauth.token": token,
+    }
+    consumer = Consumer("pulse", bootstrap_servers="kafka.example:9093", properties=login)
+    assert consumer._settings.sasl_oauth_token is token

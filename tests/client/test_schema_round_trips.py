@@ -16,6 +16,7 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.schema_registry.common.serde import SchemaId
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf.descriptor_pb2 import DescriptorProto
+from google.protobuf.struct_pb2 import Struct
 from google.protobuf.timestamp_pb2 import Timestamp
 from google.protobuf.wrappers_pb2 import DoubleValue, StringValue
 from hypothesis import HealthCheck, given, settings
@@ -209,6 +210,15 @@ def test_invalid_message_indexes_are_undecodable(indexes: bytes) -> None:
     serde = protobuf(Timestamp)
     with pytest.raises(ValueError, match="message indexes"):
         serde.deserialize(serde.serialize(Timestamp())[:5] + indexes)
+
+
+def test_protobuf_refuses_a_message_that_is_too_deep_to_be_read() -> None:
+    message = inner = Struct()
+    for _ in range(60):
+        inner = inner.fields["inner"].struct_value
+    inner["pulse"] = 72
+    with pytest.raises(TypeError, match="nested too deeply"):
+        protobuf(Struct).serialize(message)
 
 
 def test_protobuf_refuses_a_message_of_another_class() -> None:

@@ -258,3 +258,17 @@ def test_a_handler_with_yield_is_refused_because_it_would_never_run(
         consumer.stop()
         with pytest.raises(TypeError, match="yield"):
             consumer.process(handler)
+
+
+@pytest.mark.parametrize("handler", [yielding, yielding_later])
+def test_a_wrapped_handler_with_yield_handles_no_record(ottla_servers: str, topic: str, handler: Any) -> None:
+    def wrapper(record: object) -> Any:
+        consumer.stop()
+        return handler(record)
+
+    with blocking.Producer(bootstrap_servers=ottla_servers) as producer:
+        producer.send(topic, b"0")
+    with blocking.Consumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer:
+        with pytest.raises(TypeError, match="yield"):
+            consumer.process(wrapper, dead_letter_topic=f"{topic}.failed")
+        assert next(consumer).offset == 0

@@ -62,6 +62,8 @@ def with_properties(
     """
     if isinstance(properties, Mapping):
         texts = {key: _text(value) for key, value in properties.items() if value is not None}
+        if callable(token := properties.get("sasl.oauth.token")):
+            given = {"sasl_oauth_token": token} | given
     else:
         texts = parse_properties(Path(properties).read_bytes())
     texts = resolve_variables(texts)

@@ -9,6 +9,7 @@ from queue import Empty, SimpleQueue
 from threading import get_ident
 from typing import Any, TypeVar
 
+from ottla.client.blocking.background_call import BackgroundCall
 from ottla.client.blocking.calling import Caller
 from ottla.client.consuming import rebalance_listener
 from ottla.client.consuming.user_code import call_in_loop, call_plain, check_plain, raising_exits
@@ -34,24 +35,20 @@ class Callbacks:
         self._caller.check_process()
         if self._callback_thread == get_ident():
             raise RuntimeError("A callback can't read from its consumer, or close it.")
-        started: list[asyncio.Task[Any] | None] = []
-
-        async def run() -> Result:
-            started.append(asyncio.current_task())
-            return await call_in_loop(work)
-
-        future = asyncio.run_coroutine_threadsafe(run(), self._caller.loop)
-        future.add_done_callback(lambda _: self._due.put(None))
+        call = BackgroundCall[Result](self._caller.loop, self._due)
         try:
-            while not future.done() or not self._due.empty():
+            call.start(partial(call_in_loop, work))
+            while not call.is_done or not self._due.empty():
                 with suppress(Empty):
                     self._call(self._due.get(timeout=_CHECK_INTERVAL_S))
         except BaseException:  # such as KeyboardInterrupt
-            future.cancel()
-            self._caller.run(partial(_until_ended, started))  # so that the next call does not overlap it
+            call.cancel()
+            self._caller.run(call.until_ended)  # so that the next call does not overlap it
             raise
+        finally:
+            self._due.put(None)  # a call from a signal handler takes the wake-up of the one it interrupts
         with raising_exits():
-            return future.result()
+            return call.result()
 
     def post(self, callback: Callable[[Any], None], argument: Any) -> None:
         """Call `callback` in the current or the next `run`, which raises its error."""
@@ -78,11 +75,6 @@ class Callbacks:
                 callback()
             finally:
                 self._callback_thread = None
-
-
-async def _until_ended(tasks: "list[asyncio.Task[Any] | None]") -> None:
-    for task in filter(None, tasks):
-        await asyncio.wait([task])
 
 
 class RebalanceListener:

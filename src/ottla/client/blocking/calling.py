@@ -5,7 +5,10 @@ import os
 import threading
 from collections.abc import Awaitable, Callable
 from functools import cache, cached_property, wraps
+from queue import SimpleQueue
 from typing import Concatenate, Generic, ParamSpec, TypeVar
+
+from ottla.client.blocking.background_call import BackgroundCall
 
 Client = TypeVar("Client")
 Client_co = TypeVar("Client_co", covariant=True)
@@ -53,16 +56,15 @@ class Caller:
         self.check_process()
         if threading.current_thread().name == _THREAD_NAME:  # it would wait for itself
             raise RuntimeError("A blocking client can't be called from the clients' background thread.")
-
-        async def run() -> Result:
-            return await work()
-
-        future = asyncio.run_coroutine_threadsafe(run(), self.loop)
+        wake_ups = SimpleQueue[None]()
+        call = BackgroundCall[Result](self.loop, wake_ups)
         try:
-            return future.result()
+            call.start(work)
+            wake_ups.get()
         except BaseException:  # such as KeyboardInterrupt
-            future.cancel()
+            call.cancel()
             raise
+        return call.result()
 
 
 class BlockingClient(Generic[Client_co]):

@@ -1,8 +1,9 @@
 """Runs the `on_delivery` callbacks of a blocking producer."""
 
 import logging
-from queue import SimpleQueue
-from threading import Event, Lock, Thread, current_thread
+from contextlib import suppress
+from queue import Empty, SimpleQueue
+from threading import Lock, Thread, current_thread
 from typing import Any
 
 from ottla.client.producing.deliveries import DeliveryCallback, RecordMetadata, notify
@@ -23,6 +24,8 @@ class DeliveryThread:
         self._thread = Thread(target=self._run, name=_NAME, daemon=True)
         self._started = Lock()
         """Acquired by the first caller of `prepare`, and never released."""
+        self._has_ended = False
+        """`Thread.is_alive` stays False once a KeyboardInterrupt has arrived in it."""
 
     def prepare(self) -> None:
         """Called before a record with a callback is enqueued. Waits if too many callbacks are due."""
@@ -36,11 +39,13 @@ class DeliveryThread:
 
     def wait(self) -> None:
         """Wait for the callbacks that are due. In a callback, return at once, which avoids a deadlock."""
-        if self._thread.is_alive() and current_thread().name != _NAME:
-            is_reached = Event()
-            self._due.put((Event.set, is_reached))
-            while not is_reached.wait(timeout=1) and self._thread.is_alive():  # `close` can end the thread
-                pass
+        if self._thread.ident is not None and current_thread().name != _NAME:
+            reached = SimpleQueue[None]()  # an Event has a lock, which a signal handler could wait for
+            self._due.put((reached.put, None))
+            while not self._has_ended:  # `close` can end the thread
+                with suppress(Empty):
+                    return reached.get(timeout=1)
+        return None
 
     def close(self) -> None:
         """Wait for the callbacks that are due, and end the thread."""
@@ -49,8 +54,13 @@ class DeliveryThread:
             self._thread.join()
 
     def _run(self) -> None:
-        for callback, argument in iter(self._due.get, None):
-            try:
-                notify(callback, argument)
-            except (SystemExit, KeyboardInterrupt):
-                _log.error("The function on_delivery can't exit the program, because it runs in a thread.")
+        try:
+            for callback, argument in iter(self._due.get, None):
+                try:
+                    notify(callback, argument)
+                except (SystemExit, KeyboardInterrupt):
+                    _log.error(
+                        "The function on_delivery can't exit the program, because it runs in a thread."
+                    )
+        finally:
+            self._has_ended = True

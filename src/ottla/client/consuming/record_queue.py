@@ -23,6 +23,9 @@ class RecordQueue:
     application gets it, so that no timeout, cancellation or error skips it. It is handled when the
     application asks for more records, or commits it. Deserializers run without the lock.
     Only `RecordReader`, which runs in the event loop, changes `runs` and `held` from outside.
+
+    A signal handler can interrupt the application, and wait for the event loop, which needs the lock. Python
+    runs such handlers at calls and in loops, so `len`, `pop` and `pop_many` have neither while they lock.
     """
 
     def __init__(self) -> None:
@@ -38,10 +41,13 @@ class RecordQueue:
         """A value of `held`, and its first unhandled position in each partition. Computed when needed."""
         self._unfinished: dict[TopicPartition, dict[int, RawRecord]] = {}
         """Records between `begin` and `finish`, by offset."""
+        self._drops = 0
+        """How often queued records were removed that the application did not get."""
 
     def __len__(self) -> int:
         with self._lock:
-            return sum(map(len, self.runs))
+            runs = [*self.runs]
+        return sum(map(len, runs))
 
     # --- for the application ---------------------------------------------------------------------
 
@@ -63,9 +69,10 @@ class RecordQueue:
         with self._lock:
             if not (self.is_open and run and run[0] is raw):  # `_drop` empties the runs that it removes
                 return None
-            self.held = run.popleft()
+            self.held = raw
+            del run[0]
             if not run:
-                runs.popleft()
+                del runs[0]
         return record
 
     def pop_many(self, deserialize: Deserializer, max_records: int) -> list[ConsumerRecord[Any, Any]]:
@@ -74,7 +81,8 @@ class RecordQueue:
         Raises the error of `deserialize` if the first record has one.
         """
         with self._lock:
-            raw = list(islice(chain.from_iterable(self.runs), max_records))
+            runs, drops = [*self.runs], self._drops
+        raw = list(islice(chain.from_iterable(runs), max_records))
         records: list[ConsumerRecord[Any, Any]] = raw.copy() if deserialize is None else []
         if deserialize is not None:
             try:
@@ -84,11 +92,7 @@ class RecordQueue:
                 if not records and self.deliver_error(raw[0], error):
                     raise
             del raw[len(records) :]
-        with self._lock:
-            if not raw or not self.is_open or not self._starts_with(raw):
-                return []
-            self._hold(raw)
-        return records
+        return records if raw and self._hold(raw, runs, drops) else []
 
     def release(self) -> None:
         """Count the held records as handled, because the application asks for more."""
@@ -188,32 +192,28 @@ class RecordQueue:
             if not (self.is_open and self.runs and self.runs[0][0] is record):
                 return False
             self.held = None
-            if isinstance(error, UndecodableRecord):
-                self._hold([record])
-            return True
+            runs, drops = [self.runs[0]], self._drops
+        return not isinstance(error, UndecodableRecord) or self._hold([record], runs, drops)
 
-    def _starts_with(self, records: list[RawRecord]) -> bool:
-        """Return whether the queue still starts with `records`. A drop moves or removes the last of them."""
-        index = len(records) - 1
-        for run in self.runs:
-            if index < len(run):
-                return run[index] is records[-1]
-            index -= len(run)
-        return False
-
-    def _hold(self, records: list[RawRecord]) -> None:
-        """Move the first records from the queue to the application."""
-        self.held = records
-        count = len(records)
-        while count and count >= len(self.runs[0]):
-            count -= len(self.runs.popleft())
-        for _ in range(count):
-            self.runs[0].popleft()
+    def _hold(self, records: list[RawRecord], runs: list[deque[RawRecord]], drops: int) -> bool:
+        """Move the first records of `runs` to the application. Returns False if the queue has changed."""
+        count, whole_runs = len(records), 0
+        while whole_runs < len(runs) and count >= (size := len(runs[whole_runs])):
+            count, whole_runs = count - size, whole_runs + 1
+        shortened = [self.runs] * whole_runs + runs[whole_runs : whole_runs + 1] * count
+        removals = map(deque[Any].popleft, shortened)
+        with self._lock:
+            if not (self.is_open and drops == self._drops and self.runs and self.runs[0][0] is records[0]):
+                return False
+            self.held = records
+            _ = [*removals]
+        return True
 
     def _drop(self, partition: TopicPartition) -> None:
         for run in self.runs:
             if run[0][:2] == partition:
                 run.clear()
+                self._drops += 1
         kept = [run for run in self.runs if run]
         self.runs.clear()
         self.runs.extend(kept)

@@ -9,10 +9,11 @@ from contextlib import contextmanager
 from typing import Any, TypeVar
 
 Result = TypeVar("Result")
+_NO_YIELD = "handler must be a function without `yield`."
 
 
 class Exit(BaseException):
-    """Carries SystemExit or KeyboardInterrupt to the application. In a task, these end the event loop."""
+    """Carries an error to the application, past all retries. In a task, SystemExit would end the loop."""
 
     def __init__(self, error: BaseException) -> None:
         super().__init__()
@@ -37,7 +38,7 @@ def check_plain(name: str, function: object) -> None:
 def check_handler(handler: Callable[[Any], Any]) -> None:
     """Raise TypeError for a generator function. Its records would count as handled, but it would not run."""
     if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
-        raise TypeError("handler must be a function without `yield`.")
+        raise TypeError(_NO_YIELD)
 
 
 async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
@@ -73,9 +74,11 @@ def call_plain(function: Callable[[Any], Any], argument: Any) -> Any:
 
 async def _call_handler(threads: Executor | None, handler: Callable[[Any], Any], record: Any) -> None:
     if inspect.iscoroutinefunction(handler):
-        await handler(record)
-        return
-    run = contextvars.copy_context().run
-    result = await asyncio.get_running_loop().run_in_executor(threads, run, call_plain, handler, record)
-    if inspect.isawaitable(result):  # from a lambda that calls a coroutine function
-        await result
+        result = await handler(record)
+    else:
+        run = contextvars.copy_context().run
+        result = await asyncio.get_running_loop().run_in_executor(threads, run, call_plain, handler, record)
+        if inspect.isawaitable(result):  # from a lambda that calls a coroutine function
+            result = await result
+    if inspect.isgenerator(result) or inspect.isasyncgen(result):  # a wrapper hid it from `check_handler`
+        raise Exit(TypeError(_NO_YIELD))  # neither retries nor dead letters would help

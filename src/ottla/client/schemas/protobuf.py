@@ -15,6 +15,8 @@ from ottla.protocol.wire.primitives import put_varint
 
 M = TypeVar("M", bound=Message)
 _VARINT_CONTINUES = 0x80
+_TOO_DEEP_SIZE_MIN = 200
+"""Parsers refuse more than 100 levels, and each level takes at least two bytes."""
 
 
 class Protobuf(RegisteredSerde[M]):
@@ -33,6 +35,11 @@ class Protobuf(RegisteredSerde[M]):
             content: bytes = data.SerializeToString()
         except EncodeError as error:  # names the required fields that are missing
             raise InvalidData(str(error)) from None
+        if len(content) >= _TOO_DEEP_SIZE_MIN:
+            try:
+                self._message.FromString(content)
+            except DecodeError:
+                raise InvalidData("it is nested too deeply to be read again") from None
         return self._indexes + content
 
     def _decode(self, data: bytes, schema: Schema) -> M:

@@ -1,0 +1,63 @@
+"""One call that another thread makes in the event loop."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from concurrent.futures import CancelledError
+from queue import SimpleQueue
+from typing import Any, Generic, TypeVar
+
+Result = TypeVar("Result")
+
+
+class BackgroundCall(Generic[Result]):
+    """Like the future of `asyncio.run_coroutine_threadsafe`, but without a lock.
+
+    A signal handler can interrupt the calling thread at any moment, and then call a client. The event loop
+    must not be waiting for a lock of that thread then.
+    """
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, wake_ups: SimpleQueue[Any]) -> None:
+        """`wake_ups` gets a None when the call is done."""
+        self._loop, self._wake_ups = loop, wake_ups
+        self.is_done = False
+        self._task: asyncio.Task[Result] | None = None
+        self._result: Result
+        self._error: BaseException | None = None
+
+    def start(self, work: Callable[[], Awaitable[Result]]) -> None:
+        self._loop.call_soon_threadsafe(self._start, work)
+
+    def cancel(self) -> None:
+        self._loop.call_soon_threadsafe(self._cancel)
+
+    def result(self) -> Result:
+        """Return the result of a call that is done, or raise its error."""
+        if self._error is None:
+            return self._result
+        try:
+            raise self._error
+        finally:
+            self._error = None  # its traceback refers to this object
+
+    async def until_ended(self) -> None:
+        if self._task is not None:
+            await asyncio.wait([self._task])
+
+    def _start(self, work: Callable[[], Awaitable[Result]]) -> None:
+        async def run() -> Result:
+            return await work()
+
+        self._task = self._loop.create_task(run())
+        self._task.add_done_callback(self._end)
+
+    def _cancel(self) -> None:
+        if self._task is not None:
+            self._task.cancel()
+
+    def _end(self, task: "asyncio.Task[Result]") -> None:
+        self._task = None  # Python ignores a KeyboardInterrupt that arrives while its thread frees a task
+        self._error = CancelledError() if task.cancelled() else task.exception()
+        if self._error is None:
+            self._result = task.result()
+        self.is_done = True
+        self._wake_ups.put(None)
