@@ -1,8 +1,8 @@
-"""Avro and Protobuf read back equal, and have the same bytes as Confluent's serializers."""
+"""Values with schemas read back equal, and are exchanged with Confluent's serializers."""
 
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass, make_dataclass
+from dataclasses import asdict, dataclass, make_dataclass
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from traceback import format_exception
@@ -14,6 +14,7 @@ import pytest
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.common.serde import SchemaId
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf.descriptor_pb2 import DescriptorProto
 from google.protobuf.struct_pb2 import Struct
@@ -22,7 +23,7 @@ from google.protobuf.wrappers_pb2 import DoubleValue, StringValue
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from ottla.client.schemas import Avro, Protobuf, SchemaRegistry
+from ottla.client.schemas import Avro, JsonSchema, Protobuf, SchemaRegistry
 from tests.client.schema_registry import schema_registry
 
 CONTEXT = SerializationContext("events", MessageField.VALUE)
@@ -174,6 +175,33 @@ def test_avro_with_references_is_exchanged_with_confluent(url: str, confluent: S
     assert avro(url, whole, dict).deserialize(theirs) == move
     ours = avro(url, schema, dict, references=[stay, bed]).serialize(move)
     assert AvroDeserializer(confluent)(ours, CONTEXT) == move
+
+
+@dataclass
+class Finding:
+    text: str
+    count: int
+    levels: list[float]
+    is_urgent: bool | None
+
+
+@few_examples
+@given(
+    st.builds(
+        Finding,
+        count=st.integers(-(2**63), 2**63 - 1),
+        levels=st.lists(st.floats(allow_nan=False, allow_infinity=False)),
+    )
+)
+def test_json_with_a_schema_is_exchanged_with_confluent(
+    url: str, confluent: SchemaRegistryClient, finding: Finding
+) -> None:
+    serde = JsonSchema(SchemaRegistry(url), Finding)
+    serde.register_blocking("events-value")
+    ours = serde.serialize(finding)
+    assert JSONDeserializer(None, schema_registry_client=confluent)(ours, CONTEXT) == asdict(finding)
+    schema = confluent.get_schema(int.from_bytes(ours[1:5]))
+    assert serde.deserialize(JSONSerializer(schema, confluent)(asdict(finding), CONTEXT)) == finding
 
 
 def protobuf(message: Any) -> Protobuf[Any]:

@@ -21,6 +21,12 @@ async def describe_configs(
     Args:
         resources: Resources of any type. A text is the name of a topic.
         synonyms: Include the more general configurations that each value comes from.
+
+    Example:
+        ```
+        entries = (await admin.describe_configs(["vitals"]))["vitals"]
+        values = {entry.name: entry.value for entry in entries}
+        ```
     """
     wanted = {each: _resource(each) for each in resources}
     by_node = dict[object, list[ConfigResource]]()

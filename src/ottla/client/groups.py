@@ -47,7 +47,14 @@ async def all_groups(
 
 
 async def described_group(cluster: Cluster, group: str, timeout_ms: int | None = None) -> DescribedGroup:
-    """Describe a consumer group, with the classic or the new protocol. Raises ApiError, NotAConsumerGroup."""
+    """Describe a consumer group, with the classic or the new protocol. Raises ApiError, NotAConsumerGroup.
+
+    Example:
+        ```
+        for member in (await admin.describe_group("ward")).members:
+            print(member.client_id, member.assignment)
+        ```
+    """
     message = None
     try:
         return await cluster.call(describe_consumer_group(group), timeout_ms)
@@ -73,6 +80,11 @@ async def alter_offsets(
 
     Raises:
         GroupNotEmpty: The group has members.
+
+    Example:
+        ```
+        await admin.alter_group_offsets("ward", {TopicPartition("vitals", 0): 42})
+        ```
     """
     check_offsets(offsets)
     wanted = {

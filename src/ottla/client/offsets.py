@@ -17,7 +17,13 @@ async def find_offsets(
     read_committed: bool = False,
     timeout_ms: int | None = None,
 ) -> PartitionResults[FoundOffset]:
-    """Find the first offset at or after a timestamp, for each partition. -1 is the end, -2 the start."""
+    """Find the first offset at or after a timestamp, for each partition. -1 is the end, -2 the start.
+
+    Example:
+        ```
+        ends = (await admin.find_offsets({TopicPartition("vitals", 0): -1})).complete()
+        ```
+    """
     within_ms = cluster.settings.default_api_timeout_ms if timeout_ms is None else timeout_ms
 
     def create_call(

@@ -21,6 +21,11 @@ async def set_password(
     """Set the password of a user for SCRAM, and create the user if necessary.
 
     The brokers only get a salted hash of the password, with this number of iterations.
+
+    Example:
+        ```
+        await admin.set_password("ana", password)
+        ```
     """
     entropy = current_ports().entropy
     random = entropy.uuid() + entropy.uuid()

@@ -60,6 +60,11 @@ async def delete_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, Any]
 
     Raises:
         UnknownTopicOrPartition: One of the topics does not exist. The other topics are deleted.
+
+    Example:
+        ```
+        await admin.delete_topics(["vitals"])
+        ```
     """
     await cluster.call(calls.delete_topics(_names(topics)))
 
@@ -74,6 +79,11 @@ async def create_partitions(
     Args:
         counts: The new number of partitions of each topic.
         replicas: The broker ids for each new partition, by topic. The first id is the preferred leader.
+
+    Example:
+        ```
+        await admin.create_partitions({"vitals": 12})
+        ```
     """
     await cluster.call(
         calls.create_partitions(
@@ -88,6 +98,12 @@ async def describe_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, An
 
     Raises:
         UnknownTopicOrPartition: One of the topics does not exist.
+
+    Example:
+        ```
+        [topic] = await admin.describe_topics(["vitals"])
+        leaders = [partition.leader for partition in topic.partitions]
+        ```
     """
     found = {topic.name: topic for topic in await described_topics(cluster, _names(topics))}
     return [found[name_of(topic)] for topic in topics]

@@ -206,7 +206,7 @@ class RecordQueue:
             if not (self.is_open and drops == self._drops and self.runs and self.runs[0][0] is records[0]):
                 return False
             self.held = records
-            _ = [*removals]
+            _ = [*removals]  # pops the records in one step, which no signal handler can interrupt
         return True
 
     def _drop(self, partition: TopicPartition) -> None:

@@ -45,7 +45,14 @@ def _described(response: DescribeAclsResponse) -> list[Acl]:
 
 
 def create_acls(acls: Sequence[Acl]) -> Call[None]:
-    """Create ACLs. Fails with the first error, but creates the other ACLs."""
+    """Create ACLs. Fails with the first error, but creates the other ACLs.
+
+    Example:
+        ```
+        topic = ResourceType.TOPIC, "vitals", PatternType.LITERAL
+        await admin.create_acls([Acl(*topic, "User:ana", "*", Operation.READ, PermissionType.ALLOW)])
+        ```
+    """
     creations = [
         AclCreation(
             resource_type=acl.resource_type,

@@ -65,7 +65,13 @@ class TopicPage:
 
 
 def list_topics() -> Call[list[TopicListing]]:
-    """List all topics, including internal ones."""
+    """List all topics, including internal ones.
+
+    Example:
+        ```
+        names = [topic.name for topic in await admin.list_topics() if not topic.internal]
+        ```
+    """
     return Call("listTopics", ANYONE, MetadataRequest(topics=None, allow_auto_topic_creation=False), _listed)
 
 
