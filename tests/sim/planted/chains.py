@@ -34,7 +34,7 @@ BUGS = (
     PlantedBug(
         "members of a chain start at unstable offsets",
         [Invariant.EXACTLY_ONCE],
-        6,
+        11,
         _members_start_at_unstable_offsets,
         CLUSTER_CHAIN,
     ),
