@@ -176,7 +176,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
         Args:
             max_records: The most records to return. Default: the setting `max_poll_records`.
-            timeout_ms: How long to wait for the first record. Default: for ever.
+            timeout_ms: How long to wait for the first record. Default: no limit.
 
         Returns:
             At least one record, or [] after the timeout.

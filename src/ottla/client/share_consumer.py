@@ -141,7 +141,7 @@ class ShareConsumer(Generic[Key, Value]):
 
         Args:
             max_records: The most records to return.
-            timeout_ms: How long to wait for the first record. Default: for ever.
+            timeout_ms: How long to wait for the first record. Default: no limit.
 
         Returns:
             At least one record, or [] after the timeout.

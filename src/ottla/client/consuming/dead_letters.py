@@ -37,7 +37,7 @@ class DeadLetters:
 
         In a transaction the error is raised instead, because the transaction must be aborted first.
         If `error` is a RegistryError, it is raised: the record is valid. So is the error of a record from the
-        dead-letter topic itself, which would be copied and read again for ever.
+        dead-letter topic itself, which would be copied and read again endlessly.
         """
         if isinstance(error, RegistryError) or record.topic == self._topic:
             raise error

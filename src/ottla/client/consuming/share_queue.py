@@ -15,7 +15,7 @@ Place = tuple[TopicIdPartition, int]
 
 
 class Lock(NamedTuple):
-    """How long the broker gives a record to nobody else. Times are those of the event loop."""
+    """How long the broker locks a record for one member. Times are those of the event loop."""
 
     renew_s: float
     end_s: float

@@ -30,7 +30,7 @@ def raising_exits() -> Iterator[None]:
 
 
 def check_plain(name: str, function: object) -> None:
-    """Raise TypeError unless `function` is a plain function. Nobody would await a coroutine."""
+    """Raise TypeError unless `function` is a plain function. The client does not await it."""
     if not callable(function) or inspect.iscoroutinefunction(function):
         raise TypeError(f"{name} must be a plain function, without `async`.")
 

@@ -19,7 +19,7 @@ _NEXT_PASS_MS: Final = 10
 
 
 class ContinueFailover(NamedTuple):
-    """Do the next pass. The image shows what is left, so a new controller can continue too."""
+    """Do the next pass. It depends only on the image, so a new controller can continue too."""
 
     def decide(self, context: ControllerContext) -> None:
         for broker in context.image.brokers.sorted():
