@@ -1,13 +1,17 @@
 """`ottla health`: what it says about secure nodes, and when it can't find the node."""
 
 import asyncio
+import gc
+import ssl
 import time
 from pathlib import Path
+from typing import cast
 
 import pytest
 
 from ottla.cli.commands.health import run
 from ottla.server.node.certificate_files import AUTHORITY, create_certificate, create_client_properties
+from tests.net.test_dialer import SmallestNode
 from tests.server.requests.node_with_logins import PLAIN_MODULE, node_with_logins
 
 
@@ -45,6 +49,29 @@ def test_the_login_of_the_command_config_is_checked(password: str, exit_code: in
         f'sasl.jaas.config={PLAIN_MODULE} username="ana" password="{password}";\n'
     )
     assert check_secure_node(tmp_path, "SASL_SSL", f"--command-config={file}") == exit_code
+
+
+def test_no_socket_stays_open_if_the_node_does_not_confirm_the_end_of_tls(tmp_path: Path) -> None:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(create_certificate(str(tmp_path), "node", ["127.0.0.1"], int(time.time() * 1000)))
+    file = tmp_path / "client.properties"
+    file.write_text(f"security.protocol=SSL\nssl.truststore.location={tmp_path / AUTHORITY}\n")
+
+    class DeafNode(SmallestNode):
+        def data_received(self, data: bytes) -> None:
+            super().data_received(data)
+            transports.append(cast("asyncio.Transport", self.transport))
+            transports[-1].pause_reading()
+
+    async def check() -> None:
+        async with await asyncio.get_running_loop().create_server(DeafNode, "127.0.0.1", ssl=context) as node:
+            address = f"127.0.0.1:{node.sockets[0].getsockname()[1]}"
+            assert await asyncio.to_thread(run, [address, "--command-config", str(file)]) == 0
+            transports[0].abort()
+
+    transports: list[asyncio.Transport] = []
+    asyncio.run(check())
+    gc.collect()  # an open socket raises a ResourceWarning
 
 
 def test_the_error_without_a_properties_file_explains_how_to_name_a_node(

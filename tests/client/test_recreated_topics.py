@@ -1,5 +1,6 @@
 """Offsets of a deleted topic mean nothing in a new topic with the same name."""
 
+import re
 from contextlib import suppress
 
 import pytest
@@ -48,6 +49,28 @@ def test_a_recreated_topic_is_read_from_where_auto_offset_reset_says(
                 await admin.delete_topics([topic])
                 await create(admin, new)
                 await read(consumer, new)
+
+    run(work)
+
+
+def test_a_pattern_without_a_group_forgets_a_deleted_topic(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        await write(ottla_servers, topic, 1)
+        pattern = re.compile(re.escape(topic))
+        async with (
+            Admin(bootstrap_servers=ottla_servers) as admin,
+            Consumer(
+                pattern, bootstrap_servers=ottla_servers, auto_offset_reset="earliest", fetch_max_wait_ms=50
+            ) as consumer,
+        ):
+
+            async def has_forgotten() -> bool:
+                await consumer.poll(timeout_ms=10)
+                return not consumer.assignment
+
+            await anext(aiter(consumer))
+            await admin.delete_topics([topic])
+            await wait_until_async(has_forgotten, timeout_s=20)
 
     run(work)
 

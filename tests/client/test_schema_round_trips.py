@@ -254,7 +254,7 @@ def test_protobuf_refuses_a_message_of_another_class() -> None:
         protobuf(Timestamp).serialize(StringValue(value=SECRET))
 
 
-@pytest.mark.parametrize("is_union", [False, True])
+@pytest.mark.parametrize("outermost", ["record", "union", "array", "map"])
 @pytest.mark.parametrize(
     ("type_", "default", "expected"),
     [
@@ -267,12 +267,19 @@ def test_protobuf_refuses_a_message_of_another_class() -> None:
     ],
 )
 def test_a_field_that_an_older_record_lacks_has_its_default_in_the_logical_type(
-    type_: Any, default: Any, expected: Any, *, is_union: bool
+    type_: Any, default: Any, expected: Any, outermost: str
 ) -> None:
+    def schema(visit: Any) -> Any:
+        array, map_ = {"type": "array", "items": visit}, {"type": "map", "values": visit}
+        return {"record": visit, "union": [visit], "array": array, "map": map_}[outermost]
+
+    def value(visit: Any) -> Any:
+        return {"array": [visit], "map": {"ana": visit}}.get(outermost, visit)
+
     old, new = record("Visit", bed="int"), record("Visit", bed="int")
     new["fields"].append({"name": "added", "type": type_, "default": default})
-    writer, reader = (avro("mock://defaults", [each] if is_union else each, dict) for each in (old, new))
-    assert reader.deserialize(writer.serialize({"bed": 1})) == {"bed": 1, "added": expected}
+    writer, reader = (avro("mock://defaults", schema(each), type(value({}))) for each in (old, new))
+    assert reader.deserialize(writer.serialize(value({"bed": 1}))) == value({"bed": 1, "added": expected})
 
 
 @pytest.mark.parametrize("type_", ["int", {"type": "int"}, ["null", "int"]])

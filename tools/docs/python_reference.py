@@ -19,6 +19,7 @@ from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.producer.settings import ProducerSettings
+from ottla.client.producing.transaction_methods import TransactionMethods
 from ottla.net.client_settings import ClientSettings
 
 _HEAD: Final = """\
@@ -266,8 +267,9 @@ def _members(class_: type) -> dict[str, Any]:
     return {
         name: member
         for owner in class_.__mro__
-        if owner is class_ or owner is AssignedPartitions
-        for name, member in vars(owner).items()
+        if owner in (class_, AssignedPartitions, TransactionMethods)
+        for name in vars(owner)
+        for member in [inspect.getattr_static(class_, name)]
         if not name.startswith("_") and (inspect.isfunction(member) or isinstance(member, property))
     }
 

@@ -66,6 +66,8 @@ class Cluster:
         self.uses_controllers = uses_controllers
         self._security = security_of(settings, current_ports().entropy)
         self._channels: dict[tuple[str, int], Channel] = {}
+        self._replaced: list[Channel] = []
+        """Channels that may still be closing."""
         self._opening: dict[tuple[str, int], asyncio.Lock] = {}
         self._failures: dict[int, int] = {}
         self.is_closed = False
@@ -175,15 +177,16 @@ class Cluster:
 
     async def disconnect(self) -> None:
         """Send all pending data, and close the connections. The next call connects again."""
-        for channel in self._channels.values():
+        channels = list(self._channels.values())
+        for channel in channels:
             channel.close()
         try:
             with suppress(TimeoutError):
                 async with asyncio.timeout(_CLOSING_S):
-                    for channel in self._channels.values():
+                    for channel in channels:
                         await channel.wait_closed()
         finally:
-            for channel in self._channels.values():
+            for channel in (*channels, *self._replaced):
                 channel.abort()  # has no effect on closed ones
 
     async def _call_with_retries(self, call: Call[Result], attempt: Attempt) -> Result:
@@ -283,6 +286,7 @@ class Cluster:
             self.metrics.count("connection.creation")
             if known is not None:
                 known.retire()
+                self._replaced = [each for each in (*self._replaced, known) if not each.has_ended]
             self._channels[key] = channel
             return channel
 

@@ -183,15 +183,21 @@ class Channel(asyncio.BufferedProtocol):
             self.close()
 
     def close(self) -> None:
-        self.closed = True
-        if self._transport is not None:
+        """Begin to close. Before the event loop ends, call `wait_closed` or `abort` too."""
+        if self._transport is not None and not self.closed:  # asyncio can't abort TLS that was closed twice
             self._transport.close()
+        self.closed = True
 
     def abort(self) -> None:
         """Close without waiting for the node. With TLS, `close` waits until it has confirmed the end."""
         self.closed = True
         if self._transport is not None:
             self._transport.abort()
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether the socket is released. After `close`, that can take until the node responds."""
+        return self._ended.is_set()
 
     async def wait_closed(self) -> None:
         """Wait until everything is sent and the connection has ended, after `close`."""

@@ -126,5 +126,5 @@ async def _measure_first_response_ms(host: str, port: int, securities: Sequence[
         if not others:
             raise
         return await _measure_first_response_ms(host, port, others)
-    channel.close()
+    channel.abort()
     return clock.mono_ms() - began

@@ -93,8 +93,10 @@ class Subscription:
         check_access(view, self._topics)
         if self.membership is not None:
             self.membership.topics_refreshed(self._topics)
-        elif self._topics:
-            read = set(self._fetcher.partitions)
+        elif self:
+            read, topics = set(self._fetcher.partitions), set(self._topics)
+            # One broker's metadata can be out of date, so the leader must miss the topic too.
+            self._fetch_sender.remove([each for each in self._fetcher.unknown() if each.topic not in topics])
             everything = (
                 TopicPartition(name, at) for name in self._topics for at in view.partitions_of(name)
             )

@@ -43,15 +43,17 @@ class Avro(RegisteredSerde[T]):
         super().__init__(registry, Schema("AVRO", json.dumps(whole) if references else schema))
         self._named: dict[str, Any] = {}
         self._type, self._parsed = type_, parse_schema(whole, self._named)
-        convert_defaults(self._parsed, self._named)
-        self._writers: dict[Schema, Any] = {self._schema: self._parsed}
+        named: dict[str, Any] = {}
+        self._envelope = _parse_in_envelope(whole, named)
+        convert_defaults(named)
+        self._writers: dict[Schema, Any] = {self._schema: self._envelope}
         self._needs_names = _has_union_of_records(self._parsed, self._named)
 
     def _encode(self, data: T) -> bytes:
         out, datum = BytesIO(), None
         try:
             datum = to_datum(data, self._parsed, self._named)
-            schemaless_writer(out, self._parsed, datum)
+            schemaless_writer(out, self._envelope, {"value": datum})
         except Exception:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
             raise InvalidData(f"it does not match the Avro schema{self._invalid_field(datum)}") from None
         encoded = out.getvalue()
@@ -63,10 +65,13 @@ class Avro(RegisteredSerde[T]):
     def _decode(self, data: bytes, schema: Schema) -> T:
         try:
             if schema not in self._writers:
-                self._writers[schema] = parse_schema(_with_references(schema.text, schema.references))
+                self._writers[schema] = _parse_in_envelope(
+                    _with_references(schema.text, schema.references), {}
+                )
             writer = self._writers[schema]
-            reader = None if writer is self._parsed else self._parsed
-            datum = schemaless_reader(BytesIO(data), writer, reader, return_record_name=self._needs_names)
+            reader = None if writer is self._envelope else self._envelope
+            read: Any = schemaless_reader(BytesIO(data), writer, reader, return_record_name=self._needs_names)
+            datum = read["value"]
         except Exception as error:  # noqa: BLE001  # as in `_encode`
             raise InvalidData(f"it is not valid Avro for this schema: {type(error).__name__}") from None
         try:
@@ -84,6 +89,16 @@ class Avro(RegisteredSerde[T]):
         except Exception:  # noqa: BLE001, S110  # the conversion of a logical type has failed again
             pass
         return ""
+
+
+def _parse_in_envelope(schema: Any, named: dict[str, Any]) -> Any:
+    """Parse a record whose only field is `schema`. Both have the same encoding.
+
+    fastavro keeps only parsed records. It would parse an array or a map again for each value.
+    """
+    return parse_schema(
+        {"type": "record", "name": "_Envelope", "fields": [{"name": "value", "type": schema}]}, named
+    )
 
 
 def _is_rounded(written: Any, read: Any) -> bool:

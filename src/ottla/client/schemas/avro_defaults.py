@@ -7,11 +7,8 @@ from typing import Any
 from fastavro import schemaless_reader, schemaless_writer
 
 
-def convert_defaults(schema: Any, named: Mapping[str, Any]) -> None:
-    """Change the defaults in a parsed schema. `named` has the parsed schemas of all its named types."""
-    outermost = schema if isinstance(schema, list) else [schema]
-    if any(isinstance(each, dict) and each["type"] in ("array", "map") for each in outermost):
-        return  # fastavro parses these again for each use, and would refuse the new defaults
+def convert_defaults(named: Mapping[str, Any]) -> None:
+    """Change the defaults in the named types of a parsed schema."""
     fields = [field for each in named.values() for field in each.get("fields", ()) if "default" in field]
     for field in fields:
         field["default"] = _converted(field["default"], field["type"], named)

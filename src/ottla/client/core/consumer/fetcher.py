@@ -176,6 +176,10 @@ class Fetcher:
                 recreated.append(partition)
         return recreated
 
+    def unknown(self) -> list[TopicPartition]:
+        """Return the partitions whose topic their leader did not know at the last fetch."""
+        return [partition for partition, position in self._positions.items() if position.is_unknown_to_node]
+
     def may_be_deleted(self, partition: TopicPartition) -> bool:
         """Return whether a node no longer knows the topic that the position of `partition` belongs to."""
         position = self._positions.get(partition)

@@ -1,0 +1,138 @@
+"""The methods of a producer that begin and end transactions."""
+
+from abc import ABC, abstractmethod
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager, suppress
+
+from ottla.client.arguments import check_offsets, checked
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.producer.producer import ProducerCore
+from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions, TransactionState
+from ottla.client.producing.buffer import RecordBuffer
+from ottla.client.producing.deliveries import (
+    Deliveries,
+)
+from ottla.client.producing.transactions import TransactionCalls
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+
+_ABORTED = "Failing batch since transaction was aborted"
+
+
+class TransactionMethods(ABC):
+    """The transactions of a producer with a `transactional_id`. The base class of `Producer`."""
+
+    cluster: Cluster
+    buffer: RecordBuffer
+    _core: ProducerCore
+    _deliveries: Deliveries
+    _transactions: Transactions | None
+    _calls: TransactionCalls | None
+
+    @abstractmethod
+    async def flush(self) -> None: ...
+
+    @property
+    def has_transactions(self) -> bool:
+        """Whether this producer has a `transactional_id`."""
+        return self._transactions is not None
+
+    @property
+    def transaction_state(self) -> TransactionState:
+        """The state of the current or last transaction, such as `OPEN`, `COMMITTED` or `ABORTED`."""
+        return self._transactional()[0].state
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        """Write all records of the `async with` block or none. An exception aborts the transaction.
+
+        A cancellation, such as that of `asyncio.timeout`, can come too late to stop the commit. The commit is
+        then completed before the block raises, and `transaction_state` has the outcome.
+
+        Example:
+            ```
+            async with producer.transaction():
+                await producer.enqueue("bills", "X-ray")
+                await producer.enqueue("payments", "X-ray")
+            ```
+        """
+        await self._begin_block()
+        try:
+            yield
+            await self.commit_transaction()
+        except BaseException as error:
+            if not await self._recover_block(error):
+                raise
+
+    async def _begin_block(self) -> None:
+        if self.transaction_state is TransactionState.ABORTING:  # an earlier abort was interrupted
+            await self.abort_transaction()
+        self.begin_transaction()
+
+    async def _recover_block(self, error: BaseException) -> bool:
+        """End the transaction of a block that has raised `error`. Returns whether that no longer matters."""
+        was_committing = self.transaction_state is TransactionState.COMMITTING
+        await self._end_transaction()
+        is_committed = was_committing and self.transaction_state is TransactionState.COMMITTED
+        return is_committed and isinstance(error, CallTimedOut)
+
+    def begin_transaction(self) -> None:
+        """Begin a transaction. Raises ApiError if the previous one has not ended."""
+        self.buffer.check_not_closed()
+        self._transactional()[0].begin()
+
+    async def commit_transaction(self) -> None:
+        """Write the enqueued records and commit. Raises ApiError if the transaction must be aborted.
+
+        After CallTimedOut or a cancellation, the outcome is unknown. Call this method again to learn it.
+        """
+        transactions, calls = self._transactional()
+        if transactions.state is TransactionState.COMMITTED:
+            return
+        number = transactions.number
+        transactions.start_ending(commit=True)
+        self.buffer.revoke_allowance()
+        await self.flush()
+        await calls.end(number, commit=True)
+
+    async def abort_transaction(self) -> None:
+        """Discard the records and offsets of the transaction. Raises ApiError, CallTimedOut."""
+        transactions, calls = self._transactional()
+        number = transactions.number
+        transactions.start_ending(commit=False)
+        self.buffer.revoke_allowance()
+        aborted = ApiError(ErrorCode.TRANSACTION_ABORTABLE, _ABORTED)
+        self._deliveries.complete(self._core.fail_waiting(aborted))
+        await self.flush()
+        await calls.end(number, commit=False)
+
+    @checked
+    async def send_offsets(
+        self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
+    ) -> None:
+        """Commit offsets of a consumer group as part of the transaction. Raises ApiError, CallTimedOut.
+
+        `member` is the `group_metadata` of the consumer. `offsets` has the offset of the next record to read
+        in each partition, as a number or with metadata. If the consumer is no longer a member of the group,
+        ApiError is raised.
+        """
+        check_offsets(offsets)
+        await self._transactional()[1].commit_offsets(member, offsets)
+
+    async def _end_transaction(self) -> None:
+        """Complete an interrupted commit, or else abort. If that fails, the coordinator ends it later."""
+        if self._transactions is None or self.cluster.is_closed:
+            return
+        if self._transactions.state is TransactionState.COMMITTING:
+            with suppress(ApiError, CallTimedOut):
+                await self.commit_transaction()
+        if self._transactions.may_abort:
+            with suppress(ApiError, CallTimedOut):
+                await self.abort_transaction()
+
+    def _transactional(self) -> tuple[Transactions, TransactionCalls]:
+        if self._transactions is None or self._calls is None:
+            raise ValueError("Transactions need the setting transactional_id.")
+        return self._transactions, self._calls
