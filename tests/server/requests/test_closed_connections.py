@@ -2,7 +2,8 @@
 
 import asyncio
 
-from ottla.server.requests.connection import Connection, PauseReason
+from ottla.server.requests.connection import Connection
+from ottla.server.requests.pause_reasons import PauseReason
 from tests.server.requests.test_connection import PRODUCE, Script, Wire, a_connection, a_frame, feed
 from tests.support.waiting import wait_until_async
 

@@ -8,11 +8,11 @@ import pytest
 
 from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.state_machine.deferred import Deferred
-from ottla.server.requests.connection import Connection, PauseReason, ResponseFrame
+from ottla.server.requests.connection import Connection
+from ottla.server.requests.connection_resources import ConnectionResources
 from ottla.server.requests.fast.gathered_produce import start_together
-from ottla.server.requests.loop_batch import LoopBatch
-from ottla.server.requests.receive_buffers import ReceiveBuffers
-from ottla.server.requests.request_memory import RequestMemory
+from ottla.server.requests.pause_reasons import PauseReason
+from ottla.server.requests.waiting_responses import ResponseFrame
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.response_memory import ResponseMemory
@@ -85,6 +85,8 @@ class Script:
             self.deferreds[self.begun[-2]].settle(b"<settled>")
         if body.endswith(b"slow"):
             self.now_s += 1
+        if body.endswith(b"costly"):
+            self.now_s += 0.001
         if body.endswith(b"much"):
             return bytes(100_000)
         if body.endswith(b"ready"):
@@ -110,27 +112,30 @@ def a_frame(text: bytes, key: int = OTHER) -> bytes:
     return len(body).to_bytes(4, "big") + body
 
 
-def a_batch() -> LoopBatch[Connection]:
-    return LoopBatch(start_together=lambda gathered: None)
+def resources_of(script: Script) -> ConnectionResources:
+    """The resources of a node whose time is that of `script`."""
+    clock = Clock(lambda: script.now_s)
+    deadlines = Deadlines(clock)
+    return ConnectionResources(
+        clock, deadlines, ResponseMemory(clock, deadlines), partial(start_together, clock)
+    )
 
 
 def a_connection(
-    script: Script, frame_bytes_max: int = 1_000_000, batch: LoopBatch[Connection] | None = None
+    script: Script, frame_bytes_max: int = 1_000_000, shared: ConnectionResources | None = None
 ) -> tuple[Connection, Wire]:
-    """A connection that is alone, unless it shares a `batch`."""
-    wire, own, clock = Wire(), a_batch(), Clock(lambda: script.now_s)
+    """A connection that is alone, unless it has `shared` resources."""
+    wire, resources = Wire(), shared or resources_of(script)
     connection = Connection(
         script,
-        ReceiveBuffers(),
-        batch or own,
-        clock=clock,
-        request_memory=RequestMemory(Deadlines(clock)),
-        response_memory=ResponseMemory(clock, Deadlines(clock)),
+        resources,
         identity=1,
         frame_bytes_max=frame_bytes_max,
         on_close=script.closed.append,
     )
-    wire.connection = own.last_read = connection
+    wire.connection = connection
+    if shared is None:
+        resources.batch.last_read = connection
     connection.connection_made(cast("asyncio.BaseTransport", wire))
     return connection, wire
 
@@ -169,8 +174,8 @@ def test_a_frame_can_be_larger_than_the_shared_buffer() -> None:
 
 
 def test_responses_of_busy_connections_are_sent_together() -> None:
-    script, batch = Script(), a_batch()
-    (one, to_one), (other, to_other) = (a_connection(script, batch=batch) for _ in range(2))
+    shared = resources_of(script := Script())
+    (one, to_one), (other, to_other) = (a_connection(script, shared=shared) for _ in range(2))
 
     def work() -> None:
         feed(one, a_frame(b"a"))
@@ -183,16 +188,17 @@ def test_responses_of_busy_connections_are_sent_together() -> None:
 
 
 def test_a_single_active_connection_gets_its_responses_immediately() -> None:
-    connection, wire = a_connection(Script(), batch=(batch := a_batch()))
+    shared = resources_of(script := Script())
+    connection, wire = a_connection(script, shared=shared)
 
     def work() -> None:
         feed(connection, a_frame(b"a"))
-        batch.end()
+        shared.batch.end()
         feed(connection, a_frame(b"b"))
         assert wire.sent == b"<a><b>"
 
     in_a_loop(work)
-    assert batch.last_read is connection
+    assert shared.batch.last_read is connection
 
 
 class Gathering:
@@ -206,28 +212,28 @@ class Gathering:
 
 def test_a_gathered_request_is_handled_even_if_the_session_of_its_client_ends_meanwhile() -> None:
     def work() -> None:
-        script, batch = Script(), LoopBatch[Connection](partial(start_together, Clock()))
-        connection, wire = a_connection(script, batch=batch)
+        shared = resources_of(script := Script())
+        connection, wire = a_connection(script, shared=shared)
         connection.repeated = Gathering()
         feed(connection, a_frame(b"request"))
         assert connection.gathered is not None
         connection.repeated = None
-        batch.end()
+        shared.batch.end()
         assert wire.sent == b"<request>"
 
     in_a_loop(work)
 
 
 def test_responses_are_sent_in_the_order_in_which_they_are_ready() -> None:
-    script, batch = Script(), a_batch()
-    (waiting, to_waiting), (asking, to_asking) = (a_connection(script, batch=batch) for _ in range(2))
+    shared = resources_of(script := Script())
+    (waiting, to_waiting), (asking, to_asking) = (a_connection(script, shared=shared) for _ in range(2))
     to_waiting.writes = to_asking.writes
 
     def work() -> None:
         feed(waiting, a_frame(b"later"))
-        batch.end()
+        shared.batch.end()
         feed(asking, a_frame(b"a"))
-        batch.end()
+        shared.batch.end()
         script.deferreds[script.begun[0]].settle(b"<late>")
         feed(asking, a_frame(b"b"))
 

@@ -1,31 +1,12 @@
 """How many client connections may be open, and what happens to those above the maximum."""
 
-from typing import Any
-
 from ottla.server.requests.connection import Connection
 from ottla.server.requests.connection_limits import ConnectionLimits
-from ottla.server.requests.receive_buffers import ReceiveBuffers
-from ottla.server.requests.request_memory import RequestMemory
-from ottla.server.runtime.loop.clock import Clock
-from ottla.server.runtime.loop.deadlines import Deadlines
-from ottla.server.runtime.response_memory import ResponseMemory
-
-BUFFERS = ReceiveBuffers()
+from tests.server.requests.test_connection import Script, a_connection
 
 
 def from_address(address: str) -> Connection:
-    unused: Any = None
-    connection = Connection(
-        unused,
-        BUFFERS,
-        unused,
-        clock=Clock(),
-        request_memory=RequestMemory(Deadlines(Clock())),
-        response_memory=ResponseMemory(Clock(), Deadlines(Clock())),
-        identity=1,
-        frame_bytes_max=100,
-        on_close=lambda closed: None,
-    )
+    connection, _ = a_connection(Script())
     connection.client_host = address
     return connection
 

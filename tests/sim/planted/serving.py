@@ -16,7 +16,7 @@ def _responses_are_sent_in_the_wrong_order() -> Plant:
     flush = Connection.flush
 
     def newest_first(self: Connection) -> None:
-        self._collect_ready()
+        self._responses.move_ready(self._unsent)
         self._unsent.reverse()
         flush(self)
 

@@ -8,15 +8,14 @@ from functools import partial
 
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.requests.admission import Admission
-from ottla.server.requests.connection import Connection, PauseReason
+from ottla.server.requests.connection import Connection
 from ottla.server.requests.connection_handlers import Pipeline
 from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.connection_rates import ConnectionRates
+from ottla.server.requests.connection_resources import ConnectionResources
 from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.listener import Listener, bind_hosts
-from ottla.server.requests.loop_batch import LoopBatch
-from ottla.server.requests.receive_buffers import ReceiveBuffers
-from ottla.server.requests.request_memory import RequestMemory
+from ottla.server.requests.pause_reasons import PauseReason
 from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.requests.tls_listener import TlsListener
 from ottla.server.runtime.loop.clock import Clock
@@ -45,14 +44,13 @@ class Acceptor:
         self._idle_max_ms, self._frame_bytes_max = idle_max_ms, frame_bytes_max
         # The event loop may accept a whole backlog before the first of these sockets is refused.
         self._backlog = min(backlog, max(1, sockets_max // 16))
-        self._request_memory, self._response_memory = RequestMemory(deadlines), response_memory
+        self._shared = ConnectionResources(clock, deadlines, response_memory, partial(start_together, clock))
         self._sockets = SocketLimit(sockets_max, clock)
         self.limits = ConnectionLimits()
         """Limits for clients. Connections to controller listeners are not limited."""
         self.inter_broker_listener: str | None = None
         """The name of the listener between brokers. None if clients have no other listener."""
         self.rates = ConnectionRates(windows)
-        self._buffers, self._batch = ReceiveBuffers(), LoopBatch(partial(start_together, clock))
         self._connections: OrderedDict[int, Connection] = OrderedDict()
         self._clients: dict[Connection, None] = {}
         self._servers: dict[asyncio.AbstractServer | TlsListener, Listener] = {}
@@ -133,11 +131,7 @@ class Acceptor:
         self._accepted += 1
         return Connection(
             pipeline,
-            self._buffers,
-            self._batch,
-            clock=self._clock,
-            request_memory=self._request_memory,
-            response_memory=self._response_memory,
+            self._shared,
             identity=self._accepted,
             frame_bytes_max=self._frame_bytes_max,
             on_open=on_open,

@@ -4,7 +4,8 @@ from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from ottla.server.core.state_machine.deferred import Deferred
-    from ottla.server.requests.connection import Connection, ResponseFrame
+    from ottla.server.requests.connection import Connection
+    from ottla.server.requests.waiting_responses import ResponseFrame
 
 
 class Pipeline(Protocol):

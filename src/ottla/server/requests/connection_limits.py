@@ -5,7 +5,8 @@ from collections import Counter, deque
 from collections.abc import Mapping
 
 from ottla.protocol.now import Now
-from ottla.server.requests.connection import Connection, PauseReason
+from ottla.server.requests.connection import Connection
+from ottla.server.requests.pause_reasons import PauseReason
 from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("kafka.network.ConnectionQuotas")

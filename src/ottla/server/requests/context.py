@@ -33,11 +33,12 @@ if TYPE_CHECKING:
     from ottla.server.requests.api import Api
     from ottla.server.requests.audit_log import AuditLog
     from ottla.server.requests.broker import Broker
-    from ottla.server.requests.connection import Connection, ResponseFrame
+    from ottla.server.requests.connection import Connection
     from ottla.server.requests.controller import Controller
     from ottla.server.requests.listener import Listener
     from ottla.server.requests.pipeline import RequestPipeline
     from ottla.server.requests.throttler import Mutations, Throttler
+    from ottla.server.requests.waiting_responses import ResponseFrame
 
 _groups_log = logging.getLogger("org.apache.kafka.coordinator.group.GroupMetadataManager")
 Response = TypeVar("Response")

@@ -3,11 +3,19 @@
 A response wakes its client, which then competes for the processor. While several connections are busy it is
 cheaper to read first what else has arrived, and to write all responses one iteration later: with 64 clients
 that costs a quarter less. Batches that producers have sent to one partition are then appended with one write.
+
+The batch also has a budget of time. Requests that are read after its end wait for a turn (`turns.py`).
 """
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import Generic, Protocol, TypeVar
+from math import inf
+from typing import Final, Generic, Protocol, TypeVar
+
+from ottla.server.runtime.loop.clock import Clock
+
+BUDGET_S: Final = 0.010
+"""Time of one iteration for the requests that are just read. Gathered requests get the same time again."""
 
 
 class BatchedConnection(Protocol):
@@ -32,23 +40,39 @@ class LoopBatch(Generic[Connection]):
     Responses of different connections leave in the order in which they became ready: clients may rely on it.
     """
 
-    def __init__(self, start_together: Callable[[Sequence[Connection]], None]) -> None:
+    def __init__(self, clock: Clock, start_together: Callable[[Sequence[Connection]], None]) -> None:
         """`start_together` handles gathered requests of several connections. It may leave some."""
         self.last_read: object = None
         """The connection that was read from last."""
         self._start_together = start_together
         self.members: list[Connection] = []
+        self.mono_s = clock.mono_s
+        self.budget_ends_s = inf
+        """Monotonic time. The budget starts with the first member of an iteration."""
 
     def add(self, connection: Connection) -> None:
         """Start the gathered requests of the connection and flush it when the batch ends."""
         self.members.append(connection)
         if len(self.members) == 1:
-            asyncio.get_running_loop().call_soon(self.end)
+            asyncio.get_running_loop().call_soon(self._end_iteration)
+            self._start_budget()
+
+    def _start_budget(self) -> None:
+        if self.budget_ends_s == inf:
+            self.budget_ends_s = self.mono_s() + BUDGET_S
+
+    def _end_iteration(self) -> None:
+        self.budget_ends_s = inf
+        self.end()
+        if not self.members:
+            self.budget_ends_s = inf
 
     def end(self) -> None:
+        """Start the gathered requests, and write all responses."""
         members, self.members = self.members, []
         gathered = [connection for connection in members if connection.gathered is not None]
         if gathered:
+            self._start_budget()
             self._start_together(gathered)
         for connection in members:
             if connection.gathered is not None:

@@ -26,7 +26,7 @@ from ottla.protocol.wire.primitives import (
 )
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.api import Api
-from ottla.server.requests.connection import SLICE_S, Connection, ResponseFrame
+from ottla.server.requests.connection import Connection
 from ottla.server.requests.context import RequestContext, Services
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
 from ottla.server.requests.error_texts import cut_error_texts
@@ -38,6 +38,8 @@ from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
 from ottla.server.requests.steps import Result, Steps
 from ottla.server.requests.throttler import Used
+from ottla.server.requests.turns import SLICE_S
+from ottla.server.requests.waiting_responses import ResponseFrame
 from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("ottla.server")

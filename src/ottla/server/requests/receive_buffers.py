@@ -7,6 +7,8 @@ up to ten times as long to copy the kernel's page-aligned data there.
 from mmap import MAP_ANONYMOUS, MAP_PRIVATE, mmap
 from typing import Final
 
+SHARED_BYTES: Final = 256 * 1024
+_POOLED_BYTES_MAX: Final = 4 * 1024 * 1024
 _FIRST_BYTES: Final = 16 * 1024
 SIZE_BYTES: Final = 4
 """Size of the length at the beginning of each frame."""
@@ -15,29 +17,26 @@ SIZE_BYTES: Final = 4
 class ReceiveBuffers:
     """Buffers that grow as bytes arrive. A client can't reserve memory by announcing a large frame."""
 
-    SHARED_BYTES = 256 * 1024
-    POOLED_BYTES_MAX = 4 * 1024 * 1024
-
     def __init__(self) -> None:
-        self.shared = _pages(self.SHARED_BYTES)
+        self.shared = _pages(SHARED_BYTES)
         self._spare: memoryview | None = None
 
     def hold(self, data: memoryview, frame_bytes: int) -> memoryview:
         """Copy `data`, the beginning of a frame of `frame_bytes`, into a larger buffer and return that."""
         held = len(data)
         spare = self._spare
-        if spare is not None and len(spare) >= max(frame_bytes, held):
+        if spare is not None and _FIRST_BYTES < max(frame_bytes, held) <= len(spare):
             self._spare = None
             spare[:held] = data
             return spare
         size = max(held, min(frame_bytes, max(2 * held, _FIRST_BYTES)))
-        buffer = memoryview(bytearray(size)) if size < self.SHARED_BYTES else _pages(size)
+        buffer = memoryview(bytearray(size)) if size < SHARED_BYTES else _pages(size)
         buffer[:held] = data
         return buffer
 
     def give_back(self, buffer: memoryview) -> None:
         """Keep one large buffer for reuse, because allocating it costs more than filling it."""
-        if self.SHARED_BYTES <= len(buffer) <= self.POOLED_BYTES_MAX:
+        if SHARED_BYTES <= len(buffer) <= _POOLED_BYTES_MAX:
             self._spare = buffer
 
 

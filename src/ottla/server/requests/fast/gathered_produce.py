@@ -11,6 +11,7 @@ from ottla.protocol.now import Now
 from ottla.protocol.records.batch import NO_TIMESTAMP
 from ottla.server.requests.connection import Connection
 from ottla.server.requests.fast.repeated_produce import RUN_MAX, Repeat, RepeatedProduce, append_run
+from ottla.server.requests.loop_batch import BUDGET_S
 from ottla.server.requests.receive_buffers import SIZE_BYTES
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.partition import Partition
@@ -19,7 +20,7 @@ _Gathered = tuple[Connection, RepeatedProduce, Repeat]
 
 
 def start_together(clock: Clock, connections: Sequence[Connection]) -> None:
-    """Append the gathered requests that can take the fast path. Leave the others to their connections."""
+    """Append the gathered requests that can take the fast path in time. Leave others to their connections."""
     by_partition: dict[Partition, list[_Gathered]] = defaultdict(list)
     for connection in connections:
         repeated, data = connection.repeated, connection.gathered
@@ -32,6 +33,8 @@ def start_together(clock: Clock, connections: Sequence[Connection]) -> None:
     now = clock.now_at(started_s)
     for partition, gathered in by_partition.items():
         for start in range(0, len(gathered), RUN_MAX):
+            if clock.mono_s() > started_s + BUDGET_S:
+                return
             some = gathered[start : start + RUN_MAX]
             try:
                 _append(partition, some, now, started_s)

@@ -12,11 +12,11 @@ from typing import Any, Final, Generic, TypeVar
 
 from ottla.protocol.wire.primitives import Bytes
 from ottla.server.core.state_machine.deferred import Deferred
-from ottla.server.requests.connection import ResponseFrame
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_AT
 from ottla.server.requests.receive_buffers import SIZE_BYTES
 from ottla.server.requests.request_metrics import REQUESTS_PER_TIMING
+from ottla.server.requests.waiting_responses import ResponseFrame
 
 REPEATED_BYTES_MAX: Final = 1024
 """Longer heartbeats report something new, and would hold memory until the next one."""

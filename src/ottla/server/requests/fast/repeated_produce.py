@@ -36,12 +36,13 @@ from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.state_machine.deferred import Deferred
-from ottla.server.requests.connection import PauseReason, ResponseFrame
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.current_leader import add_leaders
 from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_AT, MARKED, ResponseTemplate
+from ottla.server.requests.pause_reasons import PauseReason
 from ottla.server.requests.receive_buffers import SIZE_BYTES
 from ottla.server.requests.transactional_writes import is_in_transaction
+from ottla.server.requests.waiting_responses import ResponseFrame
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 
 _CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call

@@ -17,9 +17,9 @@ from ottla.protocol.wire.messages.envelope_response import EnvelopeResponse
 from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion
 from ottla.server.core.security.authorizer import AclsNotLoaded
 from ottla.server.core.state_machine.deferred import Deferred
-from ottla.server.requests.connection import ResponseFrame
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_cluster
+from ottla.server.requests.waiting_responses import ResponseFrame
 
 
 def envelope(

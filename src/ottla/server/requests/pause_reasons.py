@@ -1,0 +1,22 @@
+"""Why a connection starts no new requests. Its responses are still written."""
+
+from enum import Enum
+from typing import Final
+
+
+class PauseReason(Enum):
+    """One reason. A connection may have several, and continues when none is left."""
+
+    CONNECTION_LIMIT = "max.connections is reached"
+    CONNECTION_RATE = "clients open too many connections per second (KIP-612)"
+    SLOW_READER = "the peer does not read its responses"
+    QUOTA = "the client has used up its quota (KIP-219)"
+    WORKER = "a worker thread reads the records of the current request"
+    LARGE_REQUEST = "a large request is not handled yet"
+    ENDING = "the connection closes after its last response"
+
+
+WORKING: Final = frozenset({PauseReason.WORKER, PauseReason.LARGE_REQUEST})
+"""Pauses during which the node works on the current request."""
+ENDING_WITHOUT_PEER: Final = WORKING | {PauseReason.QUOTA}
+"""Pauses that end although the socket is closed."""

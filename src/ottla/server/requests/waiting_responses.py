@@ -1,0 +1,63 @@
+"""The responses of a connection that are not ready, and those that wait behind them.
+
+Responses leave in the order of the requests. A request starts when all earlier ones have their responses
+(Kafka mutes the channel for this), except that produce requests may overlap.
+"""
+
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from ottla.protocol.wire.primitives import Bytes
+from ottla.server.core.state_machine.deferred import Deferred
+
+ResponseFrame = Bytes | None
+"""A response frame that begins with its size, or None if the request has no response."""
+_OVERLAPPING_MAX: Final = 1_000
+"""Waiting responses to produce requests. Repeats that are appended together share one."""
+
+
+@dataclass(slots=True)
+class WaitingResponse:
+    """The place of one response in the order."""
+
+    deferred: Deferred[ResponseFrame] | None
+    """None when `frame` is ready."""
+    is_for_produce: bool
+    frame: ResponseFrame = None
+
+
+class WaitingResponses(deque[WaitingResponse]):
+    """Responses in request order. It is a deque, because each request checks whether it is empty."""
+
+    __slots__ = ("abandon_callbacks",)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.abandon_callbacks: list[Callable[[], None]] = []
+        """Called if the peer disconnects before the response to the current request."""
+
+    @property
+    def allow_produce_request(self) -> bool:
+        """Whether a produce request may start before these responses are ready."""
+        return self[-1].is_for_produce and len(self) < _OVERLAPPING_MAX
+
+    def move_ready(self, unsent: list[Bytes]) -> None:
+        """Move the responses that wait for nothing to `unsent`."""
+        while self and self[0].deferred is None:
+            frame = self.popleft().frame
+            if frame is not None:
+                unsent.append(frame)
+        if not self:
+            self.abandon_callbacks.clear()
+
+    def abandon(self) -> None:
+        """Drop all responses, because the peer has disconnected."""
+        for response in self:
+            if response.deferred is not None:
+                response.deferred.abandon()
+        self.clear()
+        callbacks, self.abandon_callbacks = self.abandon_callbacks, []
+        for callback in callbacks:
+            callback()
