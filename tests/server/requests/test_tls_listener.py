@@ -19,6 +19,7 @@ from ottla.server.requests import tls_listener
 from ottla.server.requests.admission import Admission
 from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.connection_rates import ConnectionRates
+from ottla.server.requests.login_memory import LoginMemory
 from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.requests.tls_listener import TlsListener
 from ottla.server.runtime.loop.clock import Clock
@@ -66,6 +67,7 @@ def listening(story: Callable[[Port], Coroutine[Any, Any, None]], per_address_ma
             log_failure=lambda host, reason: failures.append(reason),
             tasks=tasks,
             sockets=SocketLimit(100, Clock()),
+            memory=LoginMemory(Clock()),
             admission=Admission(limits, rates, Clock()),
         )
         port = listener.listen("127.0.0.1", 0, 10)

@@ -15,6 +15,7 @@ from ottla.server.requests.connection_rates import ConnectionRates
 from ottla.server.requests.connection_resources import ConnectionResources
 from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.listener import Listener, bind_hosts
+from ottla.server.requests.login_memory import PLAIN_BYTES, TLS_BYTES, LoginMemory
 from ottla.server.requests.pause_reasons import PauseReason
 from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.requests.tls_listener import TlsListener
@@ -46,6 +47,7 @@ class Acceptor:
         self._backlog = min(backlog, max(1, sockets_max // 16))
         self._shared = ConnectionResources(clock, deadlines, response_memory, partial(start_together, clock))
         self._sockets = SocketLimit(sockets_max, clock)
+        self._login_memory = LoginMemory(clock)
         self.limits = ConnectionLimits()
         """Limits for clients. Connections to controller listeners are not limited."""
         self.inter_broker_listener: str | None = None
@@ -85,6 +87,7 @@ class Acceptor:
                 log_failure=pipeline.log_failed_handshake,
                 tasks=self._tasks,
                 sockets=self._sockets,
+                memory=self._login_memory,
                 admission=admission,
             )
             self._servers[encrypted] = listener
@@ -145,12 +148,23 @@ class Acceptor:
             connection.transport.abort()
             return
         is_for_controller = listener.kind == "controller"
-        if not self._sockets.add(
-            connection, partial(_evict, connection), is_for_controller=is_for_controller
-        ):
+        evict = partial(_evict, connection)
+        if not self._sockets.add(connection, evict, is_for_controller=is_for_controller):
             connection.transport.abort()
-        elif not is_for_controller:
+            return
+        if connection.login is not None:
+            size = PLAIN_BYTES if connection.transport.get_extra_info("ssl_object") is None else TLS_BYTES
+            self._login_memory.add(connection, connection.client_host, size, evict)
+            connection.count_memory = partial(self._count_memory, connection)
+        if not is_for_controller:
             self._opened_by_client(listener, connection)
+
+    def _count_memory(self, connection: Connection, read_bytes: int) -> None:
+        if _must_log_in(connection):
+            self._login_memory.grow(connection, read_bytes, connection.held_bytes)
+        else:
+            self._login_memory.remove(connection)
+            connection.count_memory = None
 
     def _opened_by_client(self, listener: Listener, connection: Connection) -> None:
         self._clients[connection] = None
@@ -175,6 +189,7 @@ class Acceptor:
         self._clients.pop(connection, None)
         self.limits.remove(connection)
         self._sockets.remove(connection)
+        self._login_memory.remove(connection)
 
     def _close_idle(self) -> None:
         """Close connections without requests or pending responses for `connections.max.idle.ms`."""
@@ -189,10 +204,14 @@ class Acceptor:
 
 def _evict(connection: Connection) -> bool:
     """Close the connection if its client must log in and has not done so. Return whether it is closed."""
-    if connection.login is None or connection.login.identity is not None:
+    if not _must_log_in(connection):
         return False
-    connection.transport.abort()
+    connection.abort()
     return True
+
+
+def _must_log_in(connection: Connection) -> bool:
+    return connection.login is not None and connection.login.identity is None
 
 
 async def _close(servers: list[asyncio.AbstractServer | TlsListener]) -> None:

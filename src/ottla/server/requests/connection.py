@@ -79,6 +79,8 @@ class Connection(asyncio.BufferedProtocol):
         self.session = Session(ANONYMOUS, "")
         self.login: SaslLogin | None = None
         """The login by SASL. None on listeners without."""
+        self.count_memory: Callable[[int], None] | None = None
+        """Until the login, called with the size of each read, and with 0 after each turn."""
         self._session_end: Deadline | None = None
 
     # --- callbacks of asyncio -------------------------------------------------------------------
@@ -117,6 +119,8 @@ class Connection(asyncio.BufferedProtocol):
             self._start_requests(data)
         else:
             self._wait_for_turn(data)
+        if self.count_memory is not None:
+            self.count_memory(nbytes)
         return self.flush() if is_alone else batch.add(self)
 
     def pause_writing(self) -> None:
@@ -204,6 +208,8 @@ class Connection(asyncio.BufferedProtocol):
         """Start the requests that had to wait."""
         if self._requests.buffer is not None and self._is_serving():
             self._start_requests(self._requests.data)
+            if self.count_memory is not None:
+                self.count_memory(0)
             self.flush()
 
     def _start_requests(self, data: memoryview) -> None:
@@ -349,6 +355,11 @@ class Connection(asyncio.BufferedProtocol):
         if not self.transport.is_closing():
             self.transport.close()
 
+    def abort(self) -> None:
+        """Close the socket without writing, and free the memory of the waiting requests at once."""
+        self.transport.abort()
+        self._requests.clear()
+
     def close_after_responses(self) -> None:
         """Start no more requests, and close the connection when all pending responses are written."""
         self.pause(PauseReason.ENDING)
@@ -375,7 +386,7 @@ class Connection(asyncio.BufferedProtocol):
         self._is_draining, self.has_ended = False, True
         self._responses.abandon()
         self._requests.clear()
-        self.repeated = self.gathered = None
+        self.repeated = self.gathered = self.count_memory = None
         self._shared.release(self.session, self.transport)
         self.limit_session(None)
         callbacks, self._disconnect_callbacks = self._disconnect_callbacks, ()

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from ottla.protocol.ip_addresses import java_text
 from ottla.server.requests.admission import Admission
 from ottla.server.requests.listener import bind_hosts
+from ottla.server.requests.login_memory import HANDSHAKE_BYTES, LoginMemory
 from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.runtime.loop.tasks import Tasks
 
@@ -29,6 +30,7 @@ class TlsListener:
         log_failure: Callable[[str, str], None],
         tasks: Tasks,
         sockets: SocketLimit,
+        memory: LoginMemory,
         admission: Admission | None = None,
     ) -> None:
         """`log_failure` gets the address of a client, and why its handshake failed.
@@ -37,7 +39,7 @@ class TlsListener:
         """
         self._create_connection, self._context, self._tasks = create_connection, context, tasks
         self._log_failure, self._admission = log_failure, admission
-        self._socket_limit = sockets
+        self._socket_limit, self._memory = sockets, memory
         self._sockets: list[socket.socket] = []
         self._accepting: list[asyncio.Task[None]] = []
 
@@ -74,12 +76,15 @@ class TlsListener:
     def _start_handshake(self, accepted: socket.socket, client_host: str) -> None:
         def on_end(handshake: "asyncio.Task[None]") -> None:
             self._socket_limit.remove(accepted)
+            self._memory.remove(accepted)
             if handshake.cancelled() or handshake.exception() is not None:
                 accepted.close()
 
         handshake = self._tasks.start_for_client(self._open(accepted, client_host))
         handshake.add_done_callback(on_end)
-        if not self._socket_limit.add(accepted, handshake.cancel, is_for_controller=self._admission is None):
+        if self._socket_limit.add(accepted, handshake.cancel, is_for_controller=self._admission is None):
+            self._memory.add(accepted, client_host, HANDSHAKE_BYTES, handshake.cancel)
+        else:
             handshake.cancel()
 
     async def _open(self, accepted: socket.socket, client_host: str) -> None:

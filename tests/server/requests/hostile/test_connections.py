@@ -2,7 +2,7 @@
 
 import asyncio
 import socket
-from contextlib import ExitStack
+from contextlib import AsyncExitStack, ExitStack, suppress
 
 import pytest
 
@@ -30,6 +30,28 @@ def test_other_brokers_are_served_when_clients_have_reached_max_connections() ->
             connection(port, "secret") as second,
         ):
             assert not (await second.request(ApiVersionsRequest(), version=0)).error_code
+
+    asyncio.run(story())
+
+
+def test_connections_without_a_login_share_their_memory_and_displace_no_login() -> None:
+    incomplete = (60_001).to_bytes(4, "big") + bytes(60_000)
+
+    async def story() -> None:
+        async with node_with_logins({}) as port, connection(port) as slow, connection(port, "secret") as user:
+            async with AsyncExitStack() as stack:
+                strangers = []
+                for _ in range(450):
+                    reader, writer = await asyncio.open_connection("127.0.0.1", port)
+                    stack.callback(writer.transport.abort)
+                    writer.write(incomplete)
+                    strangers.append(reader)
+                async with asyncio.timeout(10):
+                    with suppress(ConnectionResetError):
+                        assert await strangers[0].read() == b""
+                async with connection(port, "secret") as newcomer:
+                    for client in (slow, user, newcomer):
+                        assert not (await client.request(ApiVersionsRequest(), version=0)).error_code
 
     asyncio.run(story())
 

@@ -1,0 +1,106 @@
+"""Bounds the memory of all connections whose clients have not logged in yet.
+
+Above the limit, the node closes a connection of the address that holds most: the one that was silent longest.
+The large and the small connections of an address count separately. So an attacker loses its own connections.
+To displace a login from the same address, it needs hundreds of connections within one round trip.
+"""
+
+import logging
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from ottla.server.runtime.limited_log import LimitedLog
+from ottla.server.runtime.loop.clock import Clock
+
+_log = logging.getLogger("kafka.network.Acceptor")
+_KIB: Final = 1024
+PLAIN_BYTES: Final = 16 * _KIB
+"""Estimated memory of a connection without TLS."""
+TLS_BYTES: Final = 64 * _KIB
+HANDSHAKE_BYTES: Final = 256 * _KIB
+"""The node can't see how much a client sends during its TLS handshake."""
+_COPIES: Final = 4
+"""TLS and the SASL mechanism may keep copies of what a client has sent."""
+_SMALL_BYTES_MAX: Final = 128 * _KIB
+_HELD_BYTES_MAX: Final = 128 * _KIB * _KIB
+
+_Group = tuple[str, bool]
+"""An address, and whether the connections are large."""
+
+
+@dataclass(slots=True)
+class _Held:
+    """The memory of one connection."""
+
+    address: str
+    evict: Callable[[], bool]
+    lasting_bytes: int
+    buffer_bytes: int = 0
+
+    @property
+    def size(self) -> int:
+        return self.lasting_bytes + self.buffer_bytes
+
+    @property
+    def group(self) -> _Group:
+        return self.address, self.size > _SMALL_BYTES_MAX
+
+
+class LoginMemory:
+    """The connections of one node that are in their TLS handshake, or have not completed their SASL login."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._held: dict[object, _Held] = {}
+        self._owners: dict[_Group, dict[object, None]] = {}
+        """The connection that was silent for the longest time is the first of its group."""
+        self._group_bytes: Counter[_Group] = Counter()
+        self._held_bytes = 0
+        self._evictions = LimitedLog(_log, "Closed %s more connections without a login", lines_max=1)
+
+    def add(self, owner: object, address: str, size: int, evict: Callable[[], bool]) -> None:
+        """Count a new connection.
+
+        `evict` closes the connection unless its client has logged in, and returns whether it did.
+        """
+        self._count(owner, _Held(address, evict, size))
+
+    def grow(self, owner: object, read_bytes: int, buffer_bytes: int) -> None:
+        """Count that `read_bytes` have arrived, and that the receive buffer now has `buffer_bytes`."""
+        if (held := self._held.get(owner)) is not None:
+            self.remove(owner)
+            held.lasting_bytes += _COPIES * read_bytes
+            held.buffer_bytes = buffer_bytes
+            self._count(owner, held)
+
+    def remove(self, owner: object) -> None:
+        """Forget a connection, unless it was not counted."""
+        if (held := self._held.pop(owner, None)) is not None:
+            group = held.group
+            del self._owners[group][owner]
+            self._group_bytes[group] -= held.size
+            self._held_bytes -= held.size
+            if not self._owners[group]:
+                del self._owners[group], self._group_bytes[group]
+
+    def _count(self, owner: object, held: _Held) -> None:
+        self._held[owner] = held
+        self._owners.setdefault(held.group, {})[owner] = None
+        self._group_bytes[held.group] += held.size
+        self._held_bytes += held.size
+        while self._held_bytes > _HELD_BYTES_MAX:
+            self._evict_one()
+
+    def _evict_one(self) -> None:
+        largest = max(self._group_bytes, key=self._group_bytes.__getitem__)
+        owner = next(iter(self._owners[largest]))
+        held = self._held[owner]
+        self.remove(owner)
+        if held.evict():
+            self._evictions.info(
+                self._clock.now(),
+                "Closing connection from %s: connections without a login hold too much memory",
+                held.address,
+            )
