@@ -16,8 +16,12 @@ _WIDE_CLASS: Final = re.compile(r"\\[pP]|-\\x\{|-[^\x00-\xff]")
 class Pattern(Protocol):
     """A compiled regular expression."""
 
+    @property
+    def programsize(self) -> int:
+        """Number of instructions. At worst, a match runs each of them for each byte of the text."""
+
     def fullmatch(self, text: str, /) -> object:
-        """Return None unless the whole text matches."""
+        """Return None unless the whole text matches. Other threads run meanwhile."""
 
 
 def compile_expression(expression: str) -> Pattern:

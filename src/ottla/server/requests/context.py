@@ -90,6 +90,7 @@ class RequestContext:
         "_now",
         "_services",
         "connection",
+        "has_later_steps",
         "header",
         "is_forwarded",
         "pipeline",
@@ -112,6 +113,8 @@ class RequestContext:
         self.started_s = started_s
         """When the request started, by the monotonic clock."""
         self.is_forwarded = is_forwarded
+        self.has_later_steps = False
+        """Whether the handler takes steps after it has waited, so that its response may be large."""
         self._now: Now | None = None
         self._lost_leaders: frozenset[int] | None = None
 

@@ -85,7 +85,7 @@ class LargeRequests:
         async def run() -> Deferred[Any]:
             async with self._locks.setdefault(context.session, asyncio.Lock()):
                 try:
-                    return settled(await _run_in_slices(api, steps, context))
+                    return settled(await self._run_in_slices(api, steps, context))
                 except _Disconnected:
                     return settled(None)
 
@@ -104,7 +104,7 @@ class LargeRequests:
                 _check_connected(context)
                 request, response = await call()
                 if isinstance(response, GeneratorType):
-                    response = await _run_in_slices(api, response, context)
+                    response = await self._run_in_slices(api, response, context)
             except _Disconnected:
                 return settled(None)
             except Exception as fault:
@@ -119,12 +119,28 @@ class LargeRequests:
             else:
                 # The lock is released while the response is pending: it may depend on other requests.
                 pending = response if isinstance(response, Deferred) else settled(response)
-                frame = pending.and_then(partial(self._encode_later, api, counts, context))
+                frame = pending.and_then(partial(self.encode_later, api, counts, context))
             return counts.record_pending(frame, size, context.started_s)
 
-    def _encode_later(
+    async def _run_in_slices(self, api: Api, steps: Steps[Any], context: RequestContext) -> Any:
+        """Return the response of a handler that works in steps."""
+        mono_s, work = context.clock.mono_s, None
+        while True:
+            await (asyncio.sleep(0) if work is None else self._in_worker(work))
+            _check_connected(context)
+            ends_s = mono_s() + SLICE_S
+            try:
+                while (work := next(steps)) is None and mono_s() < ends_s:
+                    pass
+            except StopIteration as end:
+                return end.value
+            except ApiError as error:
+                return api.error_response(error)
+
+    def encode_later(
         self, api: Api, counts: RequestCounts, context: RequestContext, response: Any
     ) -> Deferred[ResponseFrame]:
+        """Return the frame of a response that had to wait."""
         if isinstance(response, Message):
             return self._run(self._encode(api, counts, context, response))
         return settled(context.pipeline.encode(api, context.header, response, counts))  # it reads log files
@@ -167,22 +183,6 @@ class _BoundedFrame(bytearray):
             raise ProtocolError(f"the response would have more than {_RESPONSE_BYTES_MAX} bytes")
         self.extend(data)
         return self
-
-
-async def _run_in_slices(api: Api, steps: Steps[Any], context: RequestContext) -> Any:
-    """Return the response of a handler that works in steps."""
-    mono_s = context.clock.mono_s
-    while True:
-        await asyncio.sleep(0)
-        _check_connected(context)
-        ends_s = mono_s() + SLICE_S
-        try:
-            while mono_s() < ends_s:
-                next(steps)
-        except StopIteration as end:
-            return end.value
-        except ApiError as error:
-            return api.error_response(error)
 
 
 def _check_connected(context: RequestContext) -> None:

@@ -7,7 +7,7 @@ them. Large requests pass the same stages, but not at once (`large_requests.py`)
 """
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from struct import Struct
 from types import GeneratorType
@@ -24,7 +24,7 @@ from ottla.protocol.wire.primitives import (
     TooManyElements,
     UnsupportedVersion,
 )
-from ottla.server.core.state_machine.deferred import Deferred, settled
+from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.api import Api
 from ottla.server.requests.connection import Connection
 from ottla.server.requests.context import RequestContext, Services
@@ -36,7 +36,7 @@ from ottla.server.requests.listener_security import OPEN, ListenerSecurity
 from ottla.server.requests.logins import Logins
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
-from ottla.server.requests.steps import Result, Steps
+from ottla.server.requests.steps import Item, Result, Steps
 from ottla.server.requests.throttler import Used
 from ottla.server.requests.turns import SLICE_S
 from ottla.server.requests.waiting_responses import ResponseFrame
@@ -141,7 +141,10 @@ class RequestPipeline:
             return self._large.resume(api, request, response, size, context)
         response, counts = self.account(api, request, response, size, context)
         if isinstance(response, Deferred):
-            frames = response.then(lambda response: self.encode(api, header, response, counts))
+            if context.has_later_steps:
+                frames = response.and_then(partial(self._large.encode_later, api, counts, context))
+            else:
+                frames = response.then(lambda response: self.encode(api, header, response, counts))
             return counts.record_pending(frames, size, context.started_s)
         encoded = self.encode(api, header, response, counts)
         counts.record(encoded, size, context.started_s)
@@ -163,20 +166,22 @@ class RequestPipeline:
             context.connection.repeated = api.remember(frame, request, context)
         return response
 
-    def finish_in_steps(self, steps: Steps[Result], context: RequestContext) -> Deferred[Result]:
-        """Return the result of steps that a handler can take only after it has waited for something."""
-        result = self._take_first_steps(steps, self._clock.mono_s())
-        if result is not steps:
-            return settled(result)
-        return self._large.finish(self.apis[context.header.key], steps, context)
+    def steps_after(
+        self, awaited: Deferred[Item], steps_for: Callable[[Item], Steps[Result]], context: RequestContext
+    ) -> Steps[Result] | Deferred[Result]:
+        """Return the response of a handler that can take its steps only when it has the `awaited` result."""
+        if awaited.available is not None:
+            return steps_for(awaited.available)
+        context.has_later_steps = True
+        api = self.apis[context.header.key]
+        return awaited.and_then(lambda result: self._large.finish(api, steps_for(result), context))
 
     def _take_first_steps(self, steps: Steps[Any], started_s: float) -> Any:
-        """Return the result of `steps`, or `steps` if they do not end within one slice of time."""
+        """Return the result of `steps`, or `steps` if they need a worker thread or more than one slice."""
         mono_s, ends_s = self._clock.mono_s, started_s + SLICE_S
         try:
             for _ in _STEPS_AT_ONCE:
-                next(steps)
-                if mono_s() > ends_s:
+                if next(steps) is not None or mono_s() > ends_s:
                     break
         except StopIteration as end:
             return end.value

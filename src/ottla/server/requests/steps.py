@@ -9,7 +9,16 @@ from typing import TypeVar
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
-Steps = Generator[None, None, Result]
+Steps = Generator[Callable[[], None] | None, None, Result]
+"""Yields None after a step, or a function that a worker thread must call (`in_worker`)."""
+
+
+def in_worker(work: Callable[[], Result]) -> Steps[Result]:
+    """Return the result of `work`, which is too long for one step and uses no state of the node."""
+    results: list[Result] = []
+    while not results:  # the pipeline leaves the call to `large_requests.py`
+        yield lambda: results.append(work())
+    return results[0]
 
 
 def map_in_steps(handle: Callable[[Item], Result], items: Iterable[Item]) -> Steps[list[Result]]:

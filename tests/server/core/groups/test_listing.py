@@ -4,7 +4,7 @@ import pytest
 
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.describe_group import DescribedGroup, DescribedMember, DescribeGroup
-from ottla.server.core.groups.list_groups import ListedGroup, ListGroups
+from ottla.server.core.groups.list_groups import GroupFilter, ListedGroup, ListGroups
 from ottla.server.core.state_machine.decision import Refused
 from tests.server.core.groups.coordinator import Coordinator
 from tests.server.core.groups.members import a_member, a_stable_group, commits, joins, subscription
@@ -23,12 +23,19 @@ def some_groups() -> Coordinator:
 def listed(
     coordinator: Coordinator, states: set[str] | None = None, types: set[str] | None = None
 ) -> list[str]:
-    groups = coordinator.ask(ListGroups(frozenset(states or ()), frozenset(types or ())))
-    return [group.id for group in groups]
+    wanted = GroupFilter(states or (), types or ())
+    return [group.id for group in coordinator.ask(ListGroups()) if wanted.matches(group)]
 
 
 def described(coordinator: Coordinator, group: str) -> object:
     return coordinator.ask(DescribeGroup(group))
+
+
+def test_later_commands_do_not_change_a_list() -> None:
+    coordinator = some_groups()
+    groups = coordinator.ask(ListGroups())
+    coordinator.ask(commits(group="later"))
+    assert "later" not in [group.id for group in groups]
 
 
 def test_all_groups_are_listed_with_protocol_type_state_and_type() -> None:

@@ -38,20 +38,24 @@ def test_connections_without_a_login_share_their_memory_and_displace_no_login() 
     incomplete = (60_001).to_bytes(4, "big") + bytes(60_000)
 
     async def story() -> None:
-        async with node_with_logins({}) as port, connection(port) as slow, connection(port, "secret") as user:
-            async with AsyncExitStack() as stack:
-                strangers = []
-                for _ in range(450):
-                    reader, writer = await asyncio.open_connection("127.0.0.1", port)
-                    stack.callback(writer.transport.abort)
-                    writer.write(incomplete)
-                    strangers.append(reader)
-                async with asyncio.timeout(10):
-                    with suppress(ConnectionResetError):
-                        assert await strangers[0].read() == b""
-                async with connection(port, "secret") as newcomer:
-                    for client in (slow, user, newcomer):
-                        assert not (await client.request(ApiVersionsRequest(), version=0)).error_code
+        async with (
+            node_with_logins({}) as port,
+            connection(port) as slow,
+            connection(port, "secret") as user,
+            AsyncExitStack() as stack,
+            asyncio.timeout(20),
+        ):
+            strangers = []
+            for _ in range(450):
+                reader, writer = await asyncio.open_connection("127.0.0.1", port)
+                stack.callback(writer.transport.abort)
+                writer.write(incomplete)
+                strangers.append(reader)
+            with suppress(ConnectionResetError):
+                assert await strangers[0].read() == b""
+            newcomer = await stack.enter_async_context(connection(port, "secret"))
+            for client in (slow, user, newcomer):
+                assert not (await client.request(ApiVersionsRequest(), version=0)).error_code
 
     asyncio.run(story())
 

@@ -1,10 +1,13 @@
-"""ListGroups: list the groups of a partition that match the filters."""
+"""ListGroups: list the groups of a partition, and decide which of them match the filters."""
 
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.last_rebalance import LastRebalance
+from ottla.server.core.groups.state import GroupsState, Soft
 from ottla.server.core.groups.types.group import ListableGroup
 from ottla.server.core.state_machine.decision import Refused
 
@@ -22,36 +25,37 @@ class ListedGroup(NamedTuple):
     last_rebalance: LastRebalance | None = None
 
 
-class ListGroups(NamedTuple):
-    """List groups by id. Filters ignore case; an empty one matches every group, an unknown name none."""
+class GroupFilter:
+    """Filters ignore case. An empty one matches every group, an unknown name none."""
 
-    states: frozenset[str] = frozenset()
-    types: frozenset[str] = frozenset()
+    def __init__(self, states: Iterable[str], types: Iterable[str]) -> None:
+        self._states = {name.lower().strip() for name in states}
+        self._types = {name.lower() for name in types}
 
-    def decide(self, context: GroupsContext) -> tuple[ListedGroup, ...] | Refused:
-        states = {name.lower().strip() for name in self.states}
-        types = {name.lower() for name in self.types}
-        in_memory = context.soft.groups
-        groups: list[tuple[str, ListableGroup]] = [
-            (group_id, in_memory.get(group_id, durable))
-            for group_id, durable in context.state.groups.sorted_items()
-        ]
-        listed = [
-            ListedGroup(
-                group_id,
-                group.protocol_type or "",
-                group.state_name,
-                group.type,
-                context.soft.rebalances.get(group_id),
-            )
-            for group_id, group in groups
-        ]
-        return tuple(
-            group
-            for group in listed
-            if (not states or _NAMES_IN_FILTERS.get(group.state, group.state.lower()) in states)
-            and (not types or group.type in types)
-        )
+    def matches(self, group: ListedGroup) -> bool:
+        state = _NAMES_IN_FILTERS.get(group.state, group.state.lower())
+        return (not self._states or state in self._states) and (not self._types or group.type in self._types)
 
-    def refused(self, error: ApiError) -> tuple[ListedGroup, ...] | Refused:
+
+@dataclass(frozen=True, slots=True)
+class ListGroups:
+    """List all groups by id. The work is done while the caller iterates, so it can pause at any group."""
+
+    def decide(self, context: GroupsContext) -> Iterator[ListedGroup] | Refused:
+        return _listed(context.state, context.soft)
+
+    def refused(self, error: ApiError) -> Iterator[ListedGroup] | Refused:
         return Refused.with_error(error)
+
+
+def _listed(state: GroupsState, soft: Soft) -> Iterator[ListedGroup]:
+    """Both states are immutable, so later commands do not change the list."""
+    for group_id, durable in state.groups.sorted_items():
+        group: ListableGroup = soft.groups.get(group_id, durable)
+        yield ListedGroup(
+            id=group_id,
+            protocol_type=group.protocol_type or "",
+            state=group.state_name,
+            type=group.type,
+            last_rebalance=soft.rebalances.get(group_id),
+        )

@@ -6,12 +6,14 @@ Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
 Permission: DESCRIBE on the cluster or on the group. The list leaves out the other groups.
 """
 
+from collections.abc import Iterator
+
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
 from ottla.protocol.wire.messages.list_groups_response import ListedGroup, ListGroupsResponse
 from ottla.server.core.groups import list_groups as groups
-from ottla.server.core.groups.list_groups import ListGroups
+from ottla.server.core.groups.list_groups import GroupFilter, ListGroups
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
@@ -19,25 +21,27 @@ from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.steps import Steps
 
 
-def list_groups(request: ListGroupsRequest, context: RequestContext) -> Deferred[ListGroupsResponse]:
-    states, types = frozenset(request.states_filter), frozenset(request.types_filter)
-    responses = context.broker.groups.submit_all(ListGroups(states, types))
-    return responses.and_then(
-        lambda of_shards: context.pipeline.finish_in_steps(_response(of_shards, request, context), context)
-    )
+def list_groups(
+    request: ListGroupsRequest, context: RequestContext
+) -> Steps[ListGroupsResponse] | Deferred[ListGroupsResponse]:
+    of_shards = context.broker.groups.submit_all(ListGroups())
+    return context.pipeline.steps_after(of_shards, lambda found: _response(found, request, context), context)
 
 
 def _response(
-    of_shards: list[tuple[groups.ListedGroup, ...] | Refused],
+    of_shards: list[Iterator[groups.ListedGroup] | Refused],
     request: ListGroupsRequest,
     context: RequestContext,
 ) -> Steps[ListGroupsResponse]:
     """Leave out the groups that the client may not describe."""
     response, sees_all = ListGroupsResponse(), context.authorize(Operation.DESCRIBE, CLUSTER, if_denied=TRACE)
+    wanted = GroupFilter(request.states_filter, request.types_filter)
     for listed in of_shards:
         if not isinstance(listed, Refused):
             for group in listed:
-                if sees_all or context.authorize_group(Operation.DESCRIBE, group.id, if_denied=TRACE):
+                if wanted.matches(group) and (
+                    sees_all or context.authorize_group(Operation.DESCRIBE, group.id, if_denied=TRACE)
+                ):
                     response.groups.append(_group(group, request))
                 yield
         elif listed.error is not ErrorCode.NOT_COORDINATOR:

@@ -5,6 +5,7 @@ Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_REGULAR
 """
 
 from collections.abc import Sequence
+from typing import Final
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -15,12 +16,15 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.transactions.describe import ListTransactions
 from ottla.server.core.transactions.transaction_metadata import BY_NAME, TransactionMetadata
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.steps import Steps
+from ottla.server.requests.steps import Steps, in_worker
+
+_INLINE_MATCH_COST_MAX: Final = 500_000
+"""Bytes of an id times instructions of a pattern. Such a match takes at most a few milliseconds."""
 
 
 def list_transactions(
     request: ListTransactionsRequest, context: RequestContext
-) -> Deferred[ListTransactionsResponse]:
+) -> Steps[ListTransactionsResponse] | Deferred[ListTransactionsResponse]:
     statuses = [BY_NAME[name] for name in request.state_filters if name in BY_NAME]
     unknown = [name for name in request.state_filters if name not in BY_NAME]
     command = ListTransactions(
@@ -29,9 +33,9 @@ def list_transactions(
         request.duration_filter,
     )
     pattern = _pattern(request.transactional_id_pattern)
-    found = context.broker.transactions.submit_all(command)
-    return found.and_then(
-        lambda found: context.pipeline.finish_in_steps(_response(found, pattern, unknown, context), context)
+    of_shards = context.broker.transactions.submit_all(command)
+    return context.pipeline.steps_after(
+        of_shards, lambda found: _response(found, pattern, unknown, context), context
     )
 
 
@@ -62,7 +66,7 @@ def _response(
         for transactional_id, transaction in transactions:
             resource = Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
             if context.authorize(Operation.DESCRIBE, resource) and (
-                pattern is None or pattern.fullmatch(transactional_id) is not None
+                pattern is None or (yield from _matches(pattern, transactional_id))
             ):
                 state = TransactionState(
                     transactional_id=transactional_id,
@@ -72,3 +76,9 @@ def _response(
                 response.transaction_states.append(state)
             yield
     return response
+
+
+def _matches(pattern: Pattern, transactional_id: str) -> Steps[bool]:
+    if len(transactional_id.encode()) * pattern.programsize <= _INLINE_MATCH_COST_MAX:
+        return pattern.fullmatch(transactional_id) is not None
+    return (yield from in_worker(lambda: pattern.fullmatch(transactional_id) is not None))
