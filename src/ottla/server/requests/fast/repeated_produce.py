@@ -31,7 +31,6 @@ from ottla.protocol.wire.messages.produce_response import (
     ProduceResponse,
     TopicProduceResponse,
 )
-from ottla.protocol.wire.primitives import put_unsigned_varint
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.origin import Origin
@@ -205,10 +204,14 @@ class RepeatedProduce:
             return None
         if self._flexible:
             end -= len(_TAGS)
-            begin = at + ((end - at).bit_length() + 6) // 7
+            if end - at <= HEADER_SIZE or data[end] or data[end + 1] or data[end + 2]:
+                return None
+            begin, length = _read_compact_length(data, at)
+        elif end - at > HEADER_SIZE:
+            begin, length = at + 4, _INT32(data, at)[0]
         else:
-            begin = at + 4
-        if end - begin < HEADER_SIZE or not self._is_well_formed(data, at, begin, end):
+            return None
+        if length != end - begin or length < HEADER_SIZE:
             return None
         batch = data[begin:end]
         if data[begin + _ATTRIBUTES_LOW_BYTE] & TRANSACTIONAL_FLAG and not self._is_in_transaction(batch):
@@ -220,14 +223,6 @@ class RepeatedProduce:
         header = read_header(batch)
         producer = ProducerIdAndEpoch(header.producer_id, header.producer_epoch)
         return is_in_transaction(self._transactional_id, producer, self.partition, self._context)
-
-    def _is_well_formed(self, data: memoryview, at: int, begin: int, end: int) -> bool:
-        """Return whether the length at `at` is that of the records, and no tags follow them."""
-        if not self._flexible:
-            return bool(_INT32(data, at)[0] == end - begin)
-        length = bytearray()
-        put_unsigned_varint(length, end - begin + 1)
-        return data[at:begin] == length and not data[end] | data[end + 1] | data[end + 2]
 
     def _error_frames(self, correlations: list[bytes], error: ErrorCode) -> bytes:
         """Return a response with `error` for each request."""
@@ -259,6 +254,20 @@ class RepeatedProduce:
         response.write(frame, self._context.version)
         frame[:CORRELATION_AT] = (len(frame) - 4).to_bytes(4, "big")
         return frame
+
+
+def _read_compact_length(data: memoryview, at: int) -> tuple[int, int]:
+    """Return the position after the varint at `at`, and the length that it means. Reads at most 4 bytes."""
+    byte = data[at]
+    value, shift = byte & 0x7F, 7
+    while byte > 0x7F:
+        if shift > 21:
+            return at, -1
+        at += 1
+        byte = data[at]
+        value |= (byte & 0x7F) << shift
+        shift += 7
+    return at + 1, value - 1
 
 
 def append_run(partition: Partition, repeats: Sequence[Repeat], now: Now, required_acks: int) -> list[int]:

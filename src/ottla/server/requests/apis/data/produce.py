@@ -87,10 +87,9 @@ def _check_and_append(request: ProduceRequest, context: RequestContext) -> WithJ
 def _verify_and_append(
     request: ProduceRequest, context: RequestContext, checked: CheckedAhead | None
 ) -> _Result:
-    producer = _transactional_producer(request)
-    if producer is None:
+    # Transactional batches without an id were refused.
+    if request.transactional_id is None or (producer := _transactional_producer(request)) is None:
         return _append_all(request, context, {}, checked)
-    assert request.transactional_id is not None, "transactional batches without an id were refused"
     partitions = _transactional_partitions(request, context)
 
     def append(refused: Mapping[TopicPartition, ErrorCode]) -> _Result:
@@ -205,8 +204,11 @@ def _append(
 
 def _add_leaders(response: ProduceResponse, context: RequestContext) -> ProduceResponse:
     """Add the current leader to errors of partitions that this broker does not lead."""
-    has_failed = any(each.error_code for topic in response.responses for each in topic.partition_responses)
-    return add_leaders(response, context) if has_failed else response
+    for topic in response.responses:
+        for partition in topic.partition_responses:
+            if partition.error_code:
+                return add_leaders(response, context)
+    return response
 
 
 def _success_result(index: int, appended: Appended) -> PartitionProduceResponse:
