@@ -200,7 +200,7 @@ class Connection(asyncio.BufferedProtocol):
         """Send the response to the gathered requests, which were handled together with others."""
         self.gathered, self._was_active = None, True
         if isinstance(response, Deferred):
-            self._await_response(response, is_for_produce=True)
+            self._await_response(response, 0, is_for_produce=True)
         elif response is not None:
             self._unsent.append(response)
 
@@ -261,10 +261,10 @@ class Connection(asyncio.BufferedProtocol):
         except Exception as fault:  # noqa: BLE001  a bug costs one connection, not the node
             self.fail(fault)
         if isinstance(response, Deferred):
-            if self.pause_reasons and self.pause_reasons & WORKING:
-                self._shared.request_memory.hold_started(self.session, self.transport, next_start - start)
-            self._await_response(response, is_for_produce=is_produce(data, start))
-        elif response is not None and self._responses:
+            if (frame := response.available) is None:
+                self._await_response(response, next_start - start, is_for_produce=is_produce(data, start))
+            response = frame
+        if response is not None and self._responses:
             self._responses.append(WaitingResponse(None, is_for_produce=True, frame=response))
         elif response is not None:
             self._unsent.append(response)
@@ -295,7 +295,10 @@ class Connection(asyncio.BufferedProtocol):
 
     # --- responses ------------------------------------------------------------------------------
 
-    def _await_response(self, deferred: Deferred[ResponseFrame], *, is_for_produce: bool) -> None:
+    def _await_response(self, deferred: Deferred[ResponseFrame], size: int, *, is_for_produce: bool) -> None:
+        """Reserve the place of a response. A request of `size` bytes counts while the node works on it."""
+        if self.pause_reasons and self.pause_reasons & WORKING:
+            self._shared.request_memory.hold_started(self.session, self.transport, size)
         response = WaitingResponse(deferred, is_for_produce)
         self._responses.append(response)
         deferred.read(partial(self._on_settled, response), self.fail)

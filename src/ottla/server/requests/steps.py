@@ -5,11 +5,11 @@ change between two steps.
 """
 
 from collections.abc import Callable, Generator, Iterable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
-Steps = Generator[Callable[[], None] | None, None, Result]
+Steps = Generator[Any, None, Result]
 """Yields None after a step, or a function that a worker thread must call (`in_worker`)."""
 
 

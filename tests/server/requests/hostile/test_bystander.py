@@ -59,7 +59,8 @@ def test_a_list_of_many_groups_does_not_delay_a_bystander() -> None:
         ):
             await client.ask("find_coordinator", 4, FindCoordinatorRequest(coordinator_keys=["group"]))
             assert node.node.services is not None
-            assert (broker := node.node.services.broker) is not None
+            broker = node.node.services.broker
+            assert broker is not None
             await wait_until_async(lambda: len(list(broker.groups.runners())) == 10)
             for index, runner in enumerate(broker.groups.runners()):
                 groups = PersistentMap((name, GroupMetadata()) for name in names[index::10])

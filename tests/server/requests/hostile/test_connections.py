@@ -48,7 +48,7 @@ def test_connections_without_a_login_share_their_memory_and_displace_no_login() 
             strangers = []
             for _ in range(450):
                 reader, writer = await asyncio.open_connection("127.0.0.1", port)
-                stack.callback(writer.transport.abort)
+                stack.callback(writer.close)
                 writer.write(incomplete)
                 strangers.append(reader)
             with suppress(ConnectionResetError):
