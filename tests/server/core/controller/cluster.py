@@ -121,6 +121,8 @@ class Cluster:
         self.mono_ms = 1_000
         self.log: list[MetadataRecord] = []
         self.timers: dict[Any, Timer] = {}
+        self.responses: dict[int, Any] = {}
+        """The last response by ticket."""
         features = {"eligible_leader_replicas_version": 1} if elr else {}
         self.run(Activate(bootstrap(level, **features)))
 
@@ -129,21 +131,24 @@ class Cluster:
         return self.state.image
 
     def decide(
-        self, command: Command[ControllerContext, Any] | Event[ControllerContext]
+        self, command: Command[ControllerContext, Any] | Event[ControllerContext], ticket: Ticket = TICKET
     ) -> ControllerContext:
         """Return the decision without applying it."""
         now = Now(self.mono_ms, self.mono_ms + 1_700_000_000_000)
         return ControllerMachine(self.entropy, self.config).decide(
-            self.state, self.soft, command, TICKET, now
+            self.state, self.soft, command, ticket, now
         )
 
-    def run(self, command: Command[ControllerContext, Any] | Event[ControllerContext]) -> Any:
+    def run(
+        self, command: Command[ControllerContext, Any] | Event[ControllerContext], ticket: Ticket = TICKET
+    ) -> Any:
         """Apply the decision, with encoded and decoded records. Return the response, or None for events."""
-        decision = self.decide(command)
+        decision = self.decide(command, ticket)
         for record in decision.records:
             self.state = apply_all(self.state, [_through_bytes(record)])
         self.log += decision.records
         self.soft = decision.soft
+        self.responses.update(decision.responses)
         for key, timer in decision.timers.items():
             if timer is None:
                 self.timers.pop(key, None)

@@ -1,11 +1,18 @@
 """The partitions of a large broker change in passes, so that no decision blocks the controller."""
 
+from collections.abc import Callable
+from typing import Any
+
 import pytest
 
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import Ticket
 from ottla.server.core.controller.activation import Activate
 from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX, ContinueFailover
-from ottla.server.core.metadata.partitions import NO_LEADER
-from tests.server.core.controller.cluster import Cluster
+from ottla.server.core.controller.machine import ControllerMachine
+from ottla.server.core.controller.registration import RegisterBroker, UnregisterBroker
+from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
+from tests.server.core.controller.cluster import Cluster, a_registration, directory, incarnation
 from tests.server.requests.node_in_process import called_files
 
 _MANY = 2 * CHANGES_PER_PASS_MAX + 1
@@ -17,10 +24,52 @@ def _large_cluster(*replicas: int) -> Cluster:
     return cluster
 
 
-def _led_by(cluster: Cluster, broker_id: int) -> int:
+def _partitions(cluster: Cluster) -> list[PartitionRegistration]:
     topic = cluster.image.topics.by_name("wide")
     assert topic is not None
-    return sum(partition.leader == broker_id for _, partition in topic.sorted_partitions())
+    return [partition for _, partition in topic.sorted_partitions()]
+
+
+def _led_by(cluster: Cluster, broker_id: int) -> int:
+    return sum(partition.leader == broker_id for partition in _partitions(cluster))
+
+
+def _electable(cluster: Cluster, broker_id: int) -> int:
+    return sum(broker_id in partition.isr + partition.elr for partition in _partitions(cluster))
+
+
+def _crashed_cluster(*, is_fenced: bool) -> Cluster:
+    """Return a cluster after the session of broker 1 has ended. It is in all ELRs, or still in all ISRs."""
+    cluster = Cluster(elr=True, min_insync_replicas=2).start_brokers(1, 2)
+    cluster.create_topic("wide", [(1, 2)] * _MANY)
+    cluster.pass_ms(8_000)
+    cluster.heartbeat(2)
+    if is_fenced:
+        cluster.pass_ms(2_000)
+    else:
+        cluster.timers.pop(("session", 1))
+        cluster.mono_ms += 2_000
+    assert _electable(cluster, 1) == _MANY
+    return cluster
+
+
+def _register_again(cluster: Cluster, ticket: int, number: int = 1) -> None:
+    request = a_registration(1, incarnation_id=incarnation(1, number))
+    cluster.run(RegisterBroker(request, 4), Ticket(ticket))
+
+
+def _incarnation(cluster: Cluster) -> bytes:
+    broker = cluster.image.brokers.get(1)
+    assert broker is not None
+    return broker.incarnation_id
+
+
+def _unregister(cluster: Cluster) -> Any:
+    return cluster.run(UnregisterBroker(1))
+
+
+def _fail_directory(cluster: Cluster) -> Any:
+    return cluster.heartbeat(1, offline_log_dirs=[directory(1)])
 
 
 def test_a_fenced_broker_loses_its_partitions_in_passes() -> None:
@@ -60,6 +109,64 @@ def test_a_broker_that_returns_gets_its_partitions_in_passes() -> None:
     assert _led_by(cluster, 1) == CHANGES_PER_PASS_MAX
     cluster.pass_ms(100)
     assert _led_by(cluster, 1) == _MANY
+
+
+@pytest.mark.parametrize("is_replaced", [False, True], ids=["same controller", "new controller"])
+@pytest.mark.parametrize("take_offline", [_unregister, _fail_directory])
+def test_an_unregistered_broker_or_a_failed_directory_loses_its_partitions_in_passes(
+    take_offline: Callable[[Cluster], Any], is_replaced: bool
+) -> None:
+    cluster = _large_cluster(1, 2)
+    cluster.register(1, log_dirs=[directory(1), directory(1, 1)])
+    assert take_offline(cluster).error_code == ErrorCode.NONE
+    assert _led_by(cluster, 2) == CHANGES_PER_PASS_MAX
+    if is_replaced:
+        cluster.timers.clear()
+        cluster.run(Activate([]))
+    cluster.pass_ms(100)
+    assert {(partition.leader, partition.isr) for partition in _partitions(cluster)} == {(2, (2,))}
+
+
+@pytest.mark.parametrize("is_fenced", [False, True])
+def test_a_crashed_broker_is_registered_only_when_it_has_left_all_isrs_and_elrs(is_fenced: bool) -> None:
+    cluster = _crashed_cluster(is_fenced=is_fenced)
+    _register_again(cluster, ticket=7)
+    assert _electable(cluster, 1) == _MANY - CHANGES_PER_PASS_MAX
+    assert _incarnation(cluster) == incarnation(1)
+    assert not cluster.image.brokers.is_active(1)
+    assert 7 not in cluster.responses
+    cluster.pass_ms(100)
+    assert _electable(cluster, 1) == 0
+    assert _incarnation(cluster) == incarnation(1, 1)
+    assert not cluster.heartbeat(1, broker_epoch=cluster.responses[7].broker_epoch).is_fenced
+
+
+def test_a_waiting_registration_does_not_replace_a_newer_one() -> None:
+    cluster = _crashed_cluster(is_fenced=True)
+    _register_again(cluster, ticket=7)
+    _register_again(cluster, ticket=8, number=2)
+    _register_again(cluster, ticket=9, number=3)
+    cluster.pass_ms(100)
+    duplicate = ErrorCode.DUPLICATE_BROKER_REGISTRATION
+    assert [cluster.responses[each].error_code for each in (7, 8, 9)] == [duplicate, duplicate, 0]
+    assert _incarnation(cluster) == incarnation(1, 3)
+
+
+def test_a_waiting_registration_is_refused_if_the_previous_incarnation_returns() -> None:
+    cluster = _crashed_cluster(is_fenced=True)
+    _register_again(cluster, ticket=7)
+    cluster.heartbeat(1)
+    cluster.pass_ms(100)
+    assert cluster.responses[7].error_code == ErrorCode.DUPLICATE_BROKER_REGISTRATION
+
+
+def test_a_registration_that_the_runner_has_refused_gets_no_second_response() -> None:
+    cluster = _crashed_cluster(is_fenced=True)
+    _register_again(cluster, ticket=7)
+    machine = ControllerMachine(cluster.entropy, cluster.config)
+    cluster.soft = machine.forget(cluster.soft, frozenset({Ticket(7)}))
+    cluster.pass_ms(100)
+    assert 7 not in cluster.responses
 
 
 @pytest.mark.parametrize("elr", [False, True])

@@ -101,6 +101,16 @@ def test_a_replica_in_an_offline_directory_leaves_the_isr(cluster: Cluster) -> N
     assert (partition.leader, partition.isr) == (2, (2,))
 
 
+def test_the_only_replica_leads_when_its_new_disk_is_assigned_after_the_broker_was_unfenced() -> None:
+    cluster = Cluster(elr=True).start_brokers(1)
+    foo = cluster.create_topic("foo", [[1]])
+    cluster.pass_ms(10_000)
+    cluster.start_brokers(1, incarnation_id=incarnation(1, 1), log_dirs=[directory(1, 1)])
+    assign(cluster, 1, directory(1, 1), (foo, 0))
+    cluster.pass_ms(100)
+    assert cluster.image.topics.topics[foo].partitions[0].leader == 1
+
+
 def test_directories_need_metadata_version_17() -> None:
     cluster = Cluster(16).start_brokers(1)
     request = AssignReplicasToDirsRequest(broker_id=1, broker_epoch=epoch(cluster, 1))

@@ -7,10 +7,12 @@ from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.messages import assign_replicas_to_dirs_response as response
 from ottla.protocol.wire.messages.assign_replicas_to_dirs_request import AssignReplicasToDirsRequest
 from ottla.server.core.controller.context import ControllerContext
+from ottla.server.core.controller.failover import schedule_pass
 from ottla.server.core.controller.heartbeats import registered
 from ottla.server.core.controller.leadership import change_of, leader_and_isr_updates
 from ottla.server.core.controller.partition_search import PartitionKey
 from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.partitions import NO_LEADER
 from ottla.server.core.metadata.record import MetadataRecord
 
 
@@ -61,4 +63,7 @@ class AssignReplicasToDirs(NamedTuple):
         record = change.build()
         if record is not None:
             records.append(record)
+            if partition.leader == NO_LEADER:
+                # After a disk was replaced, only the old directory may have kept this replica from leading.
+                schedule_pass(context)
         return ErrorCode.NONE

@@ -3,8 +3,7 @@
 from collections.abc import Sequence
 
 from ottla.server.core.controller.context import ControllerContext
-from ottla.server.core.controller.leadership import leader_and_isr_updates
-from ottla.server.core.controller.partition_search import on_directory, partitions_where
+from ottla.server.core.controller.failover import moves_from
 from ottla.server.core.controller.registration_change import registration_change
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.brokers import BrokerRegistration
@@ -14,16 +13,12 @@ from ottla.server.core.metadata.record import MetadataRecord
 def offline_directories(
     context: ControllerContext, broker: BrokerRegistration, offline: Sequence[bytes]
 ) -> list[MetadataRecord]:
-    """Return the records after directories have failed: first those that move their partitions."""
+    """Return the records after directories have failed: first those that start to move their partitions."""
     failed = [directory for directory in broker.directories if directory in offline]
     if not failed or context.level < metadata_version.DIRECTORY_ASSIGNMENT:
         return []
-    records: list[MetadataRecord] = []
-    for directory in failed:
-        keys = partitions_where(context.image, on_directory(directory))
-        records += leader_and_isr_updates(context, keys, remove=broker.id)
     left = [directory for directory in broker.directories if directory not in offline]
-    return [*records, registration_change(broker, log_dirs=left)]
+    return [*moves_from(context, broker.id, failed), registration_change(broker, log_dirs=left)]
 
 
 def cordoned_directories(

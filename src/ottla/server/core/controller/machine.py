@@ -47,9 +47,7 @@ class ControllerMachine(NamedTuple):
         return apply_all(state, records)
 
     def forget(self, soft: Soft, tickets: frozenset[Ticket]) -> Soft:
-        """Return `soft` unchanged. It has no tickets, because every decision responds to its own command."""
-        del tickets
-        return soft
+        return soft.without_tickets(tickets)
 
 
 def _failure(command: Command[ControllerContext, Any] | Event[ControllerContext], refusal: ApiError) -> str:

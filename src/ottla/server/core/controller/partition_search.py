@@ -4,7 +4,8 @@ Such changes are rare, and the search costs little compared with the decisions o
 index would cost time for every record, and whenever a controller becomes active.
 """
 
-from collections.abc import Callable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple
 
 from ottla.protocol.uuid import Uuid
@@ -33,6 +34,20 @@ def is_any(image: MetadataImage, condition: Condition) -> bool:
     return next(partitions_where(image, condition), None) is not None
 
 
+def replica_directories(image: MetadataImage) -> dict[int, set[Uuid]]:
+    """Return the log directories that contain replicas, by broker id."""
+    assignments = {
+        (partition.replicas, partition.directories)
+        for _, topic in image.topics.topics.sorted_items()
+        for _, partition in topic.sorted_partitions()
+    }
+    found = defaultdict[int, set[Uuid]](set)
+    for replicas, directories in assignments:
+        for broker_id, directory in zip(replicas, directories, strict=True):
+            found[broker_id].add(directory)
+    return found
+
+
 def has_no_leader(partition: PartitionRegistration) -> bool:
     return partition.leader == NO_LEADER
 
@@ -58,5 +73,5 @@ def in_elr(broker_id: int) -> Condition:
     return lambda partition: broker_id in partition.elr
 
 
-def on_directory(directory: Uuid) -> Condition:
-    return lambda partition: directory in partition.directories
+def in_isr_on(broker_id: int, directories: Collection[Uuid]) -> Condition:
+    return lambda partition: broker_id in partition.isr and partition.directory(broker_id) in directories

@@ -1,9 +1,11 @@
 """BrokerRegistration (62) and UnregisterBroker (64): brokers join the cluster and leave it."""
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import Ticket
 from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
 from ottla.protocol.wire.messages.broker_registration_request import BrokerRegistrationRequest
 from ottla.protocol.wire.messages.broker_registration_response import BrokerRegistrationResponse
@@ -14,10 +16,12 @@ from ottla.protocol.wire.messages.register_broker_record import (
 )
 from ottla.protocol.wire.messages.unregister_broker_record import UnregisterBrokerRecord
 from ottla.protocol.wire.messages.unregister_broker_response import UnregisterBrokerResponse
-from ottla.server.core.controller.context import ControllerContext, bounded, message_of
+from ottla.server.core.controller.context import ControllerContext, message_of
+from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX, NEXT_PASS_MS, moves_from
 from ottla.server.core.controller.heartbeats import session_timer
 from ottla.server.core.controller.leadership import leader_and_isr_updates
 from ottla.server.core.controller.partition_search import in_elr, in_isr, partitions_where
+from ottla.server.core.controller.registration_change import registration_change
 from ottla.server.core.controller.sessions import BrokerSession
 from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.brokers import BrokerRegistration
@@ -31,8 +35,15 @@ class RegisterBroker(NamedTuple):
     request: BrokerRegistrationRequest
     version: int
 
-    def decide(self, context: ControllerContext) -> BrokerRegistrationResponse:
-        """The registration is the last record, so a broker that has read it has read the other changes."""
+    def decide(self, context: ControllerContext) -> BrokerRegistrationResponse | None:
+        return self.do_pass(context, context.ticket)
+
+    def do_pass(self, context: ControllerContext, ticket: Ticket) -> BrokerRegistrationResponse | None:
+        """Change some partitions of the previous incarnation. Register the new one if these are the last.
+
+        So a broker that may have lost records has left all ISRs and ELRs before it can be elected (KIP-966),
+        also if the controller fails between two passes. Returns None if a pass follows. Raises ApiError.
+        """
         existing = context.image.brokers.get(self.request.broker_id)
         _check_identity(context, self.request, existing)
         if context.level >= metadata_version.DIRECTORY_ASSIGNMENT:
@@ -40,6 +51,14 @@ class RegisterBroker(NamedTuple):
         _check_features(context, self.request)
         amended = existing is not None and existing.incarnation_id == self.request.incarnation_id
         before = [] if amended else self._clean_up(context, existing)
+        self._refuse_earlier_request(context)
+        if len(before) == CHANGES_PER_PASS_MAX:
+            context.write(*before)
+            if existing is not None and not existing.fenced:
+                # Otherwise the previous incarnation could be elected again between the passes.
+                context.write(registration_change(existing, fenced=True))
+            self._wait_for_next_pass(context, ticket)
+            return None
         record = _registration(context, self.request, existing if amended else None)
         epoch = record.broker_epoch
         contact_ms = context.soft.session(record.broker_id, epoch).contact_ms
@@ -53,10 +72,21 @@ class RegisterBroker(NamedTuple):
     def refused(self, error: ApiError) -> BrokerRegistrationResponse:
         return BrokerRegistrationResponse(error_code=error.code)
 
+    def _refuse_earlier_request(self, context: ControllerContext) -> None:
+        """Refuse a waiting registration of this broker, which must not replace the newer one later."""
+        earlier = _stop_waiting(context, self.request.broker_id)
+        if earlier is not None:
+            context.respond(earlier, self.refused(ApiError(ErrorCode.DUPLICATE_BROKER_REGISTRATION)))
+
+    def _wait_for_next_pass(self, context: ControllerContext, ticket: Ticket) -> None:
+        broker_id = self.request.broker_id
+        context.soft = context.soft._replace(registering=context.soft.registering.set(broker_id, ticket))
+        context.set_timer(("registration", broker_id), NEXT_PASS_MS, ContinueRegistration(self, ticket))
+
     def _clean_up(
         self, context: ControllerContext, existing: BrokerRegistration | None
     ) -> list[MetadataRecord]:
-        """Return the changes of partitions that follow from the end of the previous incarnation."""
+        """Return the first changes of partitions that follow from the end of the previous incarnation."""
         broker_id = self.request.broker_id
         clean = (
             self.version >= 3
@@ -65,9 +95,35 @@ class RegisterBroker(NamedTuple):
         )
         in_sync = partitions_where(context.image, in_isr(broker_id))
         if clean or not context.image.features.elr_enabled:
-            return leader_and_isr_updates(context, in_sync, remove=broker_id)
-        eligible = partitions_where(context.image, in_elr(broker_id))
-        return leader_and_isr_updates(context, [*in_sync, *eligible], unclean_shutdown=broker_id)
+            return leader_and_isr_updates(context, in_sync, remove=broker_id, limit=CHANGES_PER_PASS_MAX)
+        keys = chain(in_sync, partitions_where(context.image, in_elr(broker_id)))
+        return leader_and_isr_updates(context, keys, unclean_shutdown=broker_id, limit=CHANGES_PER_PASS_MAX)
+
+
+class ContinueRegistration(NamedTuple):
+    """Do the next pass of a registration, and respond to it after the last one."""
+
+    registration: RegisterBroker
+    ticket: Ticket
+
+    def decide(self, context: ControllerContext) -> None:
+        broker_id = self.registration.request.broker_id
+        if context.soft.registering.get(broker_id) != self.ticket:
+            return
+        _stop_waiting(context, broker_id)
+        try:
+            response = self.registration.do_pass(context, self.ticket)
+        except ApiError as error:
+            response = self.registration.refused(error)
+        if response is not None:
+            context.respond(self.ticket, response)
+
+
+def _stop_waiting(context: ControllerContext, broker_id: int) -> Ticket | None:
+    """Remove the waiting registration of a broker, and return its ticket if there is one."""
+    ticket = context.soft.registering.get(broker_id)
+    context.soft = context.soft._replace(registering=context.soft.registering.remove(broker_id))
+    return ticket
 
 
 class UnregisterBroker(NamedTuple):
@@ -81,13 +137,8 @@ class UnregisterBroker(NamedTuple):
             raise ApiError(
                 ErrorCode.BROKER_ID_NOT_REGISTERED, f"Broker ID {self.broker_id} is not currently registered"
             )
-        keys = [
-            *partitions_where(context.image, in_isr(self.broker_id)),
-            *partitions_where(context.image, in_elr(self.broker_id)),
-        ]
-        records = leader_and_isr_updates(context, keys, remove=self.broker_id)
         record = UnregisterBrokerRecord(broker_id=broker.id, broker_epoch=broker.epoch)
-        context.write(*bounded([*records, MetadataRecord(record, 0)]))
+        context.write(*moves_from(context, broker.id), MetadataRecord(record, 0))
         context.soft = context.soft.without(self.broker_id)
         context.cancel_timer(session_timer(self.broker_id))
         return UnregisterBrokerResponse()

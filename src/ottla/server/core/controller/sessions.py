@@ -1,7 +1,9 @@
 """Sessions of brokers. Only the active controller has them, and they are never written to the log."""
 
+from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from ottla.protocol.ids import Ticket
 from ottla.server.core.metadata.brokers import BrokersImage
 from ottla.server.core.state_machine.maps import PersistentMap
 
@@ -27,6 +29,8 @@ class Soft(NamedTuple):
     """The controller's soft state."""
 
     sessions: PersistentMap[int, BrokerSession] = PersistentMap()
+    registering: PersistentMap[int, Ticket] = PersistentMap()
+    """By broker: the registration that waits for changes of the previous incarnation's partitions."""
 
     def session(self, broker_id: int, epoch: int) -> BrokerSession:
         """Return the session of one incarnation, a new one if there was no heartbeat yet."""
@@ -34,10 +38,14 @@ class Soft(NamedTuple):
         return session if session is not None and session.epoch == epoch else BrokerSession(epoch)
 
     def with_session(self, broker_id: int, session: BrokerSession) -> "Soft":
-        return Soft(self.sessions.set(broker_id, session))
+        return self._replace(sessions=self.sessions.set(broker_id, session))
 
     def without(self, broker_id: int) -> "Soft":
-        return Soft(self.sessions.remove(broker_id))
+        return self._replace(sessions=self.sessions.remove(broker_id))
+
+    def without_tickets(self, tickets: Collection[Ticket]) -> "Soft":
+        waiting = (item for item in self.registering.sorted_items() if item[1] not in tickets)
+        return self._replace(registering=PersistentMap(waiting))
 
     def lowest_active_offset(self, brokers: BrokersImage) -> int | None:
         """Return the lowest offset that an unfenced broker has read, or None. Ignores brokers in shutdown."""
