@@ -1,6 +1,7 @@
 """Brokers that stop, freeze or lose their disk."""
 
 import asyncio
+from itertools import pairwise
 
 from ottla.client.core.admin.topics import create_topic
 from tests.sim.small_cluster import SmallCluster, in_a_cluster, replica_at
@@ -70,3 +71,20 @@ def test_a_broker_that_is_frozen_for_less_than_its_session_is_not_fenced() -> No
         assert replica_at(leader).replica.epoch == epoch
 
     in_a_cluster(check)
+
+
+def test_a_starting_broker_pauses_while_it_replays_many_small_batches_of_metadata() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        broker = cluster.brokers[0]
+        for machine in cluster.brokers:
+            await machine.stop()
+        await asyncio.sleep(3)  # the idle controller appends 300 batches
+        cluster.world.loop.iteration_s = 0.001
+        starting, offsets = asyncio.ensure_future(broker.start()), [0]
+        while not starting.done():
+            if broker.node is not None and broker.node.replica is not None:
+                offsets.append(broker.node.replica.metadata._next)
+            await asyncio.sleep(0)
+        assert max(after - before for before, after in pairwise(offsets)) < offsets[-1] / 2
+
+    in_a_cluster(check, {"metadata.max.idle.interval.ms": "10"})

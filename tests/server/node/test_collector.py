@@ -1,11 +1,11 @@
-"""Objects that are created during a start are excluded from garbage collection."""
+"""Objects that are created during a start, or for many partitions, are excluded from garbage collection."""
 
 import gc
 from collections.abc import Iterator
 
 import pytest
 
-from ottla.server.node.collector import frozen_objects
+from ottla.server.node.collector import freezing_on_growth, frozen_objects
 
 
 @pytest.fixture(autouse=True)
@@ -20,3 +20,14 @@ def test_objects_created_during_the_start_are_not_collected() -> None:
         lasts = [object()]
     assert gc.isenabled()
     assert not any(each is lasts for each in gc.get_objects())
+
+
+def test_objects_are_frozen_only_when_the_node_is_much_larger_than_ever_before() -> None:
+    size, frozen = 0, []
+    with freezing_on_growth(lambda: size):
+        for size in (999, 1_000, 0, 1_999, 2_000):
+            survivor = [object()]
+            gc.collect()
+            if not any(each is survivor for each in gc.get_objects()):
+                frozen.append(size)
+    assert frozen == [1_000, 2_000]

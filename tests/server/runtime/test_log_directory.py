@@ -1,14 +1,16 @@
 """A log directory and its checkpoint files."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from itertools import count
+from typing import Any
 
 import pytest
 
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.uuid import Uuid
 from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.partition_log import exhaust
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.log_directory import LogDirectory
@@ -58,7 +60,7 @@ def test_after_a_crash_a_topic_created_again_keeps_its_records(is_restarted: boo
     deleted = directory.create(NAME, b"t" * 16, at())
     put(deleted, a_batch(b"1", b"2", b"3"))
     deleted.advance_log_start(Offset(2))
-    directory.close(1, {NAME: 3}, at())
+    exhaust(directory.close(1, {NAME: 3}, at()))
     if is_restarted:
         directory = loaded(disk)
     directory.delete(NAME, at())
@@ -127,3 +129,38 @@ def test_the_progress_of_loading_logs_is_logged(caplog: pytest.LogCaptureFixture
     directories = LogDirectories([a_directory(disk)], Clock(mono_s=lambda: next(seconds)))
     asyncio.run(directories.load(lambda name, topic_id: True))
     assert "Still loading logs in /data: 1 of 3 are open" in caplog.messages
+
+
+def slow_directories(directory: LogDirectory) -> LogDirectories:
+    """Return directories in which every step takes a second."""
+    seconds = count()
+    return LogDirectories([directory], Clock(mono_s=lambda: next(seconds)))
+
+
+async def seen_during(work: Coroutine[Any, Any, None], observe: Callable[[], int]) -> set[int]:
+    """Return the values that another task observes until `work` is done."""
+    task, seen = asyncio.ensure_future(work), set[int]()
+    while not task.done():
+        seen.add(observe())
+        await asyncio.sleep(0)
+    await task
+    return seen
+
+
+def test_other_tasks_run_between_the_logs_that_are_opened_after_a_clean_stop() -> None:
+    disk = MemoryDisk()
+    stopped, started = a_directory(disk), a_directory(disk)
+    for partition in range(3):
+        stopped.create(TopicPartition("orders", partition), b"t" * 16, at())
+    exhaust(stopped.close(1, {}, at()))
+    loading = slow_directories(started).load(lambda name, topic_id: True)
+    assert asyncio.run(seen_during(loading, lambda: len(started))) >= {1, 2}
+
+
+def test_other_tasks_run_between_the_logs_that_are_closed() -> None:
+    directory = a_directory(MemoryDisk())
+    logs = [directory.create(TopicPartition("orders", partition), b"t" * 16, at()) for partition in range(3)]
+    for log in logs:
+        put(log, a_batch(b"x"))
+    closing = slow_directories(directory).close(1, {}, at())
+    assert asyncio.run(seen_during(closing, lambda: sum(log.recovery_point for log in logs))) >= {1, 2}

@@ -83,7 +83,7 @@ class BrokerServer:
         self._fetchers.close()
         self._moves.close()
         if self._loaded:
-            self._logs.close(
+            await self._logs.close(
                 self.lifecycle.epoch, broker.partitions.high_watermarks(), self._node.platform.clock.now()
             )
         return is_confirmed

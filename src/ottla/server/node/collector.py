@@ -1,12 +1,15 @@
-"""Keeps imported modules out of Python's garbage collection.
+"""Keeps imported modules and partitions out of Python's garbage collection.
 
 Otherwise the collector would scan their objects again and again. This takes a twentieth of the start time,
-and later blocks the event loop.
+and later blocks the event loop: for most of a second of CPU time with 15,000 partitions.
 """
 
 import gc
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from typing import Final
+
+_GROWTH_MIN: Final = 1_000
 
 
 @contextmanager
@@ -18,3 +21,25 @@ def frozen_objects() -> Iterator[None]:
     finally:
         gc.freeze()
         gc.enable()
+
+
+@contextmanager
+def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
+    """Exclude the survivors of a full collection whenever `size` is a thousand more than at the last time.
+
+    Frozen objects are still freed, unless they are in a cycle. Only a new maximum of `size` freezes more of
+    them, so a node that keeps creating and deleting topics does not leak more and more.
+    """
+    frozen_size = 0
+
+    def on_collection(phase: str, details: dict[str, int]) -> None:
+        nonlocal frozen_size
+        if phase == "stop" and details["generation"] == 2 and size() >= frozen_size + _GROWTH_MIN:
+            frozen_size = size()
+            gc.freeze()
+
+    gc.callbacks.append(on_collection)
+    try:
+        yield
+    finally:
+        gc.callbacks.remove(on_collection)

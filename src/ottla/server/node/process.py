@@ -16,6 +16,7 @@ from ottla.protocol.uuid import uuid_text
 from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.log.recovery import SegmentOverflow
+from ottla.server.node.collector import freezing_on_growth
 from ottla.server.node.config import NodeConfig
 from ottla.server.node.config_support import check_node_supported, warn_about_ignored
 from ottla.server.node.node import Node, Platform
@@ -75,9 +76,16 @@ def _run(node: Node, on_started: Callable[[Node], None] | None) -> None:
     sys.setswitchinterval(_GIL_WAIT_S)
     loop = _new_loop()
     try:
-        loop.run_until_complete(_serve(node, on_started))
+        with freezing_on_growth(lambda: _count_logs_and_partitions(node)):
+            loop.run_until_complete(_serve(node, on_started))
     finally:
         loop.close()
+
+
+def _count_logs_and_partitions(node: Node) -> int:
+    """Count both, because a starting broker opens all logs before it creates the first partition."""
+    broker = None if node.services is None else node.services.broker
+    return 0 if broker is None else sum(map(len, broker.directories.all())) + len(broker.partitions)
 
 
 async def _serve(node: Node, on_started: Callable[[Node], None] | None) -> None:

@@ -67,11 +67,9 @@ class Cleaner:
         now = self._clock.now()
         for partition in self._partitions:
             log = partition.log
-            if partition.is_offline or log.directory in self._given_up:
+            if not log.config.compacts or partition.is_offline or log.directory in self._given_up:
                 continue
-            if self._directories.is_moving(log.partition):
-                continue
-            if log.config.compacts and len(log.segments) > 1:
+            if len(log.segments) > 1 and not self._directories.is_moving(log.partition):
                 checkpoint = self._directories.cleaned_offset(partition.topic_partition)
                 # Records that are not on disk must not replace others: a power cut could remove both.
                 durable = min(partition.high_watermark, log.recovery_point)

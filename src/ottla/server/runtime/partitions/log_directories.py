@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.now import Now
@@ -34,23 +34,29 @@ class LogDirectories:
                 )
                 continue
             try:
-                await self._load_one(directory, keep)
+                await self._run_in_slices(self._load_one(directory, keep))
             except OSError as error:
                 directory.fail("Error while loading logs", error)
         count = sum(map(len, self._directories))
         if count:
             _log.info("Loaded %d logs in %dms", count, self._clock.mono_ms() - began_ms)
 
-    async def _load_one(
-        self, directory: LogDirectory, keep: Callable[[TopicPartition, Uuid | None], bool]
-    ) -> None:
-        last_logged_ms = paused_ms = self._clock.mono_ms()
-        for _ in directory.load(self._clock.now()):
+    async def _run_in_slices(self, steps: Iterator[None]) -> None:
+        """Run all steps, with pauses in which the node sends heartbeats and takes part in the quorum."""
+        paused_ms = self._clock.mono_ms()
+        for _ in steps:
             if self._clock.mono_ms() - paused_ms >= _SLICE_MS:
                 await asyncio.sleep(0)
                 paused_ms = self._clock.mono_ms()
-            if paused_ms - last_logged_ms >= _PROGRESS_LOG_INTERVAL_MS:
-                last_logged_ms = paused_ms
+
+    def _load_one(
+        self, directory: LogDirectory, keep: Callable[[TopicPartition, Uuid | None], bool]
+    ) -> Iterator[None]:
+        last_logged_ms = self._clock.mono_ms()
+        for _ in directory.load(self._clock.now()):
+            yield
+            if self._clock.mono_ms() - last_logged_ms >= _PROGRESS_LOG_INTERVAL_MS:
+                last_logged_ms = self._clock.mono_ms()
                 _log.warning(
                     "Still loading logs in %s: %d of %d are open",
                     directory.path,
@@ -65,6 +71,7 @@ class LogDirectories:
                 directory.delete(partition, self._clock.now())
             elif not keep(partition, directory.topic_id(partition)):
                 directory.mark_stray(partition, self._clock.now())
+            yield
 
     def open_log(
         self, partition: TopicPartition, topic_id: bytes, now: Now, *, is_new: bool
@@ -175,10 +182,10 @@ class LogDirectories:
         epochs = {directory.previous_broker_epoch for directory in self._directories}
         return epochs.pop() or -1 if len(epochs) == 1 else -1
 
-    def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
+    async def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
         """Close all directories. The next start recovers one that fails."""
         for directory in self._directories:
             try:
-                directory.close(broker_epoch, high_watermarks, now)
+                await self._run_in_slices(directory.close(broker_epoch, high_watermarks, now))
             except OSError as error:
                 directory.fail("Error while closing logs", error)

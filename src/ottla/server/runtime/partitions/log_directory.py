@@ -5,7 +5,7 @@ points, log start offsets and high watermarks. A clean stop writes `.kafka_clean
 """
 
 import logging
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterator
 from functools import partial
 
 from ottla.protocol.ids import Offset, TopicPartition
@@ -109,7 +109,7 @@ class LogDirectory:
         starts = self._read_checkpoint(LOG_STARTS)
         self._cleaned_offsets = self._read_checkpoint(CLEANED_OFFSETS)
         self._high_watermarks = self._read_checkpoint(HIGH_WATERMARKS)
-        folders = self._partition_folders()
+        folders = yield from self._partition_folders()
         self.found = len(folders)
         for partition in folders:
             folder = f"{self.path}/{partition}"
@@ -127,6 +127,7 @@ class LogDirectory:
             )
             self._logs[partition] = yield from _log_steps(partition, loading)
             self._topic_ids[partition] = read_partition_metadata(self._disk, folder)
+            yield  # a log that needs no recovery has no steps of its own
 
     def _read_checkpoint(self, name: str) -> dict[TopicPartition, int]:
         """Return the offsets in a checkpoint file, or none if it is damaged. Logs can be opened without."""
@@ -297,12 +298,17 @@ class LogDirectory:
         if self._cleaned_offsets.get(partition, 0) > log.segments.active.base_offset:
             self.set_cleaned_offset(partition, log.segments.active.base_offset)
 
-    def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
-        """Close all logs and mark the clean stop, unless the disk has failed. Raises OSError."""
+    def close(
+        self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now
+    ) -> Iterator[None]:
+        """Close one log per step, and mark the clean stop, unless the disk has failed. Raises OSError."""
+        for log in self._logs.values():
+            if self.offline:
+                return
+            log.close(now)
+            yield
         if self.offline:
             return
-        for log in self._logs.values():
-            log.close(now)
         self.checkpoint_recovery_points()
         self._files[LOG_STARTS].write_now(self._starts())
         self._files[HIGH_WATERMARKS].write_now(self._in_this_directory(high_watermarks))
@@ -326,7 +332,7 @@ class LogDirectory:
         """Report that a disk operation failed. `what` describes the operation."""
         self._on_failure(self, what, error)
 
-    def _partition_folders(self) -> list[TopicPartition]:
+    def _partition_folders(self) -> Generator[None, None, list[TopicPartition]]:
         """Return the partitions of all folders. Continue deletions that were interrupted."""
         found = []
         for name in self._disk.list(self.path):
@@ -340,6 +346,7 @@ class LogDirectory:
                 self.interrupted.append(parsed.partition)
             elif not parsed.suffix and self._disk.is_dir(f"{self.path}/{name}"):
                 found.append(parsed.partition)
+            yield
         return found
 
 

@@ -23,7 +23,7 @@ from ottla.server.runtime.quorum.driver import QuorumDriver
 _log = logging.getLogger("kafka.raft.KafkaRaftClient")
 MetadataPublisher = Callable[[MetadataImage, MetadataDelta], None]
 _RECORDS_PER_ITERATION = 128
-"""A batch may create thousands of partitions. The node serves other requests while it loads them."""
+"""The node serves other requests while it loads a long log, or a batch with thousands of partitions."""
 _LOADED: Final = object()
 
 
@@ -91,10 +91,13 @@ class NodeMetadata:
 
     def _load_committed(self) -> Iterator[None]:
         """Load and publish committed batches, including those that are committed meanwhile."""
-        end = -1
+        end, paused_at = -1, self._next
         while end < self._committed_end:
             end, applied = self._committed_end, 0
             for batch in self._driver.log.batches(self._next, end):
+                if self._next - paused_at >= _RECORDS_PER_ITERATION:
+                    paused_at = self._next
+                    yield
                 yield from self._load(batch)
                 self._next = batch.end_offset
                 applied += len(batch.data)
