@@ -16,6 +16,7 @@ _SHORT_FORM = {
     "a follower accepts any high watermark",
     "`min.insync.replicas` is ignored",
     "a new leader keeps the old epoch",
+    "eligible leader replicas are off",
     "a transaction is complete after its first marker",
     "members of a chain start at unstable offsets",
     "client: everyone gets all partitions",

@@ -8,6 +8,7 @@ import pytest
 from ottla.sim.worlds import (
     CLUSTER,
     CLUSTER_CHAIN,
+    DISKS,
     NODE,
     NODE_CHAIN,
     PROGRAM,
@@ -23,13 +24,14 @@ pytestmark = pytest.mark.integration
 _REGRESSIONS = tomllib.loads((Path(__file__).parent / "regressions.toml").read_text())
 _SHORT_FORM = [
     (NODE, range(1, 6)),
-    *((world, range(1, 2)) for world in (CLUSTER, TRANSACTIONS, SECURITY, SHARES, STREAMS)),
+    *((world, range(1, 2)) for world in (CLUSTER, DISKS, TRANSACTIONS, SECURITY, SHARES, STREAMS)),
     (CLUSTER_CHAIN, range(3, 4)),
     *((PROGRAM, range(seed, seed + 1)) for seed in (16, 47, 13, 4, 25)),  # one of each kind
 ]
 _LONG_FORM = [
     *((NODE, range(first, first + 10)) for first in range(1, 201, 10)),
     *((CLUSTER, range(first, first + 10)) for first in range(1, 151, 10)),
+    *((DISKS, range(first, first + 10)) for first in range(1, 51, 10)),
     *((world, range(2, 11)) for world in (TRANSACTIONS, SECURITY, SHARES)),
     (STREAMS, range(1, 6)),
     (NODE_CHAIN, range(1, 3)),

@@ -4,6 +4,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ottla.sim.chain.scenarios import ClusterChainRun, NodeChainRun
+from ottla.sim.cluster.lost_disk_scenario import LostDiskRun
 from ottla.sim.cluster.plan import Fault
 from ottla.sim.cluster.scenario import ClusterOptions, ClusterRun
 from ottla.sim.cluster.secured_scenario import SecuredRun
@@ -20,6 +21,8 @@ NODE: Final = "node"
 """One node that is controller and broker."""
 CLUSTER: Final = "cluster"
 """Three controllers and three brokers."""
+DISKS: Final = "disks"
+"""The same cluster, in which the last replica in sync loses its disk or its power."""
 TRANSACTIONS: Final = "transactions"
 """Three controllers and three brokers with transactional clients only."""
 SECURITY: Final = "security"
@@ -34,7 +37,18 @@ CLUSTER_CHAIN: Final = "cluster-chain"
 """The same group with three controllers and three brokers."""
 PROGRAM: Final = "program"
 """One node, and a random program of a client that is interrupted at each `await`."""
-WORLDS: Final = (NODE, CLUSTER, TRANSACTIONS, SECURITY, STREAMS, SHARES, NODE_CHAIN, CLUSTER_CHAIN, PROGRAM)
+WORLDS: Final = (
+    NODE,
+    CLUSTER,
+    DISKS,
+    TRANSACTIONS,
+    SECURITY,
+    STREAMS,
+    SHARES,
+    NODE_CHAIN,
+    CLUSTER_CHAIN,
+    PROGRAM,
+)
 _SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {NODE: 15.0, PROGRAM: 600.0}
 _NODES: Final[dict[str, type[NodeRun | ProgramRun]]] = {
     NODE: NodeRun,
@@ -43,6 +57,7 @@ _NODES: Final[dict[str, type[NodeRun | ProgramRun]]] = {
 }
 _CLUSTERS: Final = {
     CLUSTER: ClusterRun,
+    DISKS: LostDiskRun,
     TRANSACTIONS: TransactionalRun,
     SECURITY: SecuredRun,
     STREAMS: StreamsRun,

@@ -3,16 +3,32 @@
 from typing import Any
 
 from ottla.server.core.controller.partition_change import PartitionChangeBuilder
+from ottla.server.core.controller.registration import RegisterBroker
 from ottla.server.core.metadata import topics
+from ottla.server.core.metadata.features import FeaturesImage
 from ottla.server.core.metadata.loader import MetadataLoader
 from ottla.server.core.metadata.partitions import merged
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CLUSTER
+from ottla.sim.worlds import CLUSTER, DISKS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 
 
 def _any_running_replica_may_become_leader() -> Plant:
     return instead(PartitionChangeBuilder, "_valid", lambda self, replica: self._acceptable(replica))
+
+
+def _eligible_leader_replicas_are_off() -> Plant:
+    return instead(FeaturesImage, "elr_enabled", False)
+
+
+def _every_stop_counts_as_clean() -> Plant:
+    clean_up = RegisterBroker._clean_up
+
+    def as_clean(self: RegisterBroker, context: Any, existing: Any) -> Any:
+        known = existing and existing._replace(epoch=self.request.previous_broker_epoch)
+        return clean_up(self, context, known)
+
+    return instead(RegisterBroker, "_clean_up", as_clean)
 
 
 def _a_new_leader_keeps_the_old_epoch() -> Plant:
@@ -38,6 +54,20 @@ BUGS = (
         3,
         _any_running_replica_may_become_leader,
         CLUSTER,
+    ),
+    PlantedBug(
+        "eligible leader replicas are off",
+        [Invariant.LEADER_COMPLETENESS],
+        1,
+        _eligible_leader_replicas_are_off,
+        DISKS,
+    ),
+    PlantedBug(
+        "every stop counts as clean",
+        [Invariant.LEADER_COMPLETENESS],
+        1,
+        _every_stop_counts_as_clean,
+        DISKS,
     ),
     PlantedBug(
         "a new leader keeps the old epoch",

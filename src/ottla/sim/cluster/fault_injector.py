@@ -3,7 +3,7 @@
 import asyncio
 import errno
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from ottla.sim.checkers.delivery import DeliveryChecker
 from ottla.sim.checkers.recovery import check_recovery
@@ -45,8 +45,12 @@ class FaultInjector:
         """Number of current faults by host."""
         self.injected: list[InjectedFault] = []
 
-    async def inject_all(self, faults: Iterable[Fault]) -> None:
-        """Inject all faults at their times, and wait until they are over. Raises Violation."""
+    async def inject_all(
+        self,
+        faults: Iterable[Fault],
+        admit: Callable[[Fault, SimMachine], bool] = lambda fault, machine: True,
+    ) -> None:
+        """Inject the faults that `admit` accepts at their times, until all are over. Raises Violation."""
         began = self._world.loop.time()
         under_way: list[asyncio.Future[None]] = []
         for fault in faults:
@@ -57,7 +61,7 @@ class FaultInjector:
                 if isinstance(target, Role)
                 else self._world.machines[target]
             )
-            if machine is not None and self._can_inject(fault, machine):
+            if machine is not None and self._can_inject(fault, machine) and admit(fault, machine):
                 self.injected.append(InjectedFault(fault, machine.host, self._world.loop.time()))
                 under_way.append(asyncio.ensure_future(self._inject(fault, machine)))
         await asyncio.gather(*under_way)

@@ -69,8 +69,9 @@ def draw_plan(
 ) -> tuple[Fault, ...]:
     """Draw the plan. Each seed has its own kinds, frequency and duration of faults (swarm testing).
 
-    WIPE is never drawn, because a disk may have the last copy of a record. Brokers that do not flush before
-    they acknowledge never lose power: as with Apache Kafka, all replicas could lose the same record.
+    These faults may hit all brokers at once. So WIPE is not drawn, and brokers that do not flush before they
+    acknowledge never lose power: as with Apache Kafka, all replicas could lose the same record.
+    `lost_disk_scenario.py` draws both faults, for one broker at a time.
     """
     kinds = [kind for kind in Kind if random.random() < 0.5 and kind is not Kind.WIPE] or [Kind.KILL]
     every_s, lasts_s = random.choice([1.0, 3.0, 6.0]), random.choice([0.3, 2.0, 8.0])

@@ -135,6 +135,11 @@ class ClusterRun:
             self._world.random, controllers, brokers, flushes=self._flushes, seconds=self._options.seconds
         )
 
+    def _admit(self, fault: Fault, machine: SimMachine) -> bool:
+        """Return whether a planned fault may begin now."""
+        del fault, machine
+        return True
+
     def run(self) -> Outcome:
         world = self._world
         with failures_as_violations():
@@ -168,7 +173,7 @@ class ClusterRun:
         writers, readers = self._writers(partitions), self._readers(partitions)
         team = self._group(partitions)
         writing, reading, sharing = _all(writers), _all(readers), _all(team)
-        await self._injector.inject_all(self.plan.values())
+        await self._injector.inject_all(self.plan.values(), self._admit)
         await self._finish(writers, writing, "a client did not finish after the faults had ended")
         await self._finish(readers, reading, "a consumer did not reach the end of the logs")
         self._delivery.check()
