@@ -29,13 +29,15 @@ class RecordReader(Generic[Key, Value]):
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
         # `RecordQueue.pop` without its call and its lock, which cost a third more per record.
         queue = self._queue
+        record: ConsumerRecord[Any, Any]
         while True:
             if not (queue.is_open and queue.runs):
                 await self._stream.wait()
                 continue
             run = queue.runs[0]
-            record: ConsumerRecord[Any, Any] = run[0]
-            if self._deserialize is not None:
+            if self._deserialize is None:
+                queue.held = record = run.popleft()
+            else:
                 try:
                     record = self._deserialize(run[0])
                 except SchemaMissing:
@@ -44,7 +46,7 @@ class RecordReader(Generic[Key, Value]):
                 except Exception as error:
                     queue.deliver_error(run[0], error)
                     raise
-            queue.held = run.popleft()
+                queue.held = run.popleft()
             if not run:
                 queue.runs.popleft()
             return record

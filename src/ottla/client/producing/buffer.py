@@ -95,14 +95,14 @@ class RecordBuffer:
         if headers:
             size = _buffered_size(key, value, headers)
         partitioner = self._partitioners.get(topic)
-        if size > self._bytes_left or partitioner is None or topic in self._waiting:
+        if size > self._bytes_left or partitioner is None or topic in self._in_order:
             return None
         if timestamp_ms is None:
             timestamp_ms = self._wall_ms
         elif timestamp_ms.__class__ is not int or not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
             return None
         if partition is None:
-            queue = partitioner.partition(key, size)
+            queue = partitioner.by_key.get(key) or partitioner.partition(key, size)  # saves a call
         elif partition.__class__ is int and 0 <= partition < len(partitioner.partitions):
             queue = partitioner.partitions[partition]
         else:

@@ -26,7 +26,8 @@ class Partitioner(Generic[Partition]):
         assert partitions, "a topic has partitions"
         self.partitions, self._choose = partitions, choose
         self._batch_bytes = max(batch_bytes, 1)
-        self._by_key: dict[bytes, Partition] = {}
+        self.by_key: dict[bytes | None, Partition] = {}
+        """The partitions of recent keys."""
         self._sticky = partitions[0]
         self._sticky_bytes = 0
         """Bytes to add to the sticky partition before another one is chosen."""
@@ -34,14 +35,14 @@ class Partitioner(Generic[Partition]):
     def partition(self, key: bytes | None, size: int) -> Partition:
         """Choose the partition for a record of `size` bytes."""
         if key is not None:
-            return self._by_key.get(key) or self._partition_for_key(key)
+            return self.by_key.get(key) or self._partition_for_key(key)
         if self._sticky_bytes <= 0:
             self._sticky, self._sticky_bytes = self._choose(self.partitions), self._batch_bytes
         self._sticky_bytes -= size
         return self._sticky
 
     def _partition_for_key(self, key: bytes) -> Partition:
-        if len(self._by_key) >= _KEYS_MAX:
-            self._by_key.clear()
-        chosen = self._by_key[key] = self.partitions[partition_for_key(key, len(self.partitions))]
+        if len(self.by_key) >= _KEYS_MAX:
+            self.by_key.clear()
+        chosen = self.by_key[key] = self.partitions[partition_for_key(key, len(self.partitions))]
         return chosen
