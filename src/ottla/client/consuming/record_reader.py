@@ -29,7 +29,7 @@ class RecordReader(Generic[Key, Value]):
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
         # `RecordQueue.pop` without its call and its lock, which cost a third more per record.
         queue = self._queue
-        record: ConsumerRecord[Any, Any]
+        record: Any
         while True:
             if not (queue.is_open and queue.runs):
                 await self._stream.wait()
@@ -49,7 +49,7 @@ class RecordReader(Generic[Key, Value]):
                 queue.held = run.popleft()
             if not run:
                 queue.runs.popleft()
-            return record
+            return record  # type: ignore[no-any-return]  # a cast would cost a call
 
     async def poll(
         self, max_records: int, timeout_s: float | None, gather_s: float = 0
