@@ -5,12 +5,15 @@ be decoded, PRINCIPAL_DESERIALIZATION_FAILURE, NOT_CONTROLLER, UNKNOWN_SERVER_ER
 Permission: CLUSTER_ACTION on the cluster. The embedded request needs the client's own permissions.
 """
 
+from collections import defaultdict
 from functools import partial
 from ipaddress import ip_address
 
 from ottla.protocol.authorization import Operation, Principal, Session
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ip_addresses import java_text
+from ottla.protocol.wire.catalogue import response_class
+from ottla.protocol.wire.headers import read_header, read_response_header, response_header_version
 from ottla.protocol.wire.messages.default_principal_data import DefaultPrincipalData
 from ottla.protocol.wire.messages.envelope_request import EnvelopeRequest
 from ottla.protocol.wire.messages.envelope_response import EnvelopeResponse
@@ -19,6 +22,7 @@ from ottla.server.core.security.authorizer import AclsNotLoaded
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_cluster
+from ottla.server.requests.request_metrics import count_errors
 from ottla.server.requests.waiting_responses import ResponseFrame
 
 
@@ -34,7 +38,7 @@ def envelope(
     except Exception as fault:  # noqa: BLE001  the connection also has the requests of other clients
         return _refuse(context, fault)
     if isinstance(response, Deferred):
-        return response.then(_wrap).recover(partial(_refuse, context))
+        return response.then(partial(_wrap_late, request, context)).recover(partial(_refuse, context))
     return _wrap(response)
 
 
@@ -64,6 +68,20 @@ def _session(request: EnvelopeRequest) -> Session:
     client_host = java_text(str(ip_address(request.client_host_address)))
     user = Principal(principal.type, principal.name)
     return Session(user, client_host, principal.token_authenticated)
+
+
+def _wrap_late(
+    request: EnvelopeRequest, context: RequestContext, response: ResponseFrame
+) -> EnvelopeResponse:
+    """Wrap a response that had to wait. If this controller has resigned meanwhile, the broker tries again."""
+    if response is not None and not context.controller.active_controller.is_active:
+        header, body, errors = read_header(request.request_data), response[4:], defaultdict[int, int](int)
+        _, body_at = read_response_header(body, response_header_version(header.key, header.version))
+        source = Reader(body, body_at, elements_max=len(body))
+        count_errors(response_class(header.key).read(source, header.version), errors)
+        if ErrorCode.NOT_CONTROLLER in errors:
+            return EnvelopeResponse(error_code=ErrorCode.NOT_CONTROLLER)
+    return _wrap(response)
 
 
 def _wrap(response: ResponseFrame) -> EnvelopeResponse:

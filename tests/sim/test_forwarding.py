@@ -1,0 +1,23 @@
+"""Requests that a broker forwards while the active controller changes."""
+
+import asyncio
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
+from ottla.sim.cluster.roles import Role, find_holder
+from tests.sim.small_cluster import SmallCluster, in_a_cluster
+
+
+def test_a_request_that_waits_at_a_resigning_controller_is_sent_to_the_next_one() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        loop, active = cluster.world.loop, find_holder(Role.ACTIVE, cluster.members)
+        for machine in cluster.members.controllers:
+            if machine is not active:
+                loop.freeze(machine.host)
+        topic = CreatableTopic(name="new", num_partitions=1, replication_factor=1)
+        asking = asyncio.ensure_future(cluster.ask(cluster.brokers[0], CreateTopicsRequest(topics=[topic])))
+        await asyncio.sleep(4)
+        loop.thaw_all()
+        assert (await asking).topics[0].error_code in (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS)
+
+    in_a_cluster(check, controllers=3)
