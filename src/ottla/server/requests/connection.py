@@ -115,10 +115,10 @@ class Connection(asyncio.BufferedProtocol):
         else:
             requests.size += nbytes
             data = requests.data
-        if is_alone or batch.mono_s() <= batch.budget_ends_s:
-            self._start_requests(data)
-        else:
+        if batch.members and batch.is_over_budget():
             self._wait_for_turn(data)
+        else:
+            self._start_requests(data)
         if self.count_memory is not None:
             self.count_memory(nbytes)
         return self.flush() if is_alone else batch.add(self)
@@ -191,10 +191,10 @@ class Connection(asyncio.BufferedProtocol):
         """Start the gathered requests on their own, because they could not be handled with others."""
         data, self.gathered = self.gathered, None
         assert data is not None, "only called when something is gathered"
-        if self._batch.mono_s() <= self._batch.budget_ends_s:
-            self._start_requests(data)
-        else:
+        if self._batch.is_over_budget():
             self._wait_for_turn(data)
+        else:
+            self._start_requests(data)
 
     def respond_to_gathered(self, response: ResponseFrame | Deferred[ResponseFrame]) -> None:
         """Send the response to the gathered requests, which were handled together with others."""

@@ -19,7 +19,7 @@ _KIB: Final = 1024
 PLAIN_BYTES: Final = 16 * _KIB
 """Estimated memory of a connection without TLS."""
 TLS_BYTES: Final = 64 * _KIB
-HANDSHAKE_BYTES: Final = 256 * _KIB
+HANDSHAKE_BYTES: Final = 320 * _KIB
 """The node can't see how much a client sends during its TLS handshake."""
 _COPIES: Final = 4
 """TLS and the SASL mechanism may keep copies of what a client has sent."""

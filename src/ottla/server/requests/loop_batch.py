@@ -9,7 +9,6 @@ The batch also has a budget of time. Requests that are read after its end wait f
 
 import asyncio
 from collections.abc import Callable, Sequence
-from math import inf
 from typing import Final, Generic, Protocol, TypeVar
 
 from ottla.server.runtime.loop.clock import Clock
@@ -47,34 +46,30 @@ class LoopBatch(Generic[Connection]):
         self._start_together = start_together
         self.members: list[Connection] = []
         self.mono_s = clock.mono_s
-        self.budget_ends_s = inf
-        """Monotonic time. The budget starts with the first member of an iteration."""
+        self._budget_ends_s: float | None = None
 
     def add(self, connection: Connection) -> None:
         """Start the gathered requests of the connection and flush it when the batch ends."""
         self.members.append(connection)
         if len(self.members) == 1:
-            asyncio.get_running_loop().call_soon(self._end_iteration)
-            self._start_budget()
+            asyncio.get_running_loop().call_soon(self.end)
 
-    def _start_budget(self) -> None:
-        if self.budget_ends_s == inf:
-            self.budget_ends_s = self.mono_s() + BUDGET_S
-
-    def _end_iteration(self) -> None:
-        self.budget_ends_s = inf
-        self.end()
-        if not self.members:
-            self.budget_ends_s = inf
+    def is_over_budget(self) -> bool:
+        """Return whether further requests must wait for a turn. The budget starts with the first call."""
+        if self._budget_ends_s is None:
+            self._budget_ends_s = self.mono_s() + BUDGET_S
+            return False
+        return self.mono_s() > self._budget_ends_s
 
     def end(self) -> None:
         """Start the gathered requests, and write all responses."""
         members, self.members = self.members, []
         gathered = [connection for connection in members if connection.gathered is not None]
         if gathered:
-            self._start_budget()
+            self._budget_ends_s = None
             self._start_together(gathered)
         for connection in members:
             if connection.gathered is not None:
                 connection.start_gathered()
             connection.flush()
+        self._budget_ends_s = None

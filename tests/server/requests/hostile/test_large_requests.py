@@ -12,6 +12,8 @@ from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
 from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
 from ottla.protocol.wire.messages.fetch_request import FetchPartition
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
+from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_commit_request import (
     OffsetCommitRequest,
@@ -130,6 +132,27 @@ def test_a_large_fetch_request_gets_records() -> None:
             large = a_fetch_request(topic_id)
             large.topics[0].partitions += [FetchPartition(partition=index) for index in range(1, 1_100)]
             assert (await client.ask("fetch", 17, large)).responses[0].partitions[0].records
+
+    asyncio.run(run())
+
+
+def test_a_list_of_groups_may_wait_for_a_commit_of_offsets() -> None:
+    async def run() -> None:
+        async with (
+            a_node(offsets_topic_num_partitions="1") as node,
+            node.connection() as writer,
+            node.connection() as lister,
+        ):
+            await node.create_topic("t")
+            await writer.ask("find_coordinator", 4, FindCoordinatorRequest(coordinator_keys=["g"]))
+            while (await writer.ask("offset_commit", 9, _commit(1, 0))).topics[0].partitions[0].error_code:
+                pass
+            for _ in range(3):
+                _, listed = await asyncio.gather(
+                    writer.ask("offset_commit", 9, _commit(1, 0)),
+                    lister.ask("list_groups", 5, ListGroupsRequest()),
+                )
+                assert [group.group_id for group in listed.groups] == ["g"]
 
     asyncio.run(run())
 

@@ -110,9 +110,11 @@ def awaited_results(results: list[FetchResult], params: FetchParams) -> list[Fet
     A consumer repeats its request at once, so an unknown or forbidden topic must not end the wait for the
     other topics. A follower backs off by itself.
     """
-    if params.follower is not None:
-        return results
-    return [result for result in results if result.error not in _LASTING_ERRORS]
+    if params.follower is None:
+        for result in results:
+            if result.error:
+                return [each for each in results if each.error not in _LASTING_ERRORS]
+    return results
 
 
 def is_idle(

@@ -130,7 +130,7 @@ class RepeatedFetch:
         stable = log.last_stable_offset(high_watermark)
         end = stable if self._params.read_committed else high_watermark
         room = self._memory.fetch_bytes_max
-        most_bytes = min(room, self._most_bytes)
+        most_bytes = room if room < self._most_bytes else self._most_bytes  # noqa: FURB136  `min` is slower
         try:
             found = log.read(offset, most_bytes, end_offset=end, min_one_message=True)
             if self._params.read_committed and log.aborted_transactions(offset, found.next_offset):

@@ -170,8 +170,9 @@ class PendingFetch:
         """
         session, results = self._session, []
         bytes_left, is_first = self._params.max_bytes, True
-        if self._memory is not None and self._params.follower is None:
-            bytes_left = min(bytes_left, self._memory.fetch_bytes_max)
+        memory = self._memory
+        if memory is not None and memory.fetch_bytes_max < bytes_left and self._params.follower is None:
+            bytes_left = memory.fetch_bytes_max
         for requested in self._requested if session is None else session.due_partitions():
             result = self._read_one(requested, bytes_left, is_first, now, has_arrived)
             if result.size:

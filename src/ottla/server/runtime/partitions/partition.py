@@ -252,7 +252,8 @@ class Partition:
             self._settle(self._acks.step(Committed(self.replica.high_watermark), now))
         else:
             self._acks.high_watermark = self.replica.high_watermark
-        self.wake()
+        if self._watchers:
+            _call(self._watchers)
 
     def _settle(self, effects: list[Respond]) -> None:
         for effect in effects:

@@ -32,7 +32,6 @@ from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.fetch_params import (
     fetch_params,
     fetched_partitions,
-    follower_of,
     forgotten_partitions,
 )
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
@@ -52,14 +51,14 @@ def fetch(
         if not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
             return _error_response(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, context.version)
         return context.controller.handle_request(request, context.version, context.listener.name)
-    if follower_of(request) is not None and not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
+    params = fetch_params(request, context)
+    if params.follower is not None and not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
         # It gets no session, which could evict others, and does not count as a contact with that broker.
         error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
         denied = [FetchResult(requested, error) for requested in fetched_partitions(request).values()]
         return build_fetch_response(context, INVALID_SESSION, denied)
-    session, named = _session(request, context)
+    session, named = _session(request, context, is_consumer=params.follower is None)
     known = session if request.session_epoch != INITIAL_EPOCH else None
-    params = fetch_params(request, context)
     partitions = named.values()
     may_read = _check(partitions, params.follower, context)
     fetch = PendingFetch(
@@ -149,11 +148,11 @@ def _check(
 
 
 def _session(
-    request: FetchRequest, context: RequestContext
+    request: FetchRequest, context: RequestContext, *, is_consumer: bool
 ) -> tuple[FetchSession | None, dict[Key, RequestedPartition]]:
     """Return the session that the request opens or continues, and the partitions that it names."""
     sessions, by_id = context.broker.fetch_sessions, context.version >= _BY_TOPIC_ID_FROM
-    named, is_consumer = fetched_partitions(request), follower_of(request) is None
+    named = fetched_partitions(request)
     if request.session_epoch not in (INITIAL_EPOCH, FINAL_EPOCH):
         session = sessions.find(
             request.session_id, request.session_epoch, uses_topic_ids=by_id, now_ms=context.now.mono_ms
