@@ -7,7 +7,7 @@ A decision on tens of thousands would take so long that the quorum elects anothe
 records are committed, and the next controller would fail in the same way.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 
 from ottla.protocol.uuid import Uuid
@@ -21,6 +21,7 @@ from ottla.server.core.controller.partition_search import (
     replica_directories,
 )
 from ottla.server.core.controller.sessions import NOT_SHUTTING_DOWN
+from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER
 from ottla.server.core.metadata.record import MetadataRecord
 
@@ -73,16 +74,22 @@ def resume_failover(context: ControllerContext) -> None:
 
 def _next_moves(context: ControllerContext) -> tuple[int, list[MetadataRecord]]:
     """Return the first broker with offline replicas that can leave an ISR, and its first changes."""
-    for broker_id, directories in sorted(replica_directories(context.image).items()):
-        broker = context.image.brokers.get(broker_id)
-        if broker is None or not broker.active:
-            records = moves_from(context, broker_id)
-        else:
-            failed = [directory for directory in directories if not broker.has_online_directory(directory)]
-            records = moves_from(context, broker_id, failed) if failed else []
-        if records:
+    for broker_id, directories in _offline_replicas(context.image):
+        if records := moves_from(context, broker_id, directories):
             return broker_id, records
     return NO_LEADER, []
+
+
+def _offline_replicas(image: MetadataImage) -> Iterator[tuple[int, list[Uuid] | None]]:
+    """Yield brokers with their failed directories, or with None if all their replicas are offline."""
+    # Inactive brokers come first, because they are the usual case, and finding them needs no search.
+    yield from ((broker.id, None) for broker in image.brokers.sorted() if not broker.active)
+    for broker_id, directories in sorted(replica_directories(image).items()):
+        broker = image.brokers.get(broker_id)
+        if broker is None:
+            yield broker_id, None
+        elif failed := [directory for directory in directories if not broker.has_online_directory(directory)]:
+            yield broker_id, failed
 
 
 def schedule_pass(context: ControllerContext) -> None:
