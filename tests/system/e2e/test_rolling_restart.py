@@ -14,8 +14,8 @@ _TOPICS, _PARTITIONS_EACH = 20, 1_000
 
 
 def _has_logs(cluster: OurCluster, topic: str) -> bool:
-    folders = (list(node.directory.glob(f"data/{topic}-*")) for node in cluster.nodes.values())
-    return all(len(each) == _PARTITIONS_EACH for each in folders)
+    names = (f"data/{topic}-{index}" for index in reversed(range(_PARTITIONS_EACH)))
+    return all((node.directory / name).exists() for name in names for node in cluster.nodes.values())
 
 
 def _is_in_sync(admin: AdminClient) -> bool:
@@ -33,7 +33,9 @@ def test_busy_brokers_hand_over_their_partitions_and_are_not_fenced_as_dead(tmp_
         orders.create(replicas=[1, 2, 3], min_insync_replicas="2")
         for number in range(_TOPICS):
             topic = NewTopic(f"wide-{number}", _PARTITIONS_EACH, 3)
-            admin.create_topics([topic], request_timeout=START_S)[topic.topic].result()
+            failure = admin.create_topics([topic], request_timeout=START_S)[topic.topic].exception()
+            # If the controller changes, the next one gets the request again.
+            assert failure is None or "TOPIC_ALREADY_EXISTS" in str(failure)
             wait_until(partial(_has_logs, cluster, topic.topic), "the logs of the topic", interval_s=0.2)
         sent = orders.produce([0])
         for node_id, node in cluster.nodes.items():
@@ -43,4 +45,4 @@ def test_busy_brokers_hand_over_their_partitions_and_are_not_fenced_as_dead(tmp_
             sent += orders.produce([node_id])
         assert orders.consume(len(sent)) == sent
         lines = [line for node in cluster.nodes.values() for line in node.output.read_text().splitlines()]
-    assert not [line for line in lines if "accepts no other" in line or "without handing over" in line]
+    assert not [line for line in lines if "Fencing broker" in line or "without handing over" in line]
