@@ -17,6 +17,7 @@ from ottla.client.core.producer.transactions import Transactions, TransactionSta
 from ottla.client.producer import Producer
 from ottla.client.producing import deliveries
 from ottla.client.producing.buffer import RecordBuffer
+from ottla.client.producing.transaction_methods import TransactionMethods
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import PROGRAM
 from tests.sim.planted.planting import Plant, PlantedBug, instead
@@ -39,7 +40,7 @@ def _an_abort_keeps_the_buffer() -> Plant:
         state.start_ending(commit=False)
         await calls.end(state.number, commit=False)
 
-    return instead(Producer, "abort_transaction", abort)
+    return instead(TransactionMethods, "abort_transaction", abort)
 
 
 def _a_refused_record_is_forgotten() -> Plant:
@@ -64,7 +65,7 @@ def _an_interrupted_commit_counts_as_aborted() -> Plant:
             self._transactions.state = TransactionState.ABORTED
         await end(self)
 
-    return instead(Producer, "_end_transaction", give_up)
+    return instead(TransactionMethods, "_end_transaction", give_up)
 
 
 def _aborted_input_is_processed() -> Plant:

@@ -7,6 +7,7 @@ from typing import Any
 from ottla.client import Consumer, Producer
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.client.producing.transaction_methods import TransactionMethods
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
@@ -30,7 +31,7 @@ def _slow_commits() -> Plant:
         await asyncio.sleep(1)
         await commit(self)
 
-    return instead(Producer, "commit_transaction", commit_later)
+    return instead(TransactionMethods, "commit_transaction", commit_later)
 
 
 def _state_is_not_restored() -> Plant:
