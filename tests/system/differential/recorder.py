@@ -5,6 +5,7 @@ ports and times, are replaced by descriptions.
 """
 
 import re
+import select
 import socket
 from collections.abc import Mapping
 from copy import copy
@@ -71,6 +72,12 @@ class Connection:
         """Set the timeout for receiving, after which TimeoutError is raised."""
         self._socket.settimeout(seconds)
 
+    def is_readable(self, timeout_s: float) -> bool:
+        """Wait until bytes arrive or the broker closes the connection. Return False on a timeout."""
+        poll = select.poll()
+        poll.register(self._socket, select.POLLIN)
+        return bool(poll.poll(timeout_s * 1_000))
+
     def receive_frame(self) -> bytes:
         return self._read(_SIZE.unpack(self._read(4))[0])
 
@@ -114,6 +121,10 @@ class Recorder:
         self._connection = Connection(port)
         everything = self.send("metadata", 12, MetadataRequest(topics=[]))
         self.cluster_id = everything.cluster_id
+
+    def set_timeout(self, seconds: float) -> None:
+        """Set the time to wait for a response on the current connection."""
+        self._connection.set_timeout(seconds)
 
     def with_controller(self) -> "Recorder":
         """Return a recorder for requests to the controller. Both share their recorded responses."""

@@ -7,9 +7,10 @@ import time
 from pathlib import Path
 
 from tests.system.fuzz.handshakes import HANDSHAKES
+from tests.system.fuzz.hostile_clients import CLIENTS
 from tests.system.fuzz.run import Report, run
 from tests.system.fuzz.series import Series, all_series
-from tests.system.fuzz.siege import CLIENTS, besieged
+from tests.system.fuzz.siege import besieged
 from tests.system.fuzz.sweep import sweep
 
 
@@ -20,7 +21,7 @@ def main() -> int:
     parser.add_argument(
         "--frames", type=int, default=300, help="number of frames per API and version (default: 300)"
     )
-    parser.add_argument("--seed", type=int, default=int(time.time()))
+    parser.add_argument("--seed", type=int, help="default: the time, and 0 for extreme requests")
     parser.add_argument(
         "--only", default="", help="select API and version, such as broker:fetch:12:, or a part of it"
     )
@@ -28,16 +29,18 @@ def main() -> int:
         "--frame", type=int, help="send only this frame and the previous one, as errors may be logged late"
     )
     parser.add_argument("--extremes", help="send only the extreme requests with this part of a name")
+    parser.add_argument("--every", type=int, default=1, help="send only each n-th extreme request")
     options = parser.parse_args()
     if options.extremes is not None:
-        return int(_send_extremes(options.extremes))
+        return int(_send_extremes(options.extremes, options.seed or 0, options.every))
     selected = [series for series in (*all_series(), HANDSHAKES) if options.only in f"{series}:"]
     numbers = (
         range(options.frames)
         if options.frame is None
         else range(max(0, options.frame - 1), options.frame + 1)
     )
-    ends, seed, failed = time.monotonic() + options.seconds, options.seed, False
+    seed = int(time.time()) if options.seed is None else options.seed
+    ends, failed = time.monotonic() + options.seconds, False
     while True:
         report = run(selected, numbers, seed, _show_progress)
         failed |= _print_report(report, seed)
@@ -45,19 +48,23 @@ def main() -> int:
         if time.monotonic() >= ends:
             break
     if not options.only:
-        failed |= _send_extremes("")
+        failed |= _send_extremes("", options.seed or 0, options.every)
     return int(failed)
 
 
-def _send_extremes(only: str) -> bool:
+def _send_extremes(only: str, seed: int, every: int) -> bool:
     """Send the extreme requests of each kind of client. Returns whether there are findings."""
     failed = False
-    for client in CLIENTS:
+    for client in [each for each in CLIENTS if each.name == only.partition(":")[0]] or CLIENTS:
+        findings = 0
         with tempfile.TemporaryDirectory(prefix="fuzz-") as directory, besieged(Path(directory)) as siege:
-            findings = list(sweep(siege, client, only=only))
-        sys.stdout.write("".join(f"{finding}\n\n" for finding in findings))
-        sys.stdout.write(f"extremes, {client.name}: {len(findings)} findings\n")
-        sys.stdout.flush()
+            for finding in sweep(siege, client, seed=seed, only=only, every=every):
+                findings += 1
+                title = finding.partition("\n")[0]
+                sys.stdout.write(f"{finding}\n  make fuzz ARGS=\"--seed {seed} --extremes '{title}'\"\n\n")
+                sys.stdout.flush()
+            sys.stdout.write(f"extremes, {client.name}: {siege.attacks} attacks, {findings} findings\n")
+            sys.stdout.flush()
         failed |= bool(findings)
     return failed
 

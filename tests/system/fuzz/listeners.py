@@ -26,10 +26,13 @@ CONTROLLER_WITHOUT_PERMISSIONS: Final = "controller-without-permissions"
 TLS: Final = "tls"
 USERS: Final = {WITHOUT_PERMISSIONS: "eve", FEW_PERMISSIONS: "ana", CONTROLLER_WITHOUT_PERMISSIONS: "eve"}
 """Users by listener. None of them may change the metadata."""
+BYSTANDER: Final = "carol"
+"""The user of the well-behaved clients in a cluster."""
 
 MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER")
 _MODULES: Final = {
-    "PLAIN": 'plain.PlainLoginModule required user_eve="secret" user_ana="secret" user_bob="secret"',
+    "PLAIN": "plain.PlainLoginModule required "
+    + " ".join(f'user_{name}="secret"' for name in ("eve", "ana", "bob", BYSTANDER)),
     "SCRAM-SHA-256": "scram.ScramLoginModule required",
     "SCRAM-SHA-512": "scram.ScramLoginModule required",
     "OAUTHBEARER": "oauthbearer.OAuthBearerLoginModule required",
@@ -38,7 +41,16 @@ _MODULES: Final = {
 
 def choose_ports() -> dict[str, int]:
     """Return free ports by listener."""
-    broker, controller, login, controller_login, tls = free_ports(5)
+    return _by_listener(*free_ports(5))
+
+
+def choose_ports_of_nodes(count: int) -> list[dict[str, int]]:
+    """Return different free ports by listener, for each of `count` nodes."""
+    free = free_ports(5 * count)
+    return [_by_listener(*free[node::count]) for node in range(count)]
+
+
+def _by_listener(broker: int, controller: int, login: int, controller_login: int, tls: int) -> dict[str, int]:
     return {
         BROKER: broker,
         CONTROLLER: controller,

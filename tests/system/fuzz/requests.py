@@ -120,7 +120,8 @@ def known_values(resources: Resources, api: str, random: Random) -> Mapping[str,
         [resources.producer, resources.transactional.id, -1],
         [0, resources.transactional.epoch, -1],
     )
-    brokers = [1, 1, 2] if api != "unregister_broker" else [2, 3]
+    absent_broker = max(resources.brokers) + 1
+    brokers = [1, 1, 2] if api != "unregister_broker" else [absent_broker, absent_broker + 1]
     values: dict[str, Sequence[Any]] = {
         "FetchRequest.rack_id": ["", "r"],
         "OpData.key": ["producer_byte_rate", "request_percentage", "connection_creation_rate", "other"],

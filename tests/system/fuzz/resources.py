@@ -3,6 +3,7 @@
 Fuzzed requests may delete or change them. `refresh` creates them again.
 """
 
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,12 @@ from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.wire.messages.create_acls_request import AclCreation, CreateAclsRequest
+from ottla.protocol.wire.messages.create_topics_request import (
+    CreatableReplicaAssignment,
+    CreatableTopic,
+    CreatableTopicConfig,
+    CreateTopicsRequest,
+)
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest, DeleteTopicState
 from ottla.protocol.wire.messages.describe_cluster_request import DescribeClusterRequest
 from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
@@ -25,23 +32,30 @@ from ottla.protocol.wire.messages.heartbeat_request import HeartbeatRequest
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
 from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
-from ottla.protocol.wire.messages.metadata_request import MetadataRequest
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_commit_request import (
     OffsetCommitRequest,
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
 from ottla.server.core.shares.partition_key import SharePartitionKey
 from tests.support.waiting import wait_until
-from tests.system.differential.batches import batch, patched, sequenced
+from tests.system.differential.batches import batch, sequenced
 from tests.system.differential.recorder import ConnectionClosed, Recorder
 from tests.system.differential.sections.requests import append, fetch_partition, fetch_request
-from tests.system.fuzz.watched_node import WatchedNode
+from tests.system.fuzz.observed_node import ObservedNode
 
 TOPICS = {"plain": 3, "compacted": 2, "ledger": 1}
 UNTOUCHED_TOPIC = "witness"
 """Topic of the well-behaved client. No fuzzed request names it."""
+BYSTANDER_TOPIC = "undisturbed"
+"""Topic of the bystanders in a cluster. No fuzzed request names it."""
 GROUP = "shared"
 TRANSACTIONAL_ID = "transfers"
 READABLE_TOPIC = "plain"
@@ -49,10 +63,13 @@ READABLE_TOPIC = "plain"
 _PERMANENT_TOPICS = {
     *TOPICS,
     UNTOUCHED_TOPIC,
+    BYSTANDER_TOPIC,
     "__consumer_offsets",
     "__share_group_state",
     "__transaction_state",
 }
+_UNDECIDED_ID = "undecided"
+_DAY_MS = 86_400_000
 _SHARE = 2
 """Key type of share coordinators."""
 
@@ -61,19 +78,35 @@ def _record_of(topic: str) -> str:
     return f"a record of {topic}"
 
 
+def create_topic(
+    recorder: Recorder, name: str, replicas: Sequence[Sequence[int]], configs: Mapping[str, str] | None = None
+) -> None:
+    """Create a topic with these replicas for each partition."""
+    topic = CreatableTopic(name=name, num_partitions=-1, replication_factor=-1)
+    topic.assignments = [
+        CreatableReplicaAssignment(partition_index=index, broker_ids=list(brokers))
+        for index, brokers in enumerate(replicas)
+    ]
+    topic.configs = [CreatableTopicConfig(name=key, value=value) for key, value in (configs or {}).items()]
+    response = recorder.send("create_topics", 7, CreateTopicsRequest(topics=[topic], timeout_ms=10_000))
+    assert not response.topics[0].error_code, response
+
+
 class Resources:
     """Existing topics, groups and producers of a node."""
 
-    def __init__(self, node: WatchedNode) -> None:
-        self._node = node
+    def __init__(self, node: ObservedNode, brokers: Sequence[int] = (1,)) -> None:
+        """`brokers` are the replicas of all partitions. The first one is `node`."""
+        self._node, self.brokers = node, brokers
         self._recorder = Recorder(node.port)
+        self._recorder.set_timeout(120)  # an administrator may make others wait
         self.member, self.generation, self.producer = "", 0, 0
         self.transactional = NO_PRODUCER
         """The producer of TRANSACTIONAL_ID."""
         self.cluster_id = self._recorder.send("describe_cluster", 0, DescribeClusterRequest()).cluster_id
-        self._recorder.create(UNTOUCHED_TOPIC)
+        self._create(UNTOUCHED_TOPIC, 1)
         self._make_topics()
-        self._write_open_transaction()
+        wait_until(self._write_open_transaction)
         self._create_acls()
         self.refresh()
 
@@ -96,20 +129,39 @@ class Resources:
 
     def metadata_end(self) -> int:
         """Return the end offset of the metadata log, which grows with each change."""
+        return int(self._quorum().high_watermark)
+
+    def active_controller(self) -> int | None:
+        """Return the node id of the active controller, or None during an election."""
+        quorum = self._quorum()
+        return None if quorum is None or quorum.error_code else int(quorum.leader_id)
+
+    def _quorum(self) -> Any:
         topic = TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData(partition_index=0)])
         response = self._recorder.send("describe_quorum", 0, DescribeQuorumRequest(topics=[topic]))
-        return int(response.topics[0].partitions[0].high_watermark)
+        return response.topics[0].partitions[0] if response.topics else None
 
     def refresh(self) -> None:
         present = self._recorder.send("metadata", 12, MetadataRequest(topics=None)).topics
-        others = [each.name for each in present if each.name not in _PERMANENT_TOPICS]
-        for name in others:
+        for name in [each.name for each in present if not self._is_intact(each)]:
             deletion = DeleteTopicsRequest(topics=[DeleteTopicState(name=name)], timeout_ms=10_000)
             self._recorder.send("delete_topics", 6, deletion)
+            if name in TOPICS:
+                self._recorder.wait_for_no_topic(name)
         self._make_topics()
-        wait_until(self._ensure_membership, timeout_s=15)
-        wait_until(self._start_transactional_producer, timeout_s=15)
-        wait_until(self._has_share_coordinator, timeout_s=15)
+        wait_until(self._ensure_membership)
+        wait_until(self._start_transactional_producer)
+        wait_until(self._has_share_coordinator)
+
+    def _is_intact(self, topic: Any) -> bool:
+        """Return False for a topic that fuzzed requests have created, or moved to other brokers."""
+        if topic.name in TOPICS:
+            return list(topic.partitions[0].replica_nodes) == list(self.brokers)
+        return topic.name in _PERMANENT_TOPICS
+
+    def _create(self, name: str, partitions: int, configs: Mapping[str, str] | None = None) -> None:
+        create_topic(self._recorder, name, [self.brokers] * partitions, configs)
+        self._recorder.wait_for_topic(name, partitions)
 
     def _has_share_coordinator(self) -> bool:
         """Create the topic of the share coordinators, so that no fuzzed request does."""
@@ -130,17 +182,22 @@ class Resources:
         self._recorder.close()
 
     def _check_untouched_topic(self) -> None:
-        """Check that a new record can be fetched."""
+        """Check that all replicas get a new record, and that it can be fetched."""
         append(self._recorder, UNTOUCHED_TOPIC, batch(_record_of(UNTOUCHED_TOPIC)))
         request = fetch_request(self._recorder, 12, {UNTOUCHED_TOPIC: [fetch_partition(0)]})
         response = self._recorder.send("fetch", 12, request)
         assert response.responses[0].partitions[0].records, response
+        wait_until(self._in_sync_replicas, "a full ISR", equals=sorted(self.brokers))
+
+    def _in_sync_replicas(self) -> list[int]:
+        request = MetadataRequest(topics=[MetadataRequestTopic(name=UNTOUCHED_TOPIC)])
+        return sorted(self._recorder.send("metadata", 12, request).topics[0].partitions[0].isr_nodes)
 
     def _make_topics(self) -> None:
         present = self._recorder.send("metadata", 12, MetadataRequest(topics=None)).topics
         for name in TOPICS.keys() - {each.name for each in present}:
             policy = {"cleanup.policy": "compact"} if name == "compacted" else {}
-            self._recorder.create(name, TOPICS[name], policy)
+            self._create(name, TOPICS[name], policy)
             append(
                 self._recorder,
                 name,
@@ -165,28 +222,31 @@ class Resources:
         response = self._recorder.send("create_acls", 3, CreateAclsRequest(creations=creations))
         assert not any(each.error_code for each in response.results), response
 
-    def _write_open_transaction(self) -> None:
-        """Stop the node, append a transactional batch to a segment, and restart the node."""
-        self._recorder.close()
-        self._node.kill()
-        [segment] = Path(self._node.directory).glob("data/**/ledger-0/*.log")
-        written = sequenced(0, "undecided", producer=7, transactional=True)
-        undecided = patched(written, base_offset=3, leader_epoch=0)
-        with segment.open("ab") as log:
-            log.write(undecided)
-        self._node.start()
-        self._recorder = Recorder(self._node.port)
-        for name, partitions in {**TOPICS, UNTOUCHED_TOPIC: 1}.items():
-            self._recorder.wait_for_topic(name, partitions)
+    def _write_open_transaction(self) -> bool:
+        """Append a batch whose transaction stays open. Returns whether it succeeded."""
+        started = self._init_producer(_UNDECIDED_ID, _DAY_MS)
+        if started.error_code:
+            return False
+        records = sequenced(
+            0, "undecided", producer=started.producer_id, epoch=started.producer_epoch, transactional=True
+        )
+        topic = TopicProduceData(name="ledger", partition_data=[PartitionProduceData(records=records)])
+        request = ProduceRequest(
+            transactional_id=_UNDECIDED_ID, acks=-1, timeout_ms=10_000, topic_data=[topic]
+        )
+        return not self._recorder.send("produce", 12, request).responses[0].partition_responses[0].error_code
 
     def _start_transactional_producer(self) -> bool:
         """Initialize the transactional producer. Returns whether it succeeded."""
-        coordinator = FindCoordinatorRequest(coordinator_keys=[TRANSACTIONAL_ID], key_type=1)
-        self._recorder.send("find_coordinator", 4, coordinator)
-        request = InitProducerIdRequest(transactional_id=TRANSACTIONAL_ID, transaction_timeout_ms=60_000)
-        started = self._recorder.send("init_producer_id", 4, request)
+        started = self._init_producer(TRANSACTIONAL_ID, 60_000)
         self.transactional = ProducerIdAndEpoch(started.producer_id, started.producer_epoch)
         return not started.error_code
+
+    def _init_producer(self, transactional_id: str, timeout_ms: int) -> Any:
+        coordinator = FindCoordinatorRequest(coordinator_keys=[transactional_id], key_type=1)
+        self._recorder.send("find_coordinator", 4, coordinator)
+        request = InitProducerIdRequest(transactional_id=transactional_id, transaction_timeout_ms=timeout_ms)
+        return self._recorder.send("init_producer_id", 4, request)
 
     def _ensure_membership(self) -> bool:
         """Let the member join if it is missing. Returns whether it is in the group."""

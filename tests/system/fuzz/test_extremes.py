@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -18,20 +19,24 @@ from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsR
 from ottla.protocol.wire.messages.list_transactions_request import ListTransactionsRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_fetch_request import OffsetFetchRequest, OffsetFetchRequestGroup
+from tests.support.waiting import wait_until
 from tests.system.differential.batches import batch
 from tests.system.differential.recorder import Connection, Recorder
 from tests.system.differential.sections.requests import append, fetch_partition, fetch_request
+from tests.system.fuzz.cluster import NODE_IDS, WIDE_TOPICS
 from tests.system.fuzz.extremes import Extreme, frame_of
-from tests.system.fuzz.siege import (
+from tests.system.fuzz.hostile_clients import (
     ADMINISTRATOR,
     CLIENTS,
     READER_AND_WRITER,
     WITHOUT_LOGIN,
     WITHOUT_PERMISSIONS,
     Client,
-    Siege,
-    besieged,
 )
+from tests.system.fuzz.listeners import BEFORE_LOGIN, log_in
+from tests.system.fuzz.observed_node import ObservedNode
+from tests.system.fuzz.resources import create_topic
+from tests.system.fuzz.siege import Siege, besieged
 from tests.system.fuzz.sweep import sweep
 
 _ON_AN_OPEN_LISTENER = ADMINISTRATOR._replace(wait_ms_max=100)
@@ -125,11 +130,35 @@ def test_consumers_that_stop_reading_use_bounded_memory_and_others_still_get_rec
 
 @pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
 def test_some_extreme_requests_do_no_harm(client: Client, siege: Siege) -> None:
-    assert list(sweep(siege, client._replace(elements=client.elements[:1]), every=41)) == []
+    assert list(sweep(siege, client._replace(elements=client.elements[:1]), every=447)) == []
 
 
 @pytest.mark.proof
+@pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
-def test_no_extreme_request_does_harm(client: Client, tmp_path: Path) -> None:
+def test_no_extreme_request_does_harm(client: Client, seed: int, tmp_path: Path) -> None:
     with besieged(tmp_path) as own:
-        assert list(sweep(own, client)) == []
+        assert list(sweep(own, client, seed=seed)) == []
+
+
+@pytest.mark.proof
+def test_a_reader_gets_the_metadata_of_20_000_partitions_and_others_do_not_wait(tmp_path: Path) -> None:
+    request = MetadataRequest(topics=[MetadataRequestTopic(name=name) for name in WIDE_TOPICS])
+    with besieged(tmp_path) as own, closing(Recorder(own.broker.port)) as admin:
+        for name in WIDE_TOPICS:
+            create_topic(admin, name, [[NODE_IDS[index % len(NODE_IDS)]] for index in range(5_000)])
+        for node in own.nodes:
+            wait_until(
+                partial(_count_logs, node, "wide-*"), timeout_s=300, equals=pytest.approx(20_000 / 3, abs=4)
+            )
+        own.harm(ADMINISTRATOR)
+        with closing(Connection(own.broker.ports[BEFORE_LOGIN])) as reader:
+            log_in(reader, "bob")
+            reader.send("metadata", 12, request)
+            topics = reader.receive("metadata", 12).topics
+        assert sum(len(topic.partitions) for topic in topics) == 20_000
+        assert own.harm(READER_AND_WRITER) == []
+
+
+def _count_logs(node: ObservedNode, pattern: str) -> int:
+    return len(list((node.directory / "data").glob(pattern)))

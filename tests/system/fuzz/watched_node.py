@@ -6,16 +6,13 @@ the CPU time of the thread, which does not depend on other processes.
 
 import asyncio
 import os
-import re
 import sys
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from types import MappingProxyType
 
 from tests.support.paths import ROOT
-from tests.system.e2e.ottla_node import OttlaNode
 from tests.system.fuzz.listeners import (
     BROKER,
     CONTROLLER,
@@ -23,45 +20,23 @@ from tests.system.fuzz.listeners import (
     listener_environment,
     listener_settings,
 )
+from tests.system.fuzz.observed_node import FAULT, RESOURCE_SETTINGS, ObservedNode
 
 CALLBACK_MS_MAX = 50
 _SLOW = "A callback blocked the event loop for"
-FAULT = re.compile(f"Traceback|Unexpected (?!Kafka request)|Unhandled| FATAL |{_SLOW}")
 
 
-class WatchedNode(OttlaNode):
+class WatchedNode(ObservedNode):
     """A combined node whose log is checked for errors."""
-
-    read_to: int = 0
-    ports: Mapping[str, int] = MappingProxyType({})
-    """Ports by listener."""
 
     def command(self) -> list[str]:
         python, _, _, *rest = super().command()
         return [python, "-m", __name__, *rest]
 
-    def new_output(self) -> str:
-        """Return the log output since the last call."""
-        if self.output.stat().st_size == self.read_to:
-            return ""
-        with self.output.open("rb") as output:
-            output.seek(self.read_to)
-            text = output.read()
-        self.read_to += len(text)
-        return text.decode(errors="replace")
-
     def faults(self) -> str:
         """Return the log output since the last call if it contains an error, otherwise an empty string."""
         text = self.new_output()
-        return text if FAULT.search(text) else ""
-
-    def memory_mib(self, which: str = "VmRSS") -> float:
-        """Return the resident memory, or with `VmHWM` its peak."""
-        assert self.process is not None, "the node is running"
-        status = Path(f"/proc/{self.process.pid}/status").read_text()
-        found = re.search(rf"{which}:\s+(\d+) kB", status)
-        assert found is not None, "Linux reports the memory of each process"
-        return int(found[1]) / 1024
+        return text if FAULT.search(text) or _SLOW in text else ""
 
 
 @contextmanager
@@ -70,10 +45,7 @@ def watched_node(directory: Path, planted: str = "") -> Iterator[WatchedNode]:
     ports = choose_ports()
     settings = {
         **listener_settings(ports, directory),
-        "offsets.topic.num.partitions": "3",
-        "transaction.state.log.num.partitions": "3",
-        "group.initial.rebalance.delay.ms": "0",
-        "log.retention.ms": "-1",
+        **RESOURCE_SETTINGS,
         "metadata.max.idle.interval.ms": "0",
     }
     overrides = [f"{name}={value}" for name, value in settings.items()]

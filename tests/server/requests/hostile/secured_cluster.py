@@ -80,5 +80,10 @@ async def allow_eve(members: Members, operation: Operation, topic_prefix: str) -
 
 def apis_of(machine: SimMachine) -> Mapping[int, Api]:
     """Return the APIs of a node that has a connection."""
+    return pipeline_of(machine).apis
+
+
+def pipeline_of(machine: SimMachine) -> RequestPipeline:
+    """Return the pipeline of a node that has one listener, and a connection."""
     connection: Any = next(iter(machine.running.acceptor._connections.values()))
-    return cast("RequestPipeline", connection._pipeline).apis
+    return cast("RequestPipeline", connection._pipeline)

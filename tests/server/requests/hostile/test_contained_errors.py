@@ -20,16 +20,25 @@ from ottla.protocol.wire.messages.incremental_alter_configs_request import (
     IncrementalAlterConfigsRequest,
 )
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest
-from ottla.protocol.wire.primitives import Reader
+from ottla.protocol.wire.primitives import Reader, TooManyElements
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.api import Api
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.pipeline import RequestPipeline
+from ottla.server.requests.request_limits import LimitedReader
+from ottla.server.requests.steps import Steps
 from ottla.sim.cluster.members import CONTROLLER_PORT, Members
 from ottla.sim.machine import SimMachine
 from tests.protocol.wire.inventing_reader import invented
-from tests.server.requests.hostile.secured_cluster import allow_eve, apis_of, connect, run_secured
+from tests.server.requests.hostile.secured_cluster import (
+    allow_eve,
+    apis_of,
+    connect,
+    pipeline_of,
+    run_secured,
+)
 
 LONGEST = "a" * 32_767
 _VICTIM = "victim"
@@ -133,13 +142,23 @@ class _Unencodable(Message):
         _fail()
 
 
-def _in_decoding(api: Api, machine: SimMachine) -> None:
-    read = api.request.read
+def _in_decoding(outcome: Callable[[Reader], Any]) -> Callable[[Api, SimMachine], None]:
+    def inject(api: Api, machine: SimMachine) -> None:
+        read = api.request.read
 
-    def read_unless_of_victim(source: Reader, version: int) -> Any:
-        return _fail() if _VICTIM.encode() in bytes(source.frame[: source.at]) else read(source, version)
+        def read_unless_of_victim(source: Reader, version: int) -> Any:
+            is_of_victim = _VICTIM.encode() in bytes(source.frame[: source.at])
+            return outcome(source) if is_of_victim else read(source, version)
 
-    api.request = type("Request", (), {"read": staticmethod(read_unless_of_victim)})
+        api.request = type("Request", (), {"read": staticmethod(read_unless_of_victim)})
+
+    return inject
+
+
+def _fail_in_worker(source: Reader) -> None:
+    if isinstance(source, LimitedReader):
+        _fail()
+    raise TooManyElements
 
 
 def _in_handler(outcome: Callable[[SimMachine], Any]) -> Callable[[Api, SimMachine], None]:
@@ -163,8 +182,29 @@ def _later(machine: SimMachine) -> Deferred[Message]:
     return response
 
 
+def _after_many_steps(last_step: Callable[[], Message]) -> Steps[Message]:
+    yield from [None] * 200
+    return last_step()
+
+
+def _in_accounting(api: Api, machine: SimMachine) -> None:
+    _in_handler(lambda machine: api.response())(api, machine)
+    handle = api.handle
+
+    def account(api: Api, request: Message, response: Any, size: int, context: RequestContext) -> Any:
+        if api.handle is handle and context.client_id == _VICTIM:
+            _fail()
+        return RequestPipeline.account(context.pipeline, api, request, response, size, context)
+
+    pipeline_of(machine).account = account  # type: ignore[method-assign]
+
+
 STAGES = {
-    "decoding": _in_decoding,
+    "decoding": _in_decoding(_fail),
+    "decoding in a worker": _in_decoding(_fail_in_worker),
+    "a later step": _in_handler(lambda machine: _after_many_steps(_fail)),
+    "encoding in a worker": _in_handler(lambda machine: _after_many_steps(_Unencodable)),
+    "accounting": _in_accounting,
     "handling": _in_handler(_fail),
     "encoding": _in_handler(lambda machine: _Unencodable()),
     "transforming": _in_handler(lambda machine: _later(machine).then(_fail)),
