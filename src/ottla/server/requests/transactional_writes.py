@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.records.batch import BatchHeader
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
@@ -74,6 +75,20 @@ def is_in_transaction(
         and _is_open(partition.log.producer(producer.id), producer)
         and not context.broker.transaction_verifier.is_verifying(producer)
     )
+
+
+def overtakes_first_batch(
+    header: BatchHeader, partition: Partition, context: RequestContext, *, starts_at_zero: bool
+) -> bool:
+    """Return whether a transactional producer must send an earlier batch before the log knows its sequence.
+
+    Call it also for batches that are refused. `starts_at_zero` is for producers that have a new epoch for
+    each transaction. Others continue their sequence, even if the log has forgotten them.
+    """
+    if not header.is_transactional or partition.log.producer(header.producer_id) is not None:
+        return False
+    first = 0 if starts_at_zero else partition.log.note_first_attempt(header, context.now)
+    return header.base_sequence > first
 
 
 def _is_open(entry: ProducerEntry | None, producer: ProducerIdAndEpoch) -> bool:

@@ -496,6 +496,10 @@ class PartitionLog(ReadableLog):
         """Detect the same duplicates as `original`. A log that was opened knows only each last batch."""
         self._state.adopt(original.producers())
 
+    def note_first_attempt(self, header: BatchHeader, now: Now) -> int:
+        """Remember a batch of an unknown producer, and return the sequence with which it must start."""
+        return self._state.note_first_attempt(header, now.wall_ms)
+
     def remove_expired_producers(self, now: Now) -> None:
         self._state.remove_expired(now.wall_ms, self._producers.expiration_ms)
 

@@ -1,6 +1,7 @@
 """The producers of one log and their open transactions (`ProducerStateManager`, without its files)."""
 
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -25,6 +26,14 @@ class Staged:
         self.completed: list[CompletedTransaction] = []
 
 
+class _Attempt(NamedTuple):
+    """A batch that a producer has sent, whether or not it was appended."""
+
+    epoch: int
+    sequence: int
+    sent_at_ms: int
+
+
 class ProducerState:
     """Producers by id, and transactions by their first offset.
 
@@ -37,6 +46,18 @@ class ProducerState:
         self.producers: dict[int, ProducerEntry] = {}
         self._ongoing: dict[int, int] = {}
         self._unreplicated: dict[int, int] = {}
+        self._first_attempts: dict[int, _Attempt] = {}
+
+    def note_first_attempt(self, header: BatchHeader, now_ms: int) -> int:
+        """Remember a batch of an unknown producer, and return the lowest sequence of its epoch so far.
+
+        If that batch is refused, the log must not start with a later one: the retry would never fit.
+        """
+        attempt = _Attempt(header.producer_epoch, header.base_sequence, now_ms)
+        first = self._first_attempts.get(header.producer_id)
+        if first is None or (attempt.epoch, -attempt.sequence) > (first.epoch, -first.sequence):
+            first = self._first_attempts[header.producer_id] = attempt
+        return first.sequence if first.epoch == attempt.epoch else attempt.sequence
 
     def find_duplicate(self, header: BatchHeader) -> BatchMetadata | None:
         entry = self.producers.get(header.producer_id)
@@ -129,12 +150,18 @@ class ProducerState:
 
     def clear(self) -> None:
         self.producers.clear()
+        self._first_attempts.clear()
         self._ongoing.clear()
         self._unreplicated.clear()
         assert self.first_unstable_offset is None, "without producers, no transaction holds back consumers"
 
     def remove_expired(self, now_ms: int, expiration_ms: int) -> None:
         """Remove producers without an open transaction that were inactive for `expiration_ms`."""
+        self._first_attempts = {
+            producer_id: attempt
+            for producer_id, attempt in self._first_attempts.items()
+            if producer_id not in self.producers and now_ms - attempt.sent_at_ms < expiration_ms
+        }
         expired = [
             entry.producer_id for entry in self.producers.values() if is_expired(entry, now_ms, expiration_ms)
         ]

@@ -43,7 +43,7 @@ from ottla.server.requests.data.current_leader import add_leaders
 from ottla.server.requests.data.long_work import respond_after_jobs
 from ottla.server.requests.data.produced_batch import BatchRefused, is_cheap, is_transactional, one_batch
 from ottla.server.requests.fast.repeated_produce import remember
-from ottla.server.requests.transactional_writes import when_verified
+from ottla.server.requests.transactional_writes import overtakes_first_batch, when_verified
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition, wait_until_committed
 
 __all__ = ["produce", "remember"]
@@ -179,10 +179,12 @@ def _append(
             base_offset=-1,
             log_append_time_ms=-1,
         )
-    if partition.topic_partition in unverified:
-        return _error_result(
-            data.index, *_unverified_error(unverified[partition.topic_partition], context.version)
-        )
+    overtakes = request.transactional_id is not None and overtakes_first_batch(
+        read_header(records), partition, context, starts_at_zero=context.version >= _ADDED_BY_BROKER_FROM
+    )
+    if overtakes or partition.topic_partition in unverified:
+        error = unverified.get(partition.topic_partition, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+        return _error_result(data.index, *_unverified_error(error, context.version))
     if is_internal(partition.topic_partition.topic) and context.client_id != _ADMIN_CLIENT:
         return _error_result(data.index, ErrorCode.INVALID_TOPIC_EXCEPTION, None)
     now = context.now if checked is None else context.clock.now()
