@@ -89,6 +89,5 @@ def test_an_incomplete_header_is_refused(client_id: str | None) -> None:
             read_header(bytes(out[:size]))
 
 
-def test_a_client_id_that_is_not_utf8_is_refused() -> None:
-    with pytest.raises(ProtocolError, match="UTF-8"):
-        read_header(b"\x00\x0c\x00\x00\x00\x00\x00\x01\x00\x01\xff")
+def test_invalid_utf8_in_a_client_id_is_replaced() -> None:
+    assert read_header(b"\x00\x0c\x00\x00\x00\x00\x00\x01\x00\x01\xff").client_id == "\ufffd"

@@ -190,9 +190,13 @@ def test_a_string_longer_than_16_bits_is_refused_in_the_compact_form_too() -> No
     assert Reader(put(put_unsigned_varint, 0x8000) + b"x" * 0x7FFF).compact_string() == "x" * 0x7FFF
 
 
-def test_a_string_that_is_not_utf8_is_refused() -> None:
-    with pytest.raises(ProtocolError, match="UTF-8"):
-        Reader(b"\x02\xff").compact_string()
+def test_invalid_utf8_in_a_string_is_replaced() -> None:
+    assert Reader(b"\x05caf\xe9").compact_string() == "caf\ufffd"
+
+
+def test_a_string_that_is_too_long_after_replacing_invalid_utf8_is_refused() -> None:
+    with pytest.raises(ProtocolError, match="too long"):
+        Reader(put(put_unsigned_varint, 11_001) + b"\xff" * 11_000).compact_string()
 
 
 def test_increasing_tags_are_skipped() -> None:

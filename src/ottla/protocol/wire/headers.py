@@ -9,7 +9,13 @@ from struct import Struct
 from typing import NamedTuple
 
 from ottla.protocol.wire.index import BY_KEY
-from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion, put_nullable_string
+from ottla.protocol.wire.primitives import (
+    ProtocolError,
+    Reader,
+    UnsupportedVersion,
+    put_nullable_string,
+    repaired_text,
+)
 
 _START = Struct(">hhih")
 _CORRELATION = Struct(">i")
@@ -92,7 +98,7 @@ def _client_id(frame: bytes | bytearray | memoryview, size: int) -> tuple[str | 
     try:
         return str(frame[start : start + size], "utf-8"), start + size
     except UnicodeDecodeError:
-        raise ProtocolError("a client id is not UTF-8") from None
+        return repaired_text(frame[start : start + size]), start + size
 
 
 def _after_tags(frame: bytes | bytearray | memoryview, at: int) -> int:

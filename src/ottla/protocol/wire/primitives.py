@@ -63,6 +63,17 @@ class StringTooLong(ValueError):
         super().__init__(f"A string of {size} bytes is too long for the protocol, which allows {STRING_MAX}")
 
 
+def repaired_text(data: bytes | bytearray | memoryview) -> str:
+    """Decode invalid UTF-8 with replacement characters, as Java does.
+
+    Raises ProtocolError if they make the string too long to be encoded again.
+    """
+    text = str(data, "utf-8", "replace")
+    if len(text.encode()) > STRING_MAX:
+        raise ProtocolError("a string is too long after its invalid UTF-8 is replaced")
+    return text
+
+
 class Reader:
     """Decodes a frame from start to end. All methods raise ProtocolError for invalid data.
 
@@ -333,7 +344,7 @@ class Reader:
         try:
             return str(self.frame[start:end], "utf-8")
         except UnicodeDecodeError:
-            raise ProtocolError("a string is not UTF-8") from None
+            return repaired_text(self.frame[start:end])
 
     def _sized(self, size: int) -> memoryview:
         if size < 0:

@@ -44,7 +44,7 @@ FRAMES = {
     "a negative version": Case(frame(3, -1, bytes(20)), CLOSES),
     "no client id": Case(frame(18, 0, client=b"\xff\xff"), NONE),
     "a client id with control characters": Case(frame(18, 0, client=b"\x00\x04\x00\r\n\x1b"), NONE),
-    "a client id that is not UTF-8": Case(frame(18, 0, client=b"\x00\x02\xff\xfe"), NONE, CLOSES),
+    "a client id that is not UTF-8": Case(frame(18, 0, client=b"\x00\x02\xff\xfe"), NONE),
     "a long client id": Case(frame(18, 0, client=struct.pack(">h", 32_000) + b"x" * 32_000), NONE),
     "a client id longer than the frame": Case(frame(18, 0, client=b"\x7f\xff"), CLOSES),
     "an invalid software name": Case(_api_versions(_TAGS, b"a\nb"), "INVALID_REQUEST"),
@@ -56,7 +56,7 @@ FRAMES = {
     "a string longer than the frame": Case(frame(3, 1, struct.pack(">ih", 1, 30_000) + b"abc"), CLOSES),
     "a compact string longer than the frame": Case(_metadata(b"\x02" + bytes(16) + b"\x7fabc"), CLOSES),
     "a topic name that is not UTF-8": Case(
-        frame(3, 1, struct.pack(">ih", 1, 2) + b"\xc0\x80"), "INVALID_TOPIC_EXCEPTION", CLOSES
+        frame(3, 1, struct.pack(">ih", 1, 2) + b"\xc0\x80"), "INVALID_TOPIC_EXCEPTION"
     ),
     "an endless varint": Case(_metadata(b"\xff" * 12), CLOSES),
     "a truncated body": Case(frame(18, 3, b"\x02a", tags=_TAGS), CLOSES),
