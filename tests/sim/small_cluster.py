@@ -12,6 +12,7 @@ from ottla.client.producer import Producer
 from ottla.net.channel import Channel
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.members import CLIENT_PORT, CONTROLLER_PORT, Members, create_cluster
@@ -44,6 +45,14 @@ class SmallCluster:
         return Consumer(
             ORDERS.topic, auto_offset_reset="earliest", **self.members.settings("reader"), **settings
         )
+
+    async def coordinator(self, group_id: str) -> SimMachine:
+        """Return the coordinator of a group. The first request creates `__consumer_offsets`."""
+        request = FindCoordinatorRequest(coordinator_keys=[group_id])
+        await self.ask(self.brokers[0], request)
+        await asyncio.sleep(1)
+        (found,) = (await self.ask(self.brokers[0], request)).coordinators
+        return next(each for each in self.brokers if each.host == found.host)
 
     async def ask(self, machine: SimMachine, request: Message) -> Any:
         """Send a request to one node."""

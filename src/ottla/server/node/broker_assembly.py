@@ -251,7 +251,7 @@ class _Assembly:
         return MarkerWriter(self._partitions, self._groups, self._platform.clock, timeout_ms)
 
     def _coordinators(self, type_: CoordinatorType[Config, Any, Any, Any]) -> Coordinators[Config]:
-        coordinators = Coordinators(type_, self._platform.clock, self._node.deadlines, self._platform.halt)
+        coordinators = Coordinators(type_, self._platform.clock, self._node.deadlines)
         coordinators.use_image(self._metadata.image)
         self._metadata.subscribe(lambda image, delta: coordinators.use_image(image))
         return coordinators

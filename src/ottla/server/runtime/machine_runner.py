@@ -19,7 +19,7 @@ from ottla.protocol.ids import Ticket
 from ottla.protocol.now import Now
 from ottla.protocol.wire.primitives import StringTooLong
 from ottla.server.core.state_machine.decision import NO_TICKET, Command, Context, Event, Timer
-from ottla.server.core.state_machine.deferred import Deferred
+from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
@@ -102,6 +102,8 @@ class MachineRunner(Generic[State, Soft, Record]):
         self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any], Deadline | None]] = deque()
         """The offset that must be committed, the responses and effects to send then, and their timeout."""
         self._batch: _Batch[State, Soft, Record] | None = None
+        self._earlier: deque[tuple[int, State, Soft]] = deque()
+        """For each append that is not committed: its end offset, and the state before it."""
         self._end = self._committed_end = log.committed_end
         self._closed = False
         self._set_timers(timers)
@@ -129,6 +131,19 @@ class MachineRunner(Generic[State, Soft, Record]):
             batch.tickets.append(ticket)
         return deferred
 
+    def read(self, command: Command[Any, Response]) -> Deferred[Response]:
+        """Run a command that changes nothing on the committed state. It does not wait for replicas."""
+        state, soft = self.state, self.soft
+        if self._earlier:
+            _, state, soft = self._earlier[0]
+        elif self._batch is not None:
+            state, soft = self._batch.state_before, self._batch.soft_before
+        self._last_ticket += 1
+        decision = self.machine.decide(state, soft, command, Ticket(self._last_ticket), self._clock.now())
+        assert not decision.records, "a command that reads writes no records"
+        ((_, response),) = decision.responses
+        return settled(response)
+
     def post(self, event: Event[Any]) -> None:
         """Process `event`, and retry later if the append fails. Does nothing if the runner is closed."""
         if self._closed:
@@ -140,6 +155,8 @@ class MachineRunner(Generic[State, Soft, Record]):
     def committed(self, end: int) -> None:
         """Send the responses and effects that waited until records below `end` are committed."""
         self._committed_end = max(self._committed_end, end)
+        while self._earlier and self._earlier[0][0] <= end:
+            self._earlier.popleft()
         while self._uncommitted and self._uncommitted[0][0] <= end:
             _, responses, effects, timeout = self._uncommitted.popleft()
             if timeout is not None:
@@ -236,6 +253,8 @@ class MachineRunner(Generic[State, Soft, Record]):
             # This is a bug. Restore the state and refuse the commands before the error is reported.
             self._roll_back(batch, ApiError(ErrorCode.UNKNOWN_SERVER_ERROR))
             raise
+        if end > self._committed_end:
+            self._earlier.append((end, batch.state_before, batch.soft_before))
         self._write_lines(batch.log_lines)
         self._complete(end, batch.responses, batch.effects, batch.timers)
 

@@ -318,24 +318,24 @@ def test_a_coordinator_that_has_stopped_is_not_available() -> None:
         await load_partition(host)
         host.groups.close()
         assert await host.ask(fetches()) == NOT_AVAILABLE
-        assert await host.result_of(host.groups.submit_all(ListGroups())) == [NOT_AVAILABLE]
+        assert await host.result_of(host.groups.read_all(ListGroups())) == [NOT_AVAILABLE]
         host.groups.elect(host.partition(PARTITION_OF_G), LeaderEpoch(1))
         assert await host.ask(fetches()) == NOT_AVAILABLE
 
     in_virtual_time(story)
 
 
-def test_a_log_with_an_unknown_record_type_is_not_loaded_and_the_type_is_logged(
+def test_a_record_of_an_unknown_type_is_skipped_with_a_warning(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = host.partition(PARTITION_OF_G)
         write(partition, host, (b"\x00\x63\x00", b"\x00\x00"))
         await load_partition(host, partition)
-        assert await host.ask(fetches()) == NOT_COORDINATOR
+        assert (await host.ask(fetches()))[0].offset == -1
 
     in_virtual_time(story)
-    assert "group coordinator record type 99" in caplog.text
+    assert "Ignored 1 records of unknown types" in caplog.text
 
 
 def test_offsets_of_a_transaction_are_pending_until_its_marker_is_read() -> None:
@@ -368,7 +368,7 @@ def test_groups_are_listed_from_all_partitions() -> None:
         names = [f"g{n}" for n in range(20)]
         for name in names:
             await host.ask(commits(group=name), name)
-        responses = await host.result_of(host.groups.submit_all(ListGroups()))
+        responses = await host.result_of(host.groups.read_all(ListGroups()))
         assert len(responses) == 4
         listed = [group for of_shard in responses for group in of_shard]
         assert sorted(listed) == sorted(ListedGroup(name, "", "Empty", "classic") for name in names)

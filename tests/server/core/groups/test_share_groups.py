@@ -121,6 +121,15 @@ def test_a_share_group_is_no_consumer_group() -> None:
     assert group.coordinator.ask(DeleteGroup("g")) is ErrorCode.NON_EMPTY_GROUP
 
 
+def test_all_attempts_to_initialize_a_partition_have_the_same_state_epoch() -> None:
+    group = Group(t=1)
+    first = group.ask("ann", JOINING, "t").uninitialized
+    group.coordinator.advance(31_000)
+    assert group.ask("bob", JOINING, "t").uninitialized == first
+    group.coordinator.ask(PartitionsInitialized("g", frozenset()))
+    assert group.ask("cleo", JOINING, "t").uninitialized == first
+
+
 def test_each_partition_has_a_member_and_each_member_a_partition() -> None:
     topics = frozenset([topic_id("t")])
     for members in range(1, 9):

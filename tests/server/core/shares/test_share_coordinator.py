@@ -45,6 +45,14 @@ def test_a_leader_can_t_write_after_an_administrator_has_moved_the_offset() -> N
     assert coordinator.read().start_offset == 7
 
 
+def test_a_late_repeat_of_the_first_initialization_keeps_the_progress() -> None:
+    coordinator = Coordinator()
+    coordinator.initialize(start_offset=-1)
+    coordinator.store(ACCEPTED, start_offset=2)
+    assert coordinator.initialize(start_offset=-1).error_code == ErrorCode.NONE
+    assert coordinator.read().start_offset == 2
+
+
 def test_a_group_must_initialize_a_partition_that_exists() -> None:
     coordinator = Coordinator()
     assert coordinator.store(ACCEPTED).error_code == ErrorCode.INVALID_REQUEST

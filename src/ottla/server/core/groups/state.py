@@ -50,6 +50,15 @@ class TopicNames(NamedTuple):
     """Offset of the cluster metadata in which these names were first seen."""
 
 
+class Initializing(NamedTuple):
+    """The attempts to initialize the partitions of a share group."""
+
+    state_epoch: int
+    """The same for all attempts. With a higher one, a late attempt would reset a state that is in use."""
+    busy_until_ms: int
+    """Monotonic time before which no further attempt starts."""
+
+
 class Soft(NamedTuple):
     """State that is not in the log."""
 
@@ -64,8 +73,8 @@ class Soft(NamedTuple):
     """Group and id of members with the classic protocol that must join their consumer group again."""
     topic_names: TopicNames | None = None
     """The topics that regular expressions were last compared with."""
-    initializing: PersistentMap[str, int] = _EMPTY
-    """By share group: until when (monotonic ms) a request may initialize its partitions."""
+    initializing: PersistentMap[str, Initializing] = _EMPTY
+    """By share group, until all its partitions are initialized."""
     streams: PersistentMap[str, StreamsProgress] = _EMPTY
     """By streams group."""
     rebalances: PersistentMap[str, LastRebalance] = _EMPTY

@@ -2,12 +2,11 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, Generic, TypeVar
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch
-from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.core.state_machine.decision import Event
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine, CoordinatorType
@@ -53,11 +52,10 @@ class Coordinator(Generic[State, Soft, Record]):
         leader_epoch: LeaderEpoch,
         clock: Clock,
         deadlines: Deadlines,
-        halt: Callable[[str], None],
     ) -> None:
         self._type, self._machine = type_, machine
         self.partition, self.leader_epoch = partition, leader_epoch
-        self._clock, self._deadlines, self._halt = clock, deadlines, halt
+        self._clock, self._deadlines = clock, deadlines
         self.runner: MachineRunner[State, Soft, Record] | None = None
         """Decides on commands. None until the partition is loaded."""
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
@@ -102,14 +100,9 @@ class Coordinator(Generic[State, Soft, Record]):
             # A new leader may have uncommitted records, which clients must not see.
             self.partition.watch(self, self._on_commit)
             self._on_commit()
-        except BAD_LOG as error:
+        except BAD_LOG:
             self._loader, self.error = None, ErrorCode.NOT_COORDINATOR
             _log.exception("Failed to load metadata from %s", self.partition.topic_partition)
-            if isinstance(error, UnsupportedVersion):
-                # A node that continued would write over records that it does not understand.
-                self._halt(
-                    f"{self.partition.topic_partition} holds records that this version does not know. {error}"
-                )
         else:
             asyncio.get_running_loop().call_soon(self._load_step, loader, steps)
 
@@ -121,6 +114,12 @@ class Coordinator(Generic[State, Soft, Record]):
             self._start(loaded)
 
     def _start(self, loaded: CoordinatorLoader[State]) -> None:
+        if loaded.unknown_count:
+            _log.warning(
+                "Ignored %d records of unknown types in %s. They could be left over from an aborted upgrade.",
+                loaded.unknown_count,
+                self.partition.topic_partition,
+            )
         started = self._machine.start(loaded.state, self._clock.now())
         runner = self.runner = MachineRunner(
             self._machine,

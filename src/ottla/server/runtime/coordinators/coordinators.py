@@ -1,6 +1,6 @@
 """All coordinators of one type on this broker: one for each partition of the internal topic that it leads."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from functools import lru_cache
 from typing import Any, Generic, TypeVar
 
@@ -30,11 +30,9 @@ class Coordinators(Generic[Config]):
         type_: CoordinatorType[Config, Any, Any, Any],
         clock: Clock,
         deadlines: Deadlines,
-        halt: Callable[[str], None] = lambda reason: None,
     ) -> None:
-        """`halt` ends the node with a reason. It is called if a partition has records of unknown types."""
         self.topic, self.config, self._type = type_.topic, type_.config, type_
-        self._clock, self._deadlines, self._halt = clock, deadlines, halt
+        self._clock, self._deadlines = clock, deadlines
         self._image, self._partition_count = EMPTY, 0
         self._coordinators: dict[int, Coordinator[Any, Any, Any]] = {}
         self._is_closed = False
@@ -62,7 +60,6 @@ class Coordinators(Generic[Config]):
             leader_epoch,
             self._clock,
             self._deadlines,
-            self._halt,
         )
 
     def resign(self, partition_index: int) -> None:
@@ -77,7 +74,8 @@ class Coordinators(Generic[Config]):
 
     def submit(self, key: str, command: Command[Any, Response]) -> Deferred[Response]:
         """Run `command` on the responsible coordinator. Refuse it if that is another broker."""
-        return self._submit(self.partition_for(key), command)
+        runner = self._find(self.partition_for(key))
+        return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit(command)
 
     def submit_alone(self, partition: int, command: Command[Any, Response]) -> Deferred[Response]:
         """Like `submit`, for a partition. If the log refuses the records, no other command is affected.
@@ -87,11 +85,15 @@ class Coordinators(Generic[Config]):
         runner = self._find(partition)
         return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit_alone(command)
 
-    def submit_all(self, command: Command[Any, Response]) -> Deferred[list[Response]]:
-        """Run `command` on all coordinators of this broker. Responses are ordered by partition."""
+    def read(self, key: str, command: Command[Any, Response]) -> Deferred[Response]:
+        """Like `submit`, for a command that changes nothing. It sees only committed changes."""
+        return self._read(self.partition_for(key), command)
+
+    def read_all(self, command: Command[Any, Response]) -> Deferred[list[Response]]:
+        """Like `read`, on all coordinators of this broker. Responses are ordered by partition."""
         if self._is_closed:
             return all_of([_refused(command, ErrorCode.COORDINATOR_NOT_AVAILABLE)])
-        return all_of([self._submit(partition, command) for partition in sorted(self._coordinators)])
+        return all_of([self._read(partition, command) for partition in sorted(self._coordinators)])
 
     def metadata_changed(self, delta: MetadataDelta) -> None:
         """Notify all coordinators of new cluster metadata."""
@@ -113,9 +115,9 @@ class Coordinators(Generic[Config]):
         for index in list(self._coordinators):
             self.resign(index)
 
-    def _submit(self, partition: int | None, command: Command[Any, Response]) -> Deferred[Response]:
+    def _read(self, partition: int | None, command: Command[Any, Response]) -> Deferred[Response]:
         runner = self._find(partition)
-        return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit(command)
+        return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.read(command)
 
     def _find(self, partition: int | None) -> MachineRunner[Any, Any, Any] | ErrorCode:
         """Return the runner of the partition, or the error if this broker has none."""

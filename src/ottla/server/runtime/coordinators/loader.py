@@ -12,6 +12,7 @@ from ottla.protocol.records.invalid_record import (
     UnsupportedCompression,
 )
 from ottla.protocol.records.records import Record, records
+from ottla.protocol.wire.coordinator_records import UnknownRecordType
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 from ottla.server.core.state_machine.decision import IllegalReplay
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine
@@ -46,14 +47,19 @@ class CoordinatorLoader(Generic[State]):
         """Everything before this offset is in `state`."""
         self.state = machine.initial_state(self.end_offset)
         self.record_count = 0
+        self.unknown_count = 0
+        """Number of records that were skipped, because this version does not know their type."""
 
     def steps(self) -> Iterator[None]:
         """Yield after each step. `state` is complete at the end.
 
-        Raises one of `BAD_LOG`. UnsupportedVersion names an unknown record type.
+        Raises one of `BAD_LOG`.
         """
         for header, record in self._records():
-            self.state = self._replay(header, record)
+            try:
+                self.state = self._replay(header, record)
+            except UnknownRecordType:
+                self.unknown_count += 1
             self.record_count += 1
             if self.record_count % RECORDS_PER_STEP == 0:
                 yield

@@ -7,6 +7,7 @@ from ottla.protocol.ids import TopicIdPartition
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.modern.member_assignment import Partitions
 from ottla.server.core.groups.share.members import ShareEditor, edit, increment_epoch
+from ottla.server.core.groups.state import Initializing
 from ottla.server.core.groups.types.share import InitializedTopic, ShareGroup
 from ottla.server.core.groups.types.share_records import initialized_record
 
@@ -29,7 +30,8 @@ def uninitialized_partitions(editor: ShareEditor) -> list[UninitializedPartition
     Return none while another request does this.
     """
     context, group = editor.context, editor.group
-    if context.soft.initializing.get(editor.id, 0) > context.now.mono_ms:
+    attempts = context.soft.initializing.get(editor.id, Initializing(group.epoch, 0))
+    if attempts.busy_until_ms > context.now.mono_ms:
         return []
     found = []
     for name in sorted(group.subscribed_topics()):
@@ -39,15 +41,23 @@ def uninitialized_partitions(editor: ShareEditor) -> list[UninitializedPartition
             # If a topic gets more partitions, the group reads them from the start.
             start_offset = _BY_POLICY if known is None else _FROM_START
             found += [
-                UninitializedPartition(TopicIdPartition(topic.id, index), group.epoch, start_offset)
+                UninitializedPartition(TopicIdPartition(topic.id, index), attempts.state_epoch, start_offset)
                 for index in range(len(topic.partitions))
                 if known is None or index not in known.partitions
             ]
     if found:
         until_ms = context.now.mono_ms + context.config.group_share_initialize_retry_interval_ms
-        initializing = context.soft.initializing.set(editor.id, until_ms)
+        initializing = context.soft.initializing.set(editor.id, attempts._replace(busy_until_ms=until_ms))
         context.soft = context.soft._replace(initializing=initializing)
+    else:
+        forget_attempts(context, editor.id)
     return found
+
+
+def forget_attempts(context: GroupsContext, group_id: str) -> None:
+    """Let the next initialization use the current epoch of the group."""
+    if group_id in context.soft.initializing:
+        context.soft = context.soft._replace(initializing=context.soft.initializing.remove(group_id))
 
 
 class PartitionsInitialized(NamedTuple):
@@ -57,11 +67,14 @@ class PartitionsInitialized(NamedTuple):
     partitions: Partitions
 
     def decide(self, context: GroupsContext) -> ErrorCode:
-        context.soft = context.soft._replace(initializing=context.soft.initializing.remove(self.group_id))
+        attempts = context.soft.initializing.get(self.group_id)
+        if attempts is not None:
+            initializing = context.soft.initializing.set(self.group_id, attempts._replace(busy_until_ms=0))
+            context.soft = context.soft._replace(initializing=initializing)
         group = context.find_group(self.group_id)
         if isinstance(group, ShareGroup) and self.partitions:
             editor = edit(context, self.group_id, group)
-            initialized = group.initialized
+            initialized, deleting = group.initialized, group.deleting
             for topic_id, _ in initialized.sorted_items():
                 if context.image.topics.by_id(topic_id) is None:
                     initialized = initialized.remove(topic_id)
@@ -71,7 +84,8 @@ class PartitionsInitialized(NamedTuple):
                     known = initialized.get(topic_id, InitializedTopic(topic.name, frozenset()))
                     known = known._replace(partitions=known.partitions | {index})
                     initialized = initialized.set(topic_id, known)
-            editor.write(initialized_record(self.group_id, initialized))
+                    deleting = deleting.remove(topic_id)
+            editor.write(initialized_record(self.group_id, initialized, deleting))
             increment_epoch(editor)
         return ErrorCode.NONE
 

@@ -4,14 +4,17 @@ The share coordinator stores these offsets. The caller changes them there, after
 """
 
 from collections.abc import Mapping
+from functools import reduce
 from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.share.initialize import forget_attempts
 from ottla.server.core.groups.share.members import edit, find_share_group, increment_epoch
 from ottla.server.core.groups.types.share import ShareGroup
 from ottla.server.core.groups.types.share_records import initialized_record
 from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.maps import PersistentMap
 
 
 class PrepareOffsetChange(NamedTuple):
@@ -23,6 +26,7 @@ class PrepareOffsetChange(NamedTuple):
         is_new = context.find_group(self.group_id) is None
         group = ShareGroup() if is_new else find_share_group(context, self.group_id)
         _check_empty(group)
+        forget_attempts(context, self.group_id)
         editor = edit(context, self.group_id, group)
         increment_epoch(editor)
         return editor.group.epoch
@@ -32,7 +36,11 @@ class PrepareOffsetChange(NamedTuple):
 
 
 class ForgetTopics(NamedTuple):
-    """Return the partitions of topics whose states must be deleted. The group starts again without them."""
+    """Return the partitions of topics whose states must be deleted. The group starts again without them.
+
+    The topics are returned again until `StatesDeleted`. A state that outlived its group would fence a new
+    group with the same id, whose epochs are lower.
+    """
 
     group_id: str
     names: frozenset[str] | None = None
@@ -41,17 +49,42 @@ class ForgetTopics(NamedTuple):
     def decide(self, context: GroupsContext) -> Mapping[bytes, frozenset[int]] | Refused:
         group = find_share_group(context, self.group_id)
         _check_empty(group)
-        kept, forgotten = group.initialized, {}
-        for topic_id, topic in group.initialized.sorted_items():
-            if self.names is None or topic.name in self.names:
-                kept, forgotten[topic_id] = kept.remove(topic_id), topic.partitions
-        if forgotten:
-            editor = edit(context, self.group_id, group)
-            editor.write(initialized_record(self.group_id, kept))
-        return forgotten
+        forget_attempts(context, self.group_id)
+        kept, deleting = group.initialized, group.deleting
+        for topic_id, initialized in group.initialized.sorted_items():
+            if self._includes(initialized.name):
+                kept, deleting = kept.remove(topic_id), deleting.set(topic_id, initialized.name)
+        if len(kept) < len(group.initialized):
+            edit(context, self.group_id, group).write(initialized_record(self.group_id, kept, deleting))
+        return {
+            topic_id: frozenset(range(len(topic.partitions)))
+            for topic_id, name in deleting.sorted_items()
+            if self._includes(name) and (topic := context.image.topics.by_id(topic_id)) is not None
+        }
+
+    def _includes(self, name: str) -> bool:
+        return self.names is None or name in self.names
 
     def refused(self, error: ApiError) -> Mapping[bytes, frozenset[int]] | Refused:
         return Refused.with_error(error)
+
+
+class StatesDeleted(NamedTuple):
+    """The share coordinator has deleted the states of all partitions of these topics."""
+
+    group_id: str
+    topic_ids: frozenset[bytes]
+
+    def decide(self, context: GroupsContext) -> ErrorCode:
+        group = find_share_group(context, self.group_id)
+        deleting = reduce(PersistentMap.remove, self.topic_ids, group.deleting)
+        if len(deleting) < len(group.deleting):
+            record = initialized_record(self.group_id, group.initialized, deleting)
+            edit(context, self.group_id, group).write(record)
+        return ErrorCode.NONE
+
+    def refused(self, error: ApiError) -> ErrorCode:
+        return error.code
 
 
 def _check_empty(group: ShareGroup) -> None:

@@ -51,13 +51,17 @@ class ShareGroup(ModernGroup[ShareMember]):
 
     initialized: PersistentMap[bytes, InitializedTopic] = _EMPTY
     """By topic id. Only these partitions are assigned to members."""
+    deleting: PersistentMap[bytes, str] = _EMPTY
+    """Names of topics whose states the share coordinator may not have deleted yet, by topic id."""
 
     def subscribed_topics(self) -> set[str]:
         """Return the names of all topics that members read."""
         return set().union(*[member.topics for _, member in self.members.sorted_items()])
 
-    def with_initialized(self, topics: PersistentMap[bytes, InitializedTopic]) -> Self:
-        return replace(self, initialized=topics)
+    def with_topics(
+        self, initialized: PersistentMap[bytes, InitializedTopic], deleting: PersistentMap[bytes, str]
+    ) -> Self:
+        return replace(self, initialized=initialized, deleting=deleting)
 
     def member(self, group_id: str, member_id: str) -> ShareMember:
         """Return a member. Raises ApiError if it does not exist."""

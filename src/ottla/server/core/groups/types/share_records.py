@@ -20,6 +20,7 @@ from ottla.protocol.wire.messages.share_group_state_partition_metadata_key impor
 )
 from ottla.protocol.wire.messages.share_group_state_partition_metadata_value import (
     ShareGroupStatePartitionMetadataValue,
+    TopicInfo,
     TopicPartitionsInfo,
 )
 from ottla.protocol.wire.messages.share_group_target_assignment_member_key import (
@@ -95,14 +96,19 @@ def member_record(group_id: str, member_id: str, member: ShareMember) -> GroupRe
     )
 
 
-def initialized_record(group_id: str, topics: PersistentMap[bytes, InitializedTopic]) -> GroupRecord:
+def initialized_record(
+    group_id: str, topics: PersistentMap[bytes, InitializedTopic], deleting: PersistentMap[bytes, str]
+) -> GroupRecord:
     return GroupRecord(
         ShareGroupStatePartitionMetadataKey(group_id=group_id),
         ShareGroupStatePartitionMetadataValue(
             initialized_topics=[
                 TopicPartitionsInfo(topic_id=topic_id, topic_name=name, partitions=sorted(partitions))
                 for topic_id, (name, partitions) in topics.sorted_items()
-            ]
+            ],
+            deleting_topics=[
+                TopicInfo(topic_id=id_, topic_name=name) for id_, name in deleting.sorted_items()
+            ],
         ),
     )
 
@@ -164,10 +170,12 @@ def _assignment(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
 
 def _initialized(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
     topics = () if value is None else value.initialized_topics
-    return group.with_initialized(
+    deleting = () if value is None else value.deleting_topics
+    return group.with_topics(
         PersistentMap(
             (each.topic_id, InitializedTopic(each.topic_name, frozenset(each.partitions))) for each in topics
-        )
+        ),
+        PersistentMap((each.topic_id, each.topic_name) for each in deleting),
     )
 
 

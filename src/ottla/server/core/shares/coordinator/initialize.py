@@ -23,6 +23,8 @@ class InitializeState(NamedTuple):
         if before is not None and before.state_epoch > state_epoch:
             raise ApiError(ErrorCode.FENCED_STATE_EPOCH)
         context.check_exists(key)
+        if before is not None and before.state_epoch == state_epoch and start_offset == UNKNOWN:
+            return PartitionResult(partition=key.partition)  # a repeat, and members may be reading already
         now_ms = context.now.wall_ms
         context.write_snapshot(
             key,

@@ -63,7 +63,7 @@ def _describe(
         return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
     if not group_id:
         return settled(DescribedGroup(error_code=ErrorCode.INVALID_GROUP_ID))
-    return context.broker.groups.submit(group_id, DescribeConsumerGroup(group_id)).then(translate)
+    return context.broker.groups.read(group_id, DescribeConsumerGroup(group_id)).then(translate)
 
 
 def _group(group_id: str, group: ConsumerGroup, context: RequestContext) -> DescribedGroup:

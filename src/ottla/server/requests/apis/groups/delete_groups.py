@@ -17,7 +17,7 @@ from ottla.server.core.groups.share.offsets import ForgetTopics
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.share_group_states import delete_states
+from ottla.server.requests.share_group_states import Errors, delete_states
 
 
 def delete_groups(request: DeleteGroupsRequest, context: RequestContext) -> Deferred[DeleteGroupsResponse]:
@@ -40,7 +40,14 @@ def _delete_group(
 ) -> Deferred[ErrorCode]:
     """Delete a group. The share coordinator must first delete the state of a share group."""
     command = DeleteGroup(group_id)
+    if isinstance(topics, Refused) and topics.error is not ErrorCode.GROUP_ID_NOT_FOUND:
+        return settled(topics.error)
     if isinstance(topics, Refused) or not topics:
         return context.broker.groups.submit(group_id, command)
-    states = delete_states(group_id, topics, context)
-    return states.and_then(lambda errors: context.broker.groups.submit(group_id, command))
+
+    def delete(errors: Errors) -> Deferred[ErrorCode]:
+        if set(errors.values()) <= {ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}:
+            return context.broker.groups.submit(group_id, command)
+        return settled(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+
+    return delete_states(group_id, topics, context).and_then(delete)

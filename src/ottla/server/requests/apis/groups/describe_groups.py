@@ -48,7 +48,7 @@ def _describe(
 
     if not context.authorize_group(Operation.DESCRIBE, group_id):
         return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
-    return context.broker.groups.submit(group_id, DescribeGroup(group_id)).then(translate)
+    return context.broker.groups.read(group_id, DescribeGroup(group_id)).then(translate)
 
 
 def _group(group_id: str, response: describe_group.DescribedGroup | Refused, version: int) -> DescribedGroup:

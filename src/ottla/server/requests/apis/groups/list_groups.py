@@ -24,7 +24,7 @@ from ottla.server.requests.steps import Steps
 def list_groups(
     request: ListGroupsRequest, context: RequestContext
 ) -> Steps[ListGroupsResponse] | Deferred[ListGroupsResponse]:
-    of_shards = context.broker.groups.submit_all(ListGroups())
+    of_shards = context.broker.groups.read_all(ListGroups())
     return context.pipeline.steps_after(of_shards, lambda found: _response(found, request, context), context)
 
 

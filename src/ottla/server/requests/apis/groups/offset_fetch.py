@@ -59,9 +59,9 @@ def _fetch(
     refused: list[FetchedOffset] = []
     requested = None if group.topics is None else tuple(_requested(group.topics, context, refused))
     command = FetchOffsets(group.group_id, group.member_id, group.member_epoch, requested, require_stable)
-    return context.broker.groups.submit(group.group_id, command).then(
-        lambda fetched: _group(group, fetched, refused, context)
-    )
+    # Stable offsets must take transactions into account whose records are not committed yet.
+    run = context.broker.groups.submit if require_stable else context.broker.groups.read
+    return run(group.group_id, command).then(lambda fetched: _group(group, fetched, refused, context))
 
 
 def _requested(

@@ -80,7 +80,7 @@ def _describe(
         return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
     if not group_id:
         return settled(DescribedGroup(error_code=ErrorCode.INVALID_GROUP_ID))
-    return context.broker.groups.submit(group_id, DescribeStreamsGroup(group_id)).then(translate)
+    return context.broker.groups.read(group_id, DescribeStreamsGroup(group_id)).then(translate)
 
 
 def _group(group_id: str, described: DescribedStreamsGroup, context: RequestContext) -> DescribedGroup:

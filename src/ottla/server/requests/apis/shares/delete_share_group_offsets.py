@@ -16,7 +16,7 @@ from ottla.protocol.wire.messages.delete_share_group_offsets_response import (
     DeleteShareGroupOffsetsResponse,
     DeleteShareGroupOffsetsResponseTopic,
 )
-from ottla.server.core.groups.share.offsets import ForgetTopics
+from ottla.server.core.groups.share.offsets import ForgetTopics, StatesDeleted
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
@@ -37,8 +37,13 @@ def delete_share_group_offsets(
         if isinstance(forgotten, Refused):
             error, message = forgotten
             return settled(DeleteShareGroupOffsetsResponse(error_code=error, error_message=message))
-        deleted = delete_states(request.group_id, forgotten, context)
-        return deleted.then(lambda errors: _response(names, errors, permitted, context))
+        return delete_states(request.group_id, forgotten, context).and_then(record)
+
+    def record(errors: Errors) -> Deferred[DeleteShareGroupOffsetsResponse]:
+        failed = {partition.topic_id for partition, error in errors.items() if error}
+        deleted = frozenset(partition.topic_id for partition in errors) - failed
+        recorded = context.broker.groups.submit(request.group_id, StatesDeleted(request.group_id, deleted))
+        return recorded.then(lambda error: _response(names, errors, permitted, context))
 
     return context.broker.groups.submit(request.group_id, ForgetTopics(request.group_id, permitted)).and_then(
         delete

@@ -66,7 +66,7 @@ def _describe(
         return settled(Described(group_id=group_id, error_code=error, error_message=error.text))
 
     if requested.topics is None:
-        return context.broker.groups.submit(group_id, DescribeShareGroup(group_id)).and_then(describe_all)
+        return context.broker.groups.read(group_id, DescribeShareGroup(group_id)).and_then(describe_all)
     return _topics(group_id, {each.topic_name: each.partitions for each in requested.topics}, context)
 
 

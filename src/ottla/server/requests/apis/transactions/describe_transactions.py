@@ -37,7 +37,7 @@ def _describe(transactional_id: str, context: RequestContext) -> Deferred[Transa
         found = settled(ErrorCode.INVALID_REQUEST)
     else:
         command = DescribeTransaction(transactional_id)
-        found = context.broker.transactions.submit(transactional_id, command)
+        found = context.broker.transactions.read(transactional_id, command)
     return found.then(lambda transaction: _state(transactional_id, transaction, context))
 
 

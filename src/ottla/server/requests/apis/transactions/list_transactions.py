@@ -33,7 +33,7 @@ def list_transactions(
         request.duration_filter,
     )
     pattern = _pattern(request.transactional_id_pattern)
-    of_shards = context.broker.transactions.submit_all(command)
+    of_shards = context.broker.transactions.read_all(command)
     return context.pipeline.steps_after(
         of_shards, lambda found: _response(found, pattern, unknown, context), context
     )
