@@ -34,6 +34,9 @@ class File(Protocol):
 
     def truncate(self, size: int) -> None: ...
 
+    def modified_ms(self) -> int | None:
+        """Return the modification time in wall-clock ms, or None if the disk keeps none."""
+
     def set_modified(self, ms: int) -> None:
         """Set the modification time in wall-clock ms."""
 

@@ -139,6 +139,9 @@ class MountedFile:
     def truncate(self, size: int) -> None:
         self._disk.truncate(self.path, size)
 
+    def modified_ms(self) -> int | None:
+        return None
+
     def set_modified(self, ms: int) -> None:
         self._disk.trace.note("set time", self.path, ms)
 

@@ -38,6 +38,9 @@ class MemoryFile:
         del content[size:]
         content.extend(bytes(size - len(content)))
 
+    def modified_ms(self) -> int | None:
+        return None
+
     def set_modified(self, ms: int) -> None:
         """Do nothing: these tests do not read modification times."""
 

@@ -33,6 +33,9 @@ class RealFile:
     def truncate(self, size: int) -> None:
         os.ftruncate(self._fd, size)
 
+    def modified_ms(self) -> int | None:
+        return os.fstat(self._fd).st_mtime_ns // 1_000_000
+
     def set_modified(self, ms: int) -> None:
         os.utime(self._fd, (ms / 1000, ms / 1000))
 

@@ -169,9 +169,12 @@ class Segment:
 
     @property
     def largest_timestamp(self) -> int:
-        """The largest timestamp, for retention. Without any, the time when this node opened the segment."""
+        """The largest timestamp, for retention. If the records have none, the time of the last write."""
         timestamp = self.largest.timestamp
-        return timestamp if timestamp >= 0 else self.created_ms
+        if timestamp >= 0:
+            return timestamp
+        modified_ms = self.file.modified_ms() if self.size else None
+        return self.created_ms if modified_ms is None else modified_ms
 
     @property
     def first_timestamp(self) -> int:

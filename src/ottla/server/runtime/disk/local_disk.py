@@ -46,6 +46,9 @@ class LocalFile:
     def truncate(self, size: int) -> None:
         os.ftruncate(self._descriptors.get(self.path), size)
 
+    def modified_ms(self) -> int | None:
+        return os.fstat(self._descriptors.get(self.path)).st_mtime_ns // 1_000_000
+
     def set_modified(self, ms: int) -> None:
         os.utime(self._descriptors.get(self.path), (ms / 1000, ms / 1000))
 
