@@ -3,7 +3,7 @@
 from ottla.client.topic import Topic
 from ottla.metrics.sensors import MetricName
 from ottla.streams.app import App
-from ottla.streams.context import Context, ValuesContext
+from ottla.streams.context import Context, TableReader, ValuesContext
 from ottla.streams.dsl import (
     CogroupedStream,
     GlobalTable,
@@ -16,7 +16,7 @@ from ottla.streams.dsl import (
     WindowedCogroupedStream,
     WindowedStream,
 )
-from ottla.streams.failures import BufferFull, Failure, log_and_continue
+from ottla.streams.failures import BufferFull, Failure, LateRecord, log_and_continue
 from ottla.streams.mock_context import MockContext, MockValuesContext
 from ottla.streams.processor_stores import (
     DuplicateWindowStateStore,
@@ -25,11 +25,13 @@ from ottla.streams.processor_stores import (
     VersionedStateStore,
     WindowStateStore,
 )
+from ottla.streams.processors.statistics import Summary
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.views import StoreView
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed, windowed
+from ottla.streams.timers import Timer
 from ottla.streams.topology import TopologyError
 from ottla.streams.topology_test_driver import Driver, TopologyTestDriver
 from ottla.streams.windows import JoinWindows, SessionWindows, SlidingWindows, TimeWindows
@@ -46,6 +48,7 @@ __all__ = [
     "GroupedStream",
     "GroupedTable",
     "JoinWindows",
+    "LateRecord",
     "MetricName",
     "MockContext",
     "MockValuesContext",
@@ -59,8 +62,11 @@ __all__ = [
     "StateStore",
     "StoreView",
     "Stream",
+    "Summary",
     "Table",
+    "TableReader",
     "TimeWindows",
+    "Timer",
     "Topic",
     "TopologyError",
     "TopologyTestDriver",

@@ -10,9 +10,9 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from ottla.client.serde import Serde, nullable
+from ottla.client.serde import Serde, nullable, serde_for
 from ottla.streams.change_serde import ChangeSerde
-from ottla.streams.processors import aggregating, sliding, stateless, windowing
+from ottla.streams.processors import aggregating, sliding, stateless, tables, windowing
 from ottla.streams.processors.aggregating import Aggregation, Aggregator
 from ottla.streams.processors.emitting import Emit, Emitter, EmitterFactory, FinalEmitter
 from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore
@@ -23,9 +23,10 @@ from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.state.windows import WindowStore
 from ottla.streams.steps import Step
 from ottla.streams.table_steps import latest_values_store
-from ottla.streams.table_values import StoredValues
+from ottla.streams.table_values import ComputedValues, StoredValues, Values
 from ottla.streams.topology import Processor, ProcessorFactory, Source, Store, TopologyError
 from ottla.streams.types import Format, require_serde
+from ottla.streams.user_function import UserFunction
 from ottla.streams.windows import SessionWindows, SlidingWindows, TimeWindows, Windows, milliseconds
 
 AggregatedTable = tuple[Step, StoredValues]
@@ -51,12 +52,12 @@ def aggregate(
 
 
 def aggregate_cogrouped(
-    parts: Sequence[tuple[Step, Aggregator]],
+    parts: Sequence[tuple[Step, UserFunction]],
     windows: Windows | None,
     name: str,
     initial: Callable[[], Any],
     value: Format,
-    merge: Aggregator | None = None,
+    merge: UserFunction | None = None,
     ttl: timedelta | None = None,
 ) -> AggregatedTable:
     """Combine the records of several streams. Each part is a stream and the function that adds a value."""
@@ -67,12 +68,21 @@ def aggregate_cogrouped(
     store, key, start = _results(steps[0].key, value, windows, Emit(), ttl, values)
     topology.add_store(store)
     aggregated = [
-        step.then("COGROUPKSTREAM-AGGREGATE-", start(Aggregation(initial, add, merge, number)), (name,))
+        step.then("COGROUPKSTREAM-AGGREGATE-", start(_cogrouping(initial, add, merge, number)), (name,))
         for number, (step, (_, add)) in enumerate(zip(steps, parts, strict=True))
     ]
     merged = topology.new_name("COGROUPKSTREAM-MERGE-")
     topology.add(Processor(merged, tuple(step.name for step in aggregated), stateless.pass_through))
     return replace(steps[0], name=merged, key=key, value=value), values
+
+
+def _cogrouping(
+    initial: Callable[[], Any], add: UserFunction, merge: UserFunction | None, stream: int
+) -> Aggregation:
+    """Return the aggregation of one stream. `add` and `merge` come from different calls of the user."""
+    if merge is None or merge.takes_key == add.takes_key:
+        return Aggregation(initial, add.call, merge and merge.call, stream, add.takes_key)
+    return Aggregation(initial, add.called_with_key(), merge.called_with_key(), stream, takes_key=True)
 
 
 def _results(
@@ -134,6 +144,15 @@ def _window_store(
     store_class = ClosingWindowStore if emit.on_close else WindowStore
     create = partial(store_class, key, value, size_ms=size_ms, retention_ms=retention_ms)
     return Store(name, create, None, retention_ms, windows=kind), WindowSerde(key, size_ms, delay_ms)
+
+
+def means_as_floats(step: Step, means: Values) -> tuple[Step, Values]:
+    """Pass on plain floats. Queries read the store of the means, which also have their sum and count."""
+    as_float = UserFunction(float)
+    floats = ComputedValues(means, as_float)
+    floats.store = means.store
+    start = tables.replace_values(floats, as_float, None, skips_empty=False)
+    return replace(step.then("KTABLE-MAPVALUES-", start), value=serde_for(float)), floats
 
 
 def aggregate_table(

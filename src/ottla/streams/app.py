@@ -16,6 +16,7 @@ from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.topic import Key, Topic, Value
 from ottla.metrics.sensors import MetricName
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
+from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
 from ottla.streams.error_messages import errors_as_messages
 from ottla.streams.failures import loggable_traceback
 from ottla.streams.pool import Pool
@@ -51,6 +52,7 @@ class App:
         self.topology = Topology(
             application_id,
             can_skip_records=settings.can_skip_records,
+            has_dead_letter_topic=settings.errors_dead_letter_queue_topic_name is not None,
             is_optimized=settings.topology_optimization == "all",
         )
         self.settings = settings
@@ -79,6 +81,7 @@ class App:
         ttl: timedelta | None = None,
         history: timedelta | None = None,
         timestamp: Callable[[ConsumerRecord[Key, Value | None]], int | datetime] | None = None,
+        late: "Late[Key, Value | None]" = "drop",
     ) -> Table[Key, Value]:
         """Read a topic as a table: the latest value of each key. A null value deletes the key.
 
@@ -91,7 +94,10 @@ class App:
 
         `timestamp` is as in `stream`. It also gets deletions, whose value is None.
         """
-        return Table(*read_table(self.topology, topic, name, ttl=ttl, history=history, timestamp=timestamp))
+        check_can_be_late(late, can_be_late=history is not None, needs="a history")
+        step, values = read_table(self.topology, topic, name, ttl=ttl, history=history, timestamp=timestamp)
+        add_late_step(late, step, step.name, name or topic.name)
+        return Table(step, values)
 
     def global_table(self, topic: Topic[Key, Value], *, name: str | None = None) -> GlobalTable[Key, Value]:
         """Read a topic as a table that is complete in each process, for joins with `on`."""

@@ -1,20 +1,29 @@
-"""Stores, timers and output of the processors that users write."""
+"""The current record, stores, tables, timers and output of the processors that users write."""
 
 from collections.abc import Callable, Sequence
 from datetime import timedelta
-from typing import Any, Generic, Literal, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args
 
+from ottla.client.core.consumer.record import RawRecord
+from ottla.net.client_settings import check_choice
 from ottla.protocol.records.records import Header
 from ottla.streams.processor_stores import Opened, ProcessorStore
-from ottla.streams.timers import TimerCallback
+from ottla.streams.table_values import ValueGetter
+from ottla.streams.timers import Timer, TimerCallback
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.types import check_time
-from ottla.streams.windows import milliseconds
+from ottla.streams.windows import check_positive, milliseconds
+
+if TYPE_CHECKING:
+    from ottla.streams.dsl import GlobalTable, Table
 
 InKey = TypeVar("InKey", contravariant=True)
 InValue = TypeVar("InValue", contravariant=True)
 OutKey = TypeVar("OutKey")
 OutValue = TypeVar("OutValue")
+K = TypeVar("K")
+V = TypeVar("V")
+Clock = Literal["wall", "stream"]
 
 
 class _TaskAccess(Protocol):
@@ -23,13 +32,18 @@ class _TaskAccess(Protocol):
     @property
     def forward(self) -> RecordHandler: ...
 
+    @property
+    def partition(self) -> int: ...
+
+    def record(self) -> RawRecord: ...
+
     def store(self, name: str) -> Any: ...
 
     def headers(self) -> Sequence[Header]: ...
 
-    def call_every(
-        self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
-    ) -> None: ...
+    def set_headers(self, headers: Sequence[Header]) -> None: ...
+
+    def call_every(self, interval_ms: int, function: TimerCallback, clock: Clock) -> Timer: ...
 
 
 class RecordProcessor(Protocol[InKey, InValue]):
@@ -37,6 +51,24 @@ class RecordProcessor(Protocol[InKey, InValue]):
 
     def process(self, key: InKey, value: InValue, /) -> object:
         """Called for each record."""
+
+
+class TableReader(Generic[K, V]):
+    """The current values of a table, for a processor. `Context.table` returns one.
+
+    Example:
+        ```
+        bed = context.table(beds).get(patient)
+        ```
+    """
+
+    def __init__(self, get: ValueGetter) -> None:
+        self._get = get
+
+    def get(self, key: K) -> V | None:
+        """Return the value of a key, or None if the table has none."""
+        found = None if key is None else self._get(key)
+        return None if found is None else found.value
 
 
 class BaseContext:
@@ -48,25 +80,60 @@ class BaseContext:
         """Timestamp of the current record, or current time in a timer, in milliseconds since 1970."""
 
     @property
+    def topic(self) -> str | None:
+        """The topic from which the task has read the current record. None if `offset` is None."""
+        return None if self.offset is None else self._task.record().topic
+
+    @property
+    def partition(self) -> int:
+        """The partition of the task, and of all records that it reads."""
+        return self._task.partition
+
+    @property
+    def offset(self) -> int | None:
+        """The offset of the current record. None in a timer, and for a record that a timer has passed on.
+
+        A result that an earlier step has held back has None, or the offset of the record that releases it.
+        """
+        offset = self._task.record().offset
+        return None if offset < 0 or self._is_in_timer else offset
+
+    @property
     def headers(self) -> Sequence[Header]:
-        """The headers of the current record."""
+        """The headers of the current record, as pairs of name and value."""
         return self._task.headers()
 
     def store(self, store: ProcessorStore[Opened]) -> Opened:
-        """Return a store. Most kinds work like a dictionary. Each task has the keys of its partition."""
+        """Return a store. Most kinds work like a dictionary. Each task has the keys of its partition.
+
+        Raises:
+            ValueError: The store was not passed to the step.
+        """
         return store.open(self._task.store(store.name), self)
 
-    def every(
-        self,
-        interval: timedelta,
-        function: Callable[[], object],
-        *,
-        clock: Literal["wall", "stream"] = "wall",
-    ) -> None:
-        """Call `function` regularly.
+    def table(self, table: "Table[K, V] | GlobalTable[K, V]") -> TableReader[K, V]:
+        """Return a table to read. Unless the table is global, each task has the keys of its partition.
 
-        The time of the clock `stream` is the latest timestamp of all records. It stops when none arrive.
+        Raises:
+            ValueError: The table was not passed to the step.
         """
+        task: Any = self._task  # getters only use `store`
+        return TableReader(table.values.getter(task))
+
+    def every(self, interval: timedelta, function: Callable[[], object], *, clock: Clock = "wall") -> Timer:
+        """Call `function` regularly, until the timer is cancelled or the task moves to another process.
+
+        Args:
+            clock: The time of the clock "stream" is the latest timestamp of all records. It stops when no
+                records arrive.
+
+        Example:
+            ```
+            self.timer = context.every(timedelta(seconds=10), self.report)
+            ```
+        """
+        check_positive(interval, "interval")
+        check_choice("clock", clock, get_args(Clock))
 
         def call(now_ms: int) -> None:
             self.timestamp, self._is_in_timer = now_ms, True
@@ -75,33 +142,98 @@ class BaseContext:
             finally:
                 self._is_in_timer = False
 
-        self._task.call_every(milliseconds(interval), call, clock)
+        return self._task.call_every(milliseconds(interval), call, clock)
+
+    def _forward_with(self, headers: Sequence[Header], key: Any, value: Any, timestamp: int) -> None:
+        """Pass on a record with other headers. The current record keeps its own."""
+        current = self._task.headers()
+        self._task.set_headers(_checked_headers(headers))
+        try:
+            self._task.forward(key, value, timestamp)
+        finally:
+            self._task.set_headers(current)
 
 
 class Context(BaseContext, Generic[OutKey, OutValue]):
-    """Gives a processor of `Stream.process` its stores, timers and output."""
+    """Gives a processor of `Stream.process` its current record, stores, tables, timers and output.
 
-    def forward(self, key: OutKey, value: OutValue, *, timestamp: int | None = None) -> None:
-        """Pass on a record. By default, it has the timestamp of the current one."""
-        if timestamp is not None:
+    Example:
+        ```
+        class Trace:
+            def __init__(self, context: Context[str, int]) -> None:
+                self.context = context
+
+            def process(self, patient: str, pulse: int) -> None:
+                source = f"{self.context.topic}-{self.context.partition}@{self.context.offset}"
+                self.context.forward(patient, pulse, headers=[("source", source.encode())])
+        ```
+    """
+
+    def forward(
+        self,
+        key: OutKey,
+        value: OutValue,
+        *,
+        timestamp: int | None = None,
+        headers: Sequence[Header] | None = None,
+    ) -> None:
+        """Pass on a record. By default, it has the timestamp and the headers of the current record.
+
+        Args:
+            timestamp: In milliseconds since 1970.
+            headers: Replace all headers. To add one, pass `[*context.headers, (name, value)]`.
+        """
+        if timestamp is None:
+            timestamp = self.timestamp
+        else:
             check_time(timestamp, "timestamp")
-        self._task.forward(key, value, self.timestamp if timestamp is None else timestamp)
+        if headers is None:
+            self._task.forward(key, value, timestamp)
+        else:
+            self._forward_with(headers, key, value, timestamp)
 
 
 class ValuesContext(BaseContext, Generic[OutValue]):
-    """Gives a processor of `Stream.process_values` its stores, timers and output."""
+    """Like `Context`, for a processor of `Stream.process_values`, which keeps the key of each record.
+
+    Example:
+        ```
+        def process(self, patient: str, pulse: int) -> None:
+            self.context.forward(pulse - self.previous.get(patient, pulse))
+            self.previous[patient] = pulse
+        ```
+    """
 
     key: Any = None
     """The key of the current record."""
 
-    def forward(self, value: OutValue) -> None:
-        """Pass on a value with the key and timestamp of the current record. Raises ValueError in a timer."""
+    def forward(self, value: OutValue, *, headers: Sequence[Header] | None = None) -> None:
+        """Pass on a value with the key and timestamp of the current record. See `Context.forward`.
+
+        Raises:
+            ValueError: A timer has called the method.
+        """
         if self._is_in_timer:
             raise ValueError(
                 "A timer has no record whose key `forward` could use. Use `process` instead of "
                 "`process_values`: its context has `forward(key, value)`."
             )
-        self._task.forward(self.key, value, self.timestamp)
+        if headers is None:
+            self._task.forward(self.key, value, self.timestamp)
+        else:
+            self._forward_with(headers, self.key, value, self.timestamp)
+
+
+def _checked_headers(headers: Sequence[Header]) -> tuple[Header, ...]:
+    """Raise TypeError now, for the record that has caused it, and not when a batch is written."""
+    checked = tuple(headers)
+    for header in checked:
+        match header:
+            case (str(), bytes() | None):
+                pass
+            case _:
+                raise TypeError("headers must be pairs of a str and bytes or None, as in [('unit', b'bpm')].")
+    return checked
 
 
 def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]]) -> ProcessorFactory:

@@ -21,6 +21,10 @@ class BufferFull(Exception):
     """`suppress` holds back more than `max_records` or `max_bytes`. No handler can skip this."""
 
 
+class LateRecord(Exception):
+    """The error in the dead letter of a record that was too late for a step with `late="dead_letter"`."""
+
+
 class Failure(NamedTuple):
     """An input record, with key and value as bytes, and the error that it has caused.
 

@@ -1,6 +1,6 @@
 """Adds the steps of joins to a topology. Their names and stores are those of Kafka Streams."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -9,7 +9,6 @@ from typing import Any
 from ottla.client.serde import Serde, nullable
 from ottla.streams.processors import joining, stateless, stream_joining
 from ottla.streams.processors.foreign_keys import ForeignKeyJoin
-from ottla.streams.processors.joining import ValueJoiner
 from ottla.streams.processors.tables import without_late_changes
 from ottla.streams.state.buffer import RecordBuffer
 from ottla.streams.state.subscriptions import ResponseSerde, SubscriptionSerde, SubscriptionStore
@@ -20,6 +19,7 @@ from ottla.streams.table_steps import keep_latest_values, latest_values_store
 from ottla.streams.table_values import Values
 from ottla.streams.topology import Processor, Sink, Source, Store, TopologyError
 from ottla.streams.types import Format, require_serde
+from ottla.streams.user_function import UserFunction
 from ottla.streams.windows import JoinWindows, grace_milliseconds, milliseconds
 
 
@@ -27,7 +27,7 @@ def join_stream_with_table(
     stream: Step,
     table: Step,
     values: Values,
-    function: ValueJoiner,
+    function: UserFunction,
     name: str | None,
     grace: timedelta,
     *,
@@ -61,7 +61,7 @@ def join_stream_with_table(
 def join_streams(
     left: Step,
     right: Step,
-    function: ValueJoiner,
+    function: UserFunction,
     name: str,
     within: JoinWindows,
     grace: timedelta,
@@ -102,7 +102,7 @@ def join_streams(
     if keeps_left:
         unmatched = f"{name}-{'outer' if keeps_right else 'left'}-shared-join-store"
         topology.add_store(Store(unmatched, partial(UnmatchedStore, key, left_value, right_value)))
-    join_both = stream_joining.StreamJoin(function, before_ms, after_ms, grace_ms, unmatched)
+    join_both = stream_joining.StreamJoin(left_store, function, before_ms, after_ms, grace_ms, unmatched)
     shared = () if unmatched is None else (unmatched,)
 
     def join_side(stream: Step, kind: str, own: str, others: str, *, is_left: bool, keeps: bool) -> str:
@@ -128,8 +128,8 @@ def join_by_foreign_key(
     right: Step,
     left_values: Values,
     right_values: Values,
-    select: Callable[[Any], Any],
-    function: ValueJoiner,
+    select: UserFunction,
+    function: UserFunction,
     value: Format,
     name: str,
     *,

@@ -3,7 +3,6 @@
 Most functions return the last step, and the values of the resulting table.
 """
 
-from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -21,6 +20,7 @@ from ottla.streams.steps import Step
 from ottla.streams.table_values import ComputedValues, SourceValues, StoredValues, SuppressedValues, Values
 from ottla.streams.topology import Processor, Source, Store, TimestampExtractor, Topology, TopologyError
 from ottla.streams.types import Format, check_is_function_or_none, check_is_topic, require_serde
+from ottla.streams.user_function import UserFunction
 from ottla.streams.windows import check_positive, milliseconds
 
 
@@ -82,7 +82,7 @@ def replace_values(
     table: Step,
     values: Values,
     prefix: str,
-    function: Callable[[Any], Any],
+    function: UserFunction,
     value: Format,
     name: str | None,
     *,

@@ -7,6 +7,7 @@ from typing import Any, Protocol
 from ottla.streams.state.key_value import Timestamped
 from ottla.streams.state.pending import PendingStore
 from ottla.streams.topology import Processor, ProcessorContext, Store, Topology
+from ottla.streams.user_function import UserFunction
 
 ValueGetter = Callable[..., Timestamped[Any] | None]
 """Returns the current value of a key. In a versioned table, a second argument is the time in ms."""
@@ -88,9 +89,11 @@ class SourceValues:
 class ComputedValues:
     """The results of a function for the values of another table. None leaves out a key."""
 
-    def __init__(self, parent: Values, function: Callable[[Any], Any]) -> None:
-        self._parent, self.function, self.is_versioned = parent, function, parent.is_versioned
-        self.store, self.sends_old = None, False
+    def __init__(self, parent: Values, function: UserFunction) -> None:
+        self._parent, self.is_versioned = parent, parent.is_versioned
+        self._function, self._takes_key = function
+        self.store: str | None = None
+        self.sends_old = False
 
     def require_stores(self) -> tuple[str, ...]:
         return self._parent.require_stores()
@@ -100,8 +103,12 @@ class ComputedValues:
 
     def _get(self, get_from_parent: ValueGetter, *key_and_time: Any) -> Timestamped[Any] | None:
         found = get_from_parent(*key_and_time)
-        value = None if found is None else self.function(found.value)
-        return None if found is None or value is None else Timestamped(value, found.timestamp)
+        if found is None:
+            return None
+        value = (
+            self._function(key_and_time[0], found.value) if self._takes_key else self._function(found.value)
+        )
+        return None if value is None else Timestamped(value, found.timestamp)
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
         self.sends_old = self._parent.require_old_values(if_stored=if_stored) or self.sends_old

@@ -20,7 +20,7 @@ from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal, Reloadable
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
-from ottla.streams.timers import TimerCallback, Timers
+from ottla.streams.timers import Timer, TimerCallback, Timers
 from ottla.streams.topology import (
     ChoosingSink,
     Node,
@@ -231,6 +231,14 @@ class Task:
             return False
         return True
 
+    def current_record(self) -> RawRecord:
+        return self._record
+
+    def write_dead_letter(self, error: Exception) -> None:
+        """See `ProcessorContext.write_dead_letter`."""
+        assert self._skipper is not None, "an application with a dead-letter topic can skip records"
+        self._outputs += self._skipper.report(Failure(self._record, error), self.now_ms, is_global=False)
+
     def _add_failure_note(self, error: Exception) -> None:
         if not isinstance(error, UndecodableRecord):  # its message already names partition and offset
             error.add_note(f"Task {self.id} failed at {place_of(self._record)}.")
@@ -265,8 +273,13 @@ class Task:
             self._started[node.name] = process
         return self._started[node.name]
 
-    def children(self, node: Node) -> list[RecordHandler]:
-        return [self.start(child) for child in self._topology.children(node.name)]
+    def children(self, node: Node, *, for_late_records: bool = False) -> list[RecordHandler]:
+        """Return the functions that get the results of a node, or its late records."""
+        return [
+            self.start(child)
+            for child in self._topology.children(node.name)
+            if (isinstance(child, Processor) and child.gets_late_records) == for_late_records
+        ]
 
     def child(self, name: str) -> RecordHandler:
         return self.start(self._topology.nodes[name])
@@ -293,6 +306,10 @@ class _TaskContext:
         """For failures. Users know the names of their stores, but not the generated names of steps."""
         self.isolate = partial(task.isolate, self._name)
         self.forward = children[0] if len(children) == 1 else partial(_forward_to_all, children)
+        self.record = task.current_record
+        late_steps = task.children(node, for_late_records=True)
+        self.pass_late: RecordHandler = partial(_forward_to_all, late_steps)
+        self.has_late_step, self.write_dead_letter = bool(late_steps), task.write_dead_letter
 
     def child(self, name: str) -> RecordHandler:
         return self._task.child(name)
@@ -301,7 +318,9 @@ class _TaskContext:
         if name in self._task.global_stores:
             return self._task.global_stores[name]
         if name not in self._node.stores:
-            raise ValueError(f"{self._node.name} has no store {name!r}. Pass the store to this step.")
+            raise ValueError(
+                f"{self._node.name} has no store {name!r}. Pass the store or its table to this step."
+            )
         return self._task.stores[name]
 
     def drop(self) -> None:
@@ -313,12 +332,14 @@ class _TaskContext:
     def set_headers(self, headers: Sequence[Header]) -> None:
         self._task.headers = tuple(headers)
 
-    def call_every(self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]) -> None:
+    def call_every(
+        self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
+    ) -> Timer:
         if clock == "wall":
             first_ms = self._task.now_ms + interval_ms
         else:  # the first multiple of the interval after the stream time at which the task started
             first_ms = (self._task.initial_stream_time_ms // interval_ms + 1) * interval_ms
-        self._task.timers[clock].add(
+        return self._task.timers[clock].add(
             first_ms, interval_ms, partial(self._task.run_timer, self._name, function)
         )
 

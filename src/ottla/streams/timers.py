@@ -2,13 +2,36 @@
 
 import operator
 from collections.abc import Callable
-from heapq import heappop, heappush
+from functools import partial
+from heapq import heapify, heappop, heappush
 from itertools import count
 
 from ottla.streams.state.segments import TIME_MAX
 
 TimerCallback = Callable[[int], object]
 """Called with the current time in milliseconds."""
+
+
+class Timer:
+    """A function that is called regularly. `Context.every` returns one.
+
+    Example:
+        ```
+        def remind_once(self) -> None:
+            self.timer.cancel()
+            self.context.forward("ward-3", "reminder")
+        ```
+    """
+
+    def __init__(self, cancel: Callable[[], None]) -> None:
+        self._cancel = cancel
+
+    def cancel(self) -> None:
+        """Stop the calls. The function itself may do this, and a second call does nothing.
+
+        Timers are not state: a timer stays cancelled if the current record fails and is skipped.
+        """
+        self._cancel()
 
 
 class Timers:
@@ -18,20 +41,33 @@ class Timers:
         self.call: Callable[[TimerCallback, int], object] = operator.call
         """Calls a function that is due. Metrics replace this, to measure the calls."""
         self._due: list[tuple[int, int, int, TimerCallback]] = []
-        """Next time, number, interval and function, the earliest first."""
+        """Next time, number, interval and function, the earliest first. Can have cancelled timers."""
+        self._active: set[int] = set()
+        """The numbers of the timers that are not cancelled."""
         self._numbers = count()
         self.next_ms = TIME_MAX
         """The next time to call `run`."""
 
-    def add(self, first_ms: int, interval_ms: int, function: TimerCallback) -> None:
-        heappush(self._due, (first_ms, next(self._numbers), interval_ms, function))
+    def add(self, first_ms: int, interval_ms: int, function: TimerCallback) -> Timer:
+        number = next(self._numbers)
+        self._active.add(number)
+        heappush(self._due, (first_ms, number, interval_ms, function))
         self.next_ms = self._due[0][0]
+        return Timer(partial(self._cancel, number))
 
     def run(self, now_ms: int) -> None:
         """Call all functions that are due."""
         while self._due and self._due[0][0] <= now_ms:
             time_ms, number, interval_ms, function = heappop(self._due)
-            following = time_ms + ((now_ms - time_ms) // interval_ms + 1) * interval_ms
-            heappush(self._due, (following, number, interval_ms, function))
-            self.next_ms = self._due[0][0]
-            self.call(function, now_ms)
+            if number in self._active:
+                following = time_ms + ((now_ms - time_ms) // interval_ms + 1) * interval_ms
+                heappush(self._due, (following, number, interval_ms, function))
+                self.next_ms = self._due[0][0]
+                self.call(function, now_ms)
+        self.next_ms = self._due[0][0] if self._due else TIME_MAX
+
+    def _cancel(self, number: int) -> None:
+        self._active.discard(number)
+        if len(self._due) > 2 * len(self._active):  # so that a cancellation takes constant time on average
+            self._due = [each for each in self._due if each[1] in self._active]
+            heapify(self._due)

@@ -6,11 +6,12 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final, Literal, Protocol
 
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serde import Serde, all_schema_serdes
 from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
-from ottla.streams.timers import TimerCallback
+from ottla.streams.timers import Timer, TimerCallback
 
 RecordHandler = Callable[[Any, Any, int], None]
 """Processes a record: its key, its value, and its timestamp in milliseconds."""
@@ -49,6 +50,10 @@ class ProcessorContext(Protocol):
     """Passes a record to all children of the processor."""
     partition: int
     """The partition of the task."""
+    pass_late: RecordHandler
+    """Passes a record that is too late to the child for such records. Does nothing if there is none."""
+    has_late_step: bool
+    """Whether the processor has a child for late records."""
 
     def child(self, name: str) -> RecordHandler:
         """Return the function that passes a record to one child."""
@@ -71,13 +76,21 @@ class ProcessorContext(Protocol):
     def drop(self) -> None:
         """Count a record that the processor can't use, because it is late or lacks a key or value."""
 
+    def write_dead_letter(self, error: Exception) -> None:
+        """Write the current input record to the dead-letter topic. Its other results stay."""
+
+    def record(self) -> RawRecord:
+        """Return the input record that is being processed. In a timer, its offset is -1."""
+
     def headers(self) -> Sequence[Header]:
         """Return the headers of the current record."""
 
     def set_headers(self, headers: Sequence[Header]) -> None:
         """Set the headers of the records that are forwarded next."""
 
-    def call_every(self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]) -> None:
+    def call_every(
+        self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
+    ) -> Timer:
         """Call `function` regularly. Times of the clock `stream` are the timestamps of records."""
 
 
@@ -104,6 +117,8 @@ class Processor:
     stores: tuple[str, ...] = ()
     uses_null_keys: bool = False
     """Whether records without a key have an effect, as in left joins."""
+    gets_late_records: bool = False
+    """Whether it gets the records that are too late for its parent, instead of the parent's results."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,6 +206,7 @@ class Topology:
     """Pairs of steps whose records are joined by key. Their topics need the same number of partitions."""
     can_skip_records: bool = False
     """Whether failed records can be skipped. A restoration must then expect undecodable input records."""
+    has_dead_letter_topic: bool = False
     is_optimized: bool = False
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)

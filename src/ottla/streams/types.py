@@ -83,9 +83,10 @@ def check_takes(function: Callable[..., Any], *arguments: str) -> None:
         try:
             signature(function, follow_wrapped=False).bind(*arguments)
         except TypeError:
+            hint = " To get the key too, call `with_key()` before the step."
             raise TypeError(
                 f"{function.__name__} ({call_site()}) has other parameters than this step passes. Write it "
-                f"as `lambda {', '.join(arguments)}: …`."
+                f"as `lambda {', '.join(arguments)}: …`.{hint if arguments[0] in ('value', 'total') else ''}"
             ) from None
 
 

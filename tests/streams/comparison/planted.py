@@ -98,8 +98,8 @@ def _only_one_earlier_session_is_merged() -> Plant:
 def _left_joins_leave_out_values_without_a_match() -> Plant:
     join = JoinedValues._join
 
-    def inner(self: JoinedValues, left: Any, right: Any) -> Any:
-        return None if left is None or right is None else join(self, left, right)
+    def inner(self: JoinedValues, key: Any, left: Any, right: Any) -> Any:
+        return None if left is None or right is None else join(self, key, left, right)
 
     return instead(JoinedValues, "_join", inner)
 
@@ -107,8 +107,8 @@ def _left_joins_leave_out_values_without_a_match() -> Plant:
 def _old_foreign_keys_stay_subscribed() -> Plant:
     instructions = ForeignKeyJoin._instructions
 
-    def without_leaving(self: ForeignKeyJoin, new: Any, old: Any) -> list[tuple[Any, Instruction]]:
-        return instructions(self, new, old)[-1:]
+    def without_leaving(self: ForeignKeyJoin, *change: Any) -> list[tuple[Any, Instruction]]:
+        return instructions(self, *change)[-1:]
 
     return instead(ForeignKeyJoin, "_instructions", without_leaving)
 

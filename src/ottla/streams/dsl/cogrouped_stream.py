@@ -7,38 +7,43 @@ from datetime import timedelta
 from typing import Any, Generic, overload
 
 from ottla.streams import aggregations, dsl
-from ottla.streams.dsl.type_variables import K, Other, Total
+from ottla.streams.dsl.key_access import KeyAccess
+from ottla.streams.dsl.late_records import Late, add_late_step
+from ottla.streams.dsl.type_variables import K, Key, Other, Total
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.steps import Step
-from ottla.streams.types import (
-    Type,
-    format_of,
-)
-from ottla.streams.windows import (
-    SessionWindows,
-    SlidingWindows,
-    TimeWindows,
-    Windows,
-    check_are_windows,
-)
+from ottla.streams.types import Type, format_of
+from ottla.streams.user_function import UserFunction
+from ottla.streams.windows import SessionWindows, SlidingWindows, TimeWindows, Windows, check_are_windows
 
 
-class _Cogroups(Generic[K, Total]):
+class _Cogroups(KeyAccess, Generic[K, Total]):
     """Records of several streams, grouped by key, or by key and window."""
 
     def __init__(
-        self, parts: list[tuple[Step, Callable[[Any, Any], Any]]], windows: Windows | None = None
+        self,
+        parts: list[tuple[Step, UserFunction]],
+        windows: Windows | None = None,
+        late: Late[Any, Any] = "drop",
     ) -> None:
         """`parts` are the streams, each with the function that adds one of its values."""
-        self._parts, self._windows = parts, windows
+        self._parts, self._windows, self._late = parts, windows, late
 
     def _aggregate(
-        self, name: str, initial: Any, value: Any, merge: Any = None, ttl: timedelta | None = None
+        self,
+        name: str,
+        initial: Any,
+        value: Any,
+        merge: UserFunction | None = None,
+        ttl: timedelta | None = None,
     ) -> dsl.Table[K, Total]:
         format_ = format_of(initial, value, name, "value")
-        return dsl.Table(
-            *aggregations.aggregate_cogrouped(self._parts, self._windows, name, initial, format_, merge, ttl)
+        merged, values = aggregations.aggregate_cogrouped(
+            self._parts, self._windows, name, initial, format_, merge, ttl
         )
+        for (records, _), step in zip(self._parts, merged.topology.nodes[merged.name].parents, strict=True):
+            add_late_step(self._late, records, step, name)
+        return dsl.Table(merged, values)
 
 
 class _FixedCogroups(_Cogroups[K, Total]):
@@ -52,47 +57,84 @@ class _FixedCogroups(_Cogroups[K, Total]):
         value: Type[Total] | None = None,
         ttl: timedelta | None = None,
     ) -> dsl.Table[K, Total]:
-        """Combine the values of all streams. The results are in the store `name`."""
+        """Combine the values of all streams. The arguments are as in `GroupedStream.aggregate`."""
         return self._aggregate(name, initial, value, ttl=ttl)
 
 
-class CogroupedStream(_FixedCogroups[K, Total]):
-    """Several streams that are grouped by the same keys, to aggregate them together."""
+class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
+    """Several streams that are grouped by the same keys, to aggregate them together.
+
+    Example:
+        ```
+        charts = pulses.cogroup(Chart.add_pulse).cogroup(orders, Chart.add_order).aggregate("charts", Chart)
+        ```
+    """
+
+    def with_key(self) -> CogroupedStream[K, Total, K]:
+        """Pass the key of each group to the function of the next `cogroup`, as its first argument."""
+        keyed: CogroupedStream[K, Total, K] = self._with_key()
+        return keyed
 
     def cogroup(
-        self, other: dsl.GroupedStream[K, Other], function: Callable[[Total, Other], Total]
+        self, other: dsl.GroupedStream[K, Other], function: Callable[[*Key, Total, Other], Total]
     ) -> CogroupedStream[K, Total]:
         """Add another stream. `function` adds a value of this stream to the result."""
         self._parts[0][0].check_same_app(other.step)
-        return CogroupedStream([*self._parts, (other.step, function)])
+        return CogroupedStream([*self._parts, (other.step, self._function(function, "total", "value"))])
 
     @overload
-    def windowed_by(self, windows: TimeWindows | SlidingWindows) -> WindowedCogroupedStream[K, Total]: ...
+    def windowed_by(
+        self, windows: TimeWindows | SlidingWindows, *, late: Late[K, Any] = "drop"
+    ) -> WindowedCogroupedStream[K, Total]: ...
 
     @overload
-    def windowed_by(self, windows: SessionWindows) -> SessionCogroupedStream[K, Total]: ...
+    def windowed_by(
+        self, windows: SessionWindows, *, late: Late[K, Any] = "drop"
+    ) -> SessionCogroupedStream[K, Total]: ...
 
-    def windowed_by(self, windows: Any) -> Any:
-        """Aggregate the records of each window separately."""
+    def windowed_by(self, windows: Any, *, late: Late[Any, Any] = "drop") -> Any:
+        """Aggregate the records of each window separately.
+
+        Args:
+            late: As in `GroupedStream.windowed_by`. A function is called once for each stream.
+        """
         check_are_windows(windows)
         create = SessionCogroupedStream if isinstance(windows, SessionWindows) else WindowedCogroupedStream
-        return create(self._parts, windows)
+        return create(self._parts, windows, late)
 
 
 class WindowedCogroupedStream(_FixedCogroups[Windowed[K], Total], Generic[K, Total]):
-    """Records of several streams, grouped by key and window."""
+    """Records of several streams, grouped by key and window.
+
+    Example:
+        ```
+        daily = cogrouped.windowed_by(TimeWindows(timedelta(days=1))).aggregate("daily", Chart)
+        ```
+    """
 
 
-class SessionCogroupedStream(_Cogroups[Windowed[K], Total], Generic[K, Total]):
-    """Records of several streams, grouped by key and session."""
+class SessionCogroupedStream(_Cogroups[Windowed[K], Total], Generic[K, Total, *Key]):
+    """Records of several streams, grouped by key and session.
+
+    Example:
+        ```
+        sessions = cogrouped.windowed_by(SessionWindows(timedelta(days=1)))
+        stays = sessions.aggregate("stays", Chart, Chart.merge)
+        ```
+    """
+
+    def with_key(self) -> SessionCogroupedStream[K, Total, K]:
+        """Pass the key of each record, without its session, to `merge` as its first argument."""
+        keyed: SessionCogroupedStream[K, Total, K] = self._with_key()
+        return keyed
 
     def aggregate(
         self,
         name: str,
         initial: Callable[[], Total],
-        merge: Callable[[Total, Total], Total],
+        merge: Callable[[*Key, Total, Total], Total],
         *,
         value: Type[Total] | None = None,
     ) -> dsl.Table[Windowed[K], Total]:
         """Combine the values of all streams. `merge` combines two sessions that become one."""
-        return self._aggregate(name, initial, value, merge)
+        return self._aggregate(name, initial, value, self._function(merge, "total", "other"))

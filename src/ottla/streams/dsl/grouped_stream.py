@@ -1,4 +1,4 @@
-"""Records grouped by key, or by key and window, and their aggregations."""
+"""Records grouped by key, by key and window, or by key and session."""
 
 from __future__ import annotations
 
@@ -6,126 +6,159 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, Generic, overload
 
-from ottla.client.serde import serde_for
-from ottla.streams import aggregations, dsl
-from ottla.streams.dsl.type_variables import K, Total, V
-from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduction
-from ottla.streams.processors.emitting import Emit, EmitOn, checked_emit
+from ottla.streams import dsl
+from ottla.streams.dsl.groups import Groups, Windowing
+from ottla.streams.dsl.late_records import Late
+from ottla.streams.dsl.type_variables import K, Key, Total, V
+from ottla.streams.processors.aggregating import Aggregation
+from ottla.streams.processors.emitting import EmitOn, checked_emit
 from ottla.streams.state.window_keys import Windowed
-from ottla.streams.steps import Step
-from ottla.streams.types import (
-    Format,
-    Type,
-    format_of,
-)
-from ottla.streams.windows import (
-    SessionWindows,
-    SlidingWindows,
-    TimeWindows,
-    Windows,
-    check_are_windows,
-)
-
-_EACH_UPDATE = Emit()
+from ottla.streams.types import Type, format_of
+from ottla.streams.windows import SessionWindows, SlidingWindows, TimeWindows, check_are_windows
 
 
-class _Groups(Generic[K, V]):
-    """Records grouped by key, or by key and window. `K` is the type of the keys of the resulting tables.
-
-    With a `ttl`, the result of a key is deleted when the key has had no record for this duration. Results of
-    windows can't have one.
-    """
-
-    def __init__(self, step: Step, windows: Windows | None = None, emit: Emit = _EACH_UPDATE) -> None:
-        self.step, self._windows, self._emit = step, windows, emit
-
-    def count(self, name: str, *, ttl: timedelta | None = None) -> dsl.Table[K, int]:
-        """Count the records of each group, in the store `name`."""
-        return self._aggregate(name, "AGGREGATE", COUNTING, serde_for(int), ttl)
-
-    def reduce(
-        self, name: str, function: Callable[[V, V], V], *, ttl: timedelta | None = None
-    ) -> dsl.Table[K, V]:
-        """Combine the values of each group, like `functools.reduce`. The results are in the store `name`."""
-        return self._aggregate(name, "REDUCE", reduction(function), self.step.value, ttl)
-
-    def _aggregate(
-        self, name: str, kind: str, aggregation: Aggregation, value: Format, ttl: timedelta | None = None
-    ) -> dsl.Table[K, Any]:
-        return dsl.Table(
-            *aggregations.aggregate(self.step, self._windows, self._emit, name, kind, aggregation, value, ttl)
-        )
-
-
-class _FixedGroups(_Groups[K, V]):
+class _FixedGroups(Groups[K, V, *Key]):
     """Groups that never merge, unlike sessions."""
 
     def aggregate(
         self,
         name: str,
         initial: Callable[[], Total],
-        function: Callable[[Total, V], Total],
+        function: Callable[[*Key, Total, V], Total],
         *,
         value: Type[Total] | None = None,
         ttl: timedelta | None = None,
     ) -> dsl.Table[K, Total]:
-        """Combine the values of each group into an object of another type.
+        """Combine the values of each group into an object of another type. See `count`.
 
-        `initial` returns the object for no values, and `function` returns it with a value added. If it
-        returns None, the key is deleted. The results are in the store `name`.
+        Args:
+            initial: Returns the object for no values. It gets no arguments, also after `with_key()`.
+            function: Returns the object with a value added. If it returns None, the key is deleted.
+            value: The type or serde of the objects. Default: the annotated return type of `initial`.
+
+        Example:
+            ```
+            drugs = by_patient.aggregate("drugs", list, lambda old, drug: [*old, drug], value=list[str])
+            ```
         """
+        add, takes_key = self._function(function, "total", "value")
         format_ = format_of(initial, value, name, "value")
-        return self._aggregate(name, "AGGREGATE", Aggregation(initial, function), format_, ttl)
+        return self._aggregate(
+            name, "AGGREGATE", Aggregation(initial, add, takes_key=takes_key), format_, ttl
+        )
 
 
-class GroupedStream(_FixedGroups[K, V]):
-    """Records grouped by key."""
+class GroupedStream(_FixedGroups[K, V, *Key]):
+    """Records grouped by key. Each aggregation returns a table with a result for each key.
 
-    def cogroup(self, function: Callable[[Total, V], Total]) -> dsl.CogroupedStream[K, Total]:
-        """Begin an aggregation of several streams. `function` adds a value of this stream."""
-        return dsl.CogroupedStream([(self.step, function)])
+    Example:
+        ```
+        by_patient: GroupedStream[str, int] = pulses.group_by_key()
+        highest = by_patient.max("highest")
+        ```
+    """
+
+    def with_key(self) -> GroupedStream[K, V, K]:
+        """Pass the key of each group to the functions of the next step, as their first argument."""
+        keyed: GroupedStream[K, V, K] = self._with_key()
+        return keyed
+
+    def cogroup(self, function: Callable[[*Key, Total, V], Total]) -> dsl.CogroupedStream[K, Total]:
+        """Begin an aggregation of several streams. `function` adds a value of this stream to the result."""
+        return dsl.CogroupedStream([(self.step, self._function(function, "total", "value"))])
 
     @overload
     def windowed_by(
-        self, windows: TimeWindows | SlidingWindows, *, emit: EmitOn = "update", idle: timedelta | None = None
+        self,
+        windows: TimeWindows | SlidingWindows,
+        *,
+        emit: EmitOn = "update",
+        idle: timedelta | None = None,
+        late: Late[K, V] = "drop",
     ) -> WindowedStream[K, V]: ...
 
     @overload
     def windowed_by(
-        self, windows: SessionWindows, *, emit: EmitOn = "update", idle: timedelta | None = None
+        self,
+        windows: SessionWindows,
+        *,
+        emit: EmitOn = "update",
+        idle: timedelta | None = None,
+        late: Late[K, V] = "drop",
     ) -> SessionStream[K, V]: ...
 
-    def windowed_by(self, windows: Any, *, emit: EmitOn = "update", idle: timedelta | None = None) -> Any:
+    def windowed_by(
+        self,
+        windows: Any,
+        *,
+        emit: EmitOn = "update",
+        idle: timedelta | None = None,
+        late: Late[Any, Any] = "drop",
+    ) -> Any:
         """Aggregate the records of each window separately.
 
-        With `emit="close"`, later steps only get the final result of each window, when its grace period is
-        over (KIP-825). Queries still see each change.
+        A window closes when a record in the same partition has a timestamp after its grace period.
 
-        A window closes when a record in the same partition has a timestamp after its grace period. If such a
-        record may never come, set `idle`: after this duration without records, time advances with the wall
-        clock. `idle` needs `emit="close"`.
+        Args:
+            emit: With "close", later steps only get the final result of each window (KIP-825). Queries still
+                see each change.
+            idle: After this duration without records, time advances with the wall clock, so that windows
+                close without a further record. Needs `emit="close"`.
+            late: What happens to a record whose windows have all closed. "dead_letter" writes it to the
+                dead-letter topic. A function gets a `Stream` of these records and adds steps to it. It is
+                called once for each aggregation.
+
+        Example:
+            ```
+            minutes = TimeWindows(timedelta(minutes=1), grace=timedelta(seconds=10))
+            counts = by_patient.windowed_by(minutes, late=lambda late: late.to(too_late)).count("counts")
+            ```
         """
         check_are_windows(windows)
         create = SessionStream if isinstance(windows, SessionWindows) else WindowedStream
-        return create(self.step, windows, checked_emit(emit, idle))
+        return create(self.step, Windowing(windows, checked_emit(emit, idle), late))
 
 
-class WindowedStream(_FixedGroups[Windowed[K], V], Generic[K, V]):
-    """Records grouped by key and window."""
+class WindowedStream(_FixedGroups[Windowed[K], V, *Key], Generic[K, V, *Key]):
+    """Records grouped by key and window. The keys of the resulting tables are `Windowed`.
+
+    Example:
+        ```
+        means = by_patient.windowed_by(TimeWindows(timedelta(minutes=1)), emit="close").mean("means")
+        ```
+    """
+
+    def with_key(self) -> WindowedStream[K, V, K]:
+        """Pass the key of each record, without its window, to the functions of the next step."""
+        keyed: WindowedStream[K, V, K] = self._with_key()
+        return keyed
 
 
-class SessionStream(_Groups[Windowed[K], V], Generic[K, V]):
-    """Records grouped by key and session."""
+class SessionStream(Groups[Windowed[K], V, *Key], Generic[K, V, *Key]):
+    """Records grouped by key and session. The keys of the resulting tables are `Windowed`.
+
+    Example:
+        ```
+        visits = by_patient.windowed_by(SessionWindows(timedelta(minutes=30))).count("visits")
+        ```
+    """
+
+    def with_key(self) -> SessionStream[K, V, K]:
+        """Pass the key of each record, without its session, to the functions of the next step."""
+        keyed: SessionStream[K, V, K] = self._with_key()
+        return keyed
 
     def aggregate(
         self,
         name: str,
         initial: Callable[[], Total],
-        function: Callable[[Total, V], Total],
-        merge: Callable[[Total, Total], Total],
+        function: Callable[[*Key, Total, V], Total],
+        merge: Callable[[*Key, Total, Total], Total],
         *,
         value: Type[Total] | None = None,
     ) -> dsl.Table[Windowed[K], Total]:
         """Like `GroupedStream.aggregate`, for each session. `merge` combines two sessions that become one."""
-        format_ = format_of(initial, value, name, "value")
-        return self._aggregate(name, "AGGREGATE", Aggregation(initial, function, merge), format_)
+        add, takes_key = self._function(function, "total", "value")
+        merger = self._function(merge, "total", "other")
+        aggregation = Aggregation(initial, add, merger.call, takes_key=takes_key)
+        return self._aggregate(name, "AGGREGATE", aggregation, format_of(initial, value, name, "value"))

@@ -3,50 +3,101 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Generic
+from typing import Any, Generic, overload
 
 from ottla.client.serde import serde_for
 from ottla.streams import aggregations, dsl
-from ottla.streams.dsl.type_variables import K, Total, V
+from ottla.streams.dsl.key_access import KeyAccess
+from ottla.streams.dsl.type_variables import K, Key, Number, Total, V
+from ottla.streams.processors import statistics
 from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduction
 from ottla.streams.steps import Step
-from ottla.streams.types import (
-    Format,
-    Type,
-    format_of,
-)
+from ottla.streams.types import Format, Type, format_of
 
 
-class GroupedTable(Generic[K, V]):
-    """Values of a table, grouped by another key."""
+class GroupedTable(KeyAccess, Generic[K, V, *Key]):
+    """The values of a table, grouped by another key.
+
+    When a value changes, each aggregation subtracts the old value and adds the new one. A minimum or maximum
+    can't be computed in this way. As in Java, a group whose values are all deleted keeps its count or sum.
+
+    Example:
+        ```
+        occupied = patients.group_by(lambda patient: patient.ward, key=str).count("occupied")
+        ```
+    """
 
     def __init__(self, step: Step) -> None:
         self._step = step
 
+    def with_key(self) -> GroupedTable[K, V, K]:
+        """Pass the key of each group to the functions of the next step, as their first argument."""
+        keyed: GroupedTable[K, V, K] = self._with_key()
+        return keyed
+
     def count(self, name: str) -> dsl.Table[K, int]:
-        """Count the values of each key, in the store `name`."""
+        """Count the values of each group, in the store `name`."""
         return self._aggregate(name, "AGGREGATE", COUNTING, lambda count, _: count - 1, serde_for(int))
 
-    def reduce(self, name: str, add: Callable[[V, V], V], remove: Callable[[V, V], V]) -> dsl.Table[K, V]:
-        """Combine the values of each key. `remove` takes back a value that was changed or deleted."""
-        return self._aggregate(name, "REDUCE", reduction(add), remove, self._step.value)
+    @overload
+    def sum(self, name: str) -> dsl.Table[K, V]: ...
+
+    @overload
+    def sum(self, name: str, of: Callable[[*Key, V], Number]) -> dsl.Table[K, Number]: ...
+
+    def sum(self, name: str, of: Any = None) -> dsl.Table[K, Any]:
+        """Add the values of each group, or the numbers that `of` returns for them, in the store `name`.
+
+        With floats, each change can leave a rounding error in the sum. Sums of integers are exact.
+        """
+        number_of = None if of is None else self._function(of, "value")
+        remove = statistics.summing(number_of, sign=-1).combine
+        format_ = self._step.value if of is None else statistics.NUMBER
+        return self._aggregate(name, "AGGREGATE", statistics.summing(number_of), remove, format_)
+
+    def mean(self, name: str, of: Callable[[*Key, V], float] | None = None) -> dsl.Table[K, float]:
+        """Like `sum`, for the mean. A group without values is deleted."""
+        number_of = None if of is None else self._function(of, "value")
+        remove = statistics.averaging(number_of, sign=-1).combine
+        means = self._aggregate(name, "AGGREGATE", statistics.averaging(number_of), remove, statistics.MEAN)
+        return dsl.Table(*aggregations.means_as_floats(means.step, means.values))
+
+    def reduce(
+        self, name: str, add: Callable[[*Key, V, V], V], remove: Callable[[*Key, V, V], V]
+    ) -> dsl.Table[K, V]:
+        """Combine the values of each group. `remove` subtracts a value that was changed or deleted."""
+        aggregation = reduction(self._function(add, "total", "value"))
+        remover = self._function(remove, "total", "value")
+        return self._aggregate(name, "REDUCE", aggregation, remover.call, self._step.value)
 
     def aggregate(
         self,
         name: str,
         initial: Callable[[], Total],
-        add: Callable[[Total, V], Total],
-        remove: Callable[[Total, V], Total],
+        add: Callable[[*Key, Total, V], Total],
+        remove: Callable[[*Key, Total, V], Total],
         *,
         value: Type[Total] | None = None,
     ) -> dsl.Table[K, Total]:
-        """Combine the values of each key into an object of another type.
+        """Combine the values of each group into an object of another type, in the store `name`.
 
-        `initial` returns the object for no values, `add` adds a value to it, and `remove` takes back a value
-        that was changed or deleted. The results are in the store `name`.
+        Args:
+            initial: Returns the object for no values. It gets no arguments, also after `with_key()`.
+            add: Returns the object with a value added.
+            remove: Returns the object without a value that was changed or deleted.
+            value: The type or serde of the objects. Default: the annotated return type of `initial`.
+
+        Example:
+            ```
+            names = by_ward.aggregate(
+                "names", set, lambda all_, new: all_ | {new}, lambda all_, old: all_ - {old}, value=set[str]
+            )
+            ```
         """
+        adder, remover = self._function(add, "total", "value"), self._function(remove, "total", "value")
+        aggregation = Aggregation(initial, adder.call, takes_key=adder.takes_key)
         format_ = format_of(initial, value, name, "value")
-        return self._aggregate(name, "AGGREGATE", Aggregation(initial, add), remove, format_)
+        return self._aggregate(name, "AGGREGATE", aggregation, remover.call, format_)
 
     def _aggregate(
         self, name: str, kind: str, aggregation: Aggregation, remove: Any, value: Format

@@ -2,149 +2,63 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
 from ottla.streams import dsl, table_steps
-from ottla.streams.context import (
-    Context,
-    RecordProcessor,
-    ValuesContext,
-    process_values_with,
-    process_with,
-)
+from ottla.streams.context import Context, RecordProcessor, ValuesContext, process_values_with, process_with
+from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
 from ottla.streams.dsl.stream_joins import StreamJoins
-from ottla.streams.dsl.type_variables import K, NewKey, NewValue, V
+from ottla.streams.dsl.stream_mappers import StreamMappers
+from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, V
 from ottla.streams.processor_stores import ProcessorStore
 from ottla.streams.processors import stateless
-from ottla.streams.topology import Processor
+from ottla.streams.steps import Step
+from ottla.streams.topology import Processor, TopologyError
 from ottla.streams.types import (
     Type,
     WritableTopic,
+    call_site,
     check_is_function,
     check_is_function_or_none,
     check_is_topic,
-    check_takes,
     format_of,
 )
 
 
-class Stream(StreamJoins[K, V]):
-    """A stream of records. Each record is an event.
+class Stream(StreamMappers[K, V, *Key], StreamJoins[K, V, *Key]):
+    """A stream of records, each of which is an event. `App.stream` returns one.
 
-    Functions get the value of a record. Only the functions of `map`, `flat_map`, `peek` and `foreach` get its
-    key too.
+    Each method adds a step to the application, and leaves the stream unchanged. Several steps can follow the
+    same stream. Functions get the value of a record, and after `with_key()` also its key.
+
+    Example:
+        ```
+        pulses: Stream[str, int] = app.stream(Topic("pulses", key=str, value=int))
+        pulses.filter(lambda pulse: pulse > 120).to(alerts)
+        ```
     """
 
-    # --- one record after the other --------------------------------------------------------------
+    def __init__(self, step: Step) -> None:
+        self.step = step
 
-    def filter(self, predicate: Callable[[V], object]) -> Stream[K, V]:
-        """Keep the records for which `predicate` is true."""
-        check_takes(predicate, "value")
-        return Stream(self.step.then("KSTREAM-FILTER-", stateless.filter_records(predicate)))
+    def with_key(self) -> Stream[K, V, K]:
+        """Pass the key of each record to the functions of the next step, as their first argument.
 
-    def filter_not(self, predicate: Callable[[V], object]) -> Stream[K, V]:
-        """Leave out the records for which `predicate` is true."""
-        check_takes(predicate, "value")
-        return self.filter(stateless.negate(predicate))
+        The functions of `map`, `flat_map`, `peek`, `foreach` and `to` always get the key.
 
-    def map_values(
-        self, function: Callable[[V], NewValue], *, value: Type[NewValue] | None = None
-    ) -> Stream[K, NewValue]:
-        """Replace each value by the result of `function`."""
-        check_takes(function, "value")
-        step = self.step.then("KSTREAM-MAPVALUES-", stateless.map_values(function))
-        return Stream(replace(step, value=format_of(function, value, step.name, "value")))
-
-    def map_values_async(
-        self, function: Callable[[V], Awaitable[NewValue]], *, value: Type[NewValue] | None = None
-    ) -> Stream[K, NewValue]:
-        """Replace each value by the result of a coroutine function, such as a request to a service.
-
-        Calls for different keys run at the same time, and those for the same key one after the other. Records
-        keep their order. The transaction waits for all calls, so they must end within
-        `transaction_timeout_ms`.
+        Example:
+            ```
+            texts = pulses.with_key().map_values(lambda patient, pulse: f"{patient}: {pulse}")
+            ```
         """
-        check_takes(function, "value")
-        step = self.step.then("KSTREAM-MAPVALUES-", stateless.map_values_async(function))
-        step.topology.has_async_steps = True
-        return Stream(replace(step, value=format_of(function, value, step.name, "value")))
-
-    def flat_map_values(
-        self, function: Callable[[V], Iterable[NewValue]], *, value: Type[NewValue] | None = None
-    ) -> Stream[K, NewValue]:
-        """Replace each value by all values that `function` returns for it."""
-        check_takes(function, "value")
-        step = self.step.then("KSTREAM-FLATMAPVALUES-", stateless.flat_map_values(function))
-        return Stream(replace(step, value=format_of(function, value, step.name, "value", 0)))
-
-    def map(
-        self,
-        function: Callable[[K, V], tuple[NewKey, NewValue]],
-        *,
-        key: Type[NewKey] | None = None,
-        value: Type[NewValue] | None = None,
-    ) -> Stream[NewKey, NewValue]:
-        """Replace each key and value by the result of `function`."""
-        check_takes(function, "key", "value")
-        step = self.step.then("KSTREAM-MAP-", stateless.map_records(function))
-        new_key = format_of(function, key, step.name, "key", 0)
-        new_value = format_of(function, value, step.name, "value", 1)
-        return Stream(replace(step, key=new_key, value=new_value, has_new_key=True))
-
-    def flat_map(
-        self,
-        function: Callable[[K, V], Iterable[tuple[NewKey, NewValue]]],
-        *,
-        key: Type[NewKey] | None = None,
-        value: Type[NewValue] | None = None,
-    ) -> Stream[NewKey, NewValue]:
-        """Replace each record by all pairs of key and value that `function` returns for it."""
-        check_takes(function, "key", "value")
-        step = self.step.then("KSTREAM-FLATMAP-", stateless.flat_map(function))
-        new_key = format_of(function, key, step.name, "key", 0, 0)
-        new_value = format_of(function, value, step.name, "value", 0, 1)
-        return Stream(replace(step, key=new_key, value=new_value, has_new_key=True))
-
-    def select_key(
-        self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None
-    ) -> Stream[NewKey, V]:
-        """Replace each key by the result of `function`."""
-        check_takes(function, "value")
-        step = self.step.then("KSTREAM-KEY-SELECT-", stateless.select_key(function))
-        return Stream(replace(step, key=format_of(function, key, step.name, "key"), has_new_key=True))
-
-    def peek(self, function: Callable[[K, V], object]) -> Stream[K, V]:
-        """Call `function` for each record, and pass on the record unchanged."""
-        check_takes(function, "key", "value")
-        return Stream(self.step.then("KSTREAM-PEEK-", stateless.peek(function)))
-
-    def foreach(self, function: Callable[[K, V], object]) -> None:
-        """Call `function` for each record."""
-        check_takes(function, "key", "value")
-        self.step.then("KSTREAM-FOREACH-", stateless.peek(function))
-
-    # --- several streams -------------------------------------------------------------------------
-
-    def split(self, *predicates: Callable[[V], object]) -> list[Stream[K, V]]:
-        """Return a stream for each predicate, and one for the other records.
-
-        Each record goes to the first stream whose predicate is true.
-        """
-        for predicate in predicates:
-            check_takes(predicate, "value")
-        topology = self.step.topology
-        name = topology.new_name("KSTREAM-BRANCH-")
-        children = [f"{name}{at}" for at in (*range(1, len(predicates) + 1), 0)]
-        branching = self.step.then_named(name, stateless.split(predicates, children))
-        for child in children:
-            topology.new_name(child)  # Kafka Streams uses a number for each branch
-        return [Stream(branching.then_named(child, stateless.pass_through)) for child in children]
+        keyed: Stream[K, V, K] = self._with_key()
+        return keyed
 
     def merge(self, other: Stream[K, V]) -> Stream[K, V]:
-        """Return the records of both streams."""
+        """Return a stream of the records of both streams."""
         if not isinstance(other, Stream):
             raise TypeError(f"merge needs a stream, not {other!r}. Create one with app.stream or to_stream.")
         self.step.check_same_app(other.step)
@@ -158,49 +72,71 @@ class Stream(StreamJoins[K, V]):
     ) -> Stream[K, V]:
         """Write the records to the topic `APPLICATION_ID-NAME-repartition`, and read them again.
 
-        `partitioner` is as in `to`. Later steps with state need all records of a key in the same partition.
+        Args:
+            partitions: The number of partitions of the topic. Default: that of the input.
+            partitioner: As in `to`. Later steps with state need all records of a key in the same partition.
         """
         check_is_function_or_none(partitioner)
         return Stream(self.step.repartitioned(name, partitions, partitioner))
 
-    # --- state -----------------------------------------------------------------------------------
-
     def group_by(
-        self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None
+        self, function: Callable[[*Key, V], NewKey], *, key: Type[NewKey] | None = None
     ) -> dsl.GroupedStream[NewKey, V]:
-        """Group by the result of `function`, which becomes the key."""
+        """Group the records by the result of `function`, which becomes the key.
+
+        Args:
+            key: The type or serde of the new keys. Default: the annotated return type of `function`.
+
+        Example:
+            ```
+            counts = words.group_by(str.lower, key=str).count("word-counts")
+            ```
+        """
         return self.select_key(function, key=key).group_by_key()
 
     def group_by_key(self) -> dsl.GroupedStream[K, V]:
-        """Group the records, to aggregate them."""
+        """Group the records by their keys, to aggregate them."""
         return dsl.GroupedStream(self.step)
 
     def to_table(
-        self, name: str, *, ttl: timedelta | None = None, history: timedelta | None = None
+        self,
+        name: str,
+        *,
+        ttl: timedelta | None = None,
+        history: timedelta | None = None,
+        late: Late[K, V] = "drop",
     ) -> dsl.Table[K, V]:
-        """Keep the latest value of each key in the store `name`.
-
-        With a `ttl`, a key is deleted when it has had no record for this duration. With a `history`, the
-        table also keeps earlier values for this duration. See `App.table`.
-        """
-        return dsl.Table(*table_steps.stream_to_table(self.step, name, ttl, history))
+        """Keep the latest value of each key in the store `name`. Other arguments are as in `App.table`."""
+        check_can_be_late(late, can_be_late=history is not None, needs="a history")
+        step, values = table_steps.stream_to_table(self.step, name, ttl, history)
+        add_late_step(late, step, step.name, name)
+        return dsl.Table(step, values)
 
     def process(
         self,
         create: Callable[[Context[NewKey, NewValue]], RecordProcessor[K, V]],
-        *stores: ProcessorStore[Any],
+        *stores: ProcessorStore[Any] | dsl.Table[Any, Any] | dsl.GlobalTable[Any, Any],
         key: Type[NewKey] | None = None,
         value: Type[NewValue] | None = None,
     ) -> Stream[NewKey, NewValue]:
         """Process the records with a class of your own, which can have state and timers.
 
-        `create` is the class. It gets a `Context`, and has a method `process(key, value)`.
+        Args:
+            create: The class. It gets a `Context`, and has a method `process(key, value)`.
+            stores: The stores that the processor uses, and the tables that it reads.
+            key: The type or serde of the keys that it passes on.
+            value: The same for the values.
+
+        Raises:
+            TopologyError: The processor reads a `Table`, but the stream has new keys. Call `repartition`.
+
+        Example:
+            ```
+            alerts = pulses.process(Silence, last_seen, key=str, value=str)
+            ```
         """
         check_is_function(create)
-        for store in stores:
-            self.step.topology.share_store(store.definition)
-        names = tuple(store.name for store in stores)
-        step = self.step.then("KSTREAM-PROCESSOR-", process_with(create), names)
+        step = self.step.then("KSTREAM-PROCESSOR-", process_with(create), self._connect(stores))
         new_key = format_of(None, key, step.name, "key")
         new_value = format_of(None, value, step.name, "value")
         return Stream(replace(step, key=new_key, value=new_value, has_new_key=True))
@@ -208,19 +144,40 @@ class Stream(StreamJoins[K, V]):
     def process_values(
         self,
         create: Callable[[ValuesContext[NewValue]], RecordProcessor[K, V]],
-        *stores: ProcessorStore[Any],
+        *stores: ProcessorStore[Any] | dsl.Table[Any, Any] | dsl.GlobalTable[Any, Any],
         value: Type[NewValue] | None = None,
     ) -> Stream[K, NewValue]:
         """Like `process`, for processors that keep the key of each record.
 
-        Their context passes on values only, so that the next step needs no repartitioning.
+        Their `ValuesContext` passes on values only, so that the next step needs no repartitioning.
         """
         check_is_function(create)
-        for store in stores:
-            self.step.topology.share_store(store.definition)
-        names = tuple(store.name for store in stores)
-        step = self.step.then("KSTREAM-PROCESSVALUES-", process_values_with(create), names)
+        step = self.step.then("KSTREAM-PROCESSVALUES-", process_values_with(create), self._connect(stores))
         return Stream(replace(step, value=format_of(None, value, step.name, "value")))
+
+    def _connect(self, stores: tuple[Any, ...]) -> tuple[str, ...]:
+        """Add the stores and tables of a processor to its task. Returns the names of their stores."""
+        own: list[str] = []
+        of_tables: list[str] = []
+        for each in stores:
+            if isinstance(each, ProcessorStore):
+                self.step.topology.share_store(each.definition)
+                own.append(each.name)
+                continue
+            dsl.check_is_table(each)
+            self.step.check_same_app(each.step)
+            if isinstance(each, dsl.Table):
+                self._require_partitions_of(each.step)
+                of_tables += each.values.require_stores()
+        return (*own, *of_tables)
+
+    def _require_partitions_of(self, table: Step) -> None:
+        if self.step.has_new_key:
+            raise TopologyError(
+                f"The records of {self.step.name} have new keys, so a processor ({call_site()}) would look "
+                "for them in the wrong partitions of a table. Call `repartition(name)` before it."
+            )
+        self.step.topology.copartitioned.append((self.step.name, table.name))
 
     def to(
         self,
@@ -230,10 +187,15 @@ class Stream(StreamJoins[K, V]):
     ) -> None:
         """Write the records to a topic.
 
-        `topic` can also be a function, which gets the key and value of a record and returns its topic.
+        Args:
+            topic: A `Topic`, or a function that gets the key and value of a record and returns its `Topic`.
+            partitioner: Gets the key and value, and returns a number. The partition of the record is this
+                number modulo the number of partitions. By default, the number is the hash of the key.
 
-        `partitioner` gets the key and value, and returns a number. The partition of the record is this number
-        modulo the number of partitions. By default, the number is the hash of the key.
+        Example:
+            ```
+            pulses.to(lambda patient, pulse: urgent if pulse > 120 else normal)
+            ```
         """
         check_is_function_or_none(partitioner)
         check_is_topic(topic)

@@ -5,47 +5,58 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
-from typing import Any, Generic, overload
+from typing import Any, Generic, NamedTuple, overload
 
 from ottla.streams import dsl, joins
-from ottla.streams.dsl.type_variables import K, NewKey, NewValue, Other, V
+from ottla.streams.dsl.key_access import KeyAccess
+from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
+from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, Other, V
 from ottla.streams.processors import joining
 from ottla.streams.steps import Step
-from ottla.streams.types import (
-    Type,
-    format_of,
-)
-from ottla.streams.windows import (
-    JoinWindows,
-)
+from ottla.streams.types import Type, format_of
+from ottla.streams.user_function import UserFunction
+from ottla.streams.windows import JoinWindows
 
 _NO_TIME = timedelta(0)
 
 
-class StreamJoins(Generic[K, V]):
+class _Options(NamedTuple):
+    """The arguments of a join."""
+
+    on: Any
+    within: timedelta | JoinWindows | None
+    name: str | None
+    grace: timedelta
+    value: Any
+    late: Late[Any, Any]
+    keeps_left: bool = False
+    keeps_right: bool = False
+
+
+class StreamJoins(KeyAccess, Generic[K, V, *Key]):
     """The methods of `Stream` that join it."""
 
-    def __init__(self, step: Step) -> None:
-        self.step = step
+    step: Step
 
     @overload
     def join(
         self,
         other: dsl.Table[K, Other],
-        function: Callable[[V, Other], NewValue],
+        function: Callable[[*Key, V, Other], NewValue],
         *,
         value: Type[NewValue] | None = None,
         name: str | None = None,
         grace: timedelta = _NO_TIME,
+        late: Late[K, V] = "drop",
     ) -> dsl.Stream[K, NewValue]: ...
 
     @overload
     def join(
         self,
         other: dsl.GlobalTable[NewKey, Other],
-        function: Callable[[V, Other], NewValue],
+        function: Callable[[*Key, V, Other], NewValue],
         *,
-        on: Callable[[V], NewKey | None],
+        on: Callable[[*Key, V], NewKey | None],
         value: Type[NewValue] | None = None,
     ) -> dsl.Stream[K, NewValue]: ...
 
@@ -53,48 +64,73 @@ class StreamJoins(Generic[K, V]):
     def join(
         self,
         other: dsl.Stream[K, Other],
-        function: Callable[[V, Other], NewValue],
+        function: Callable[[*Key, V, Other], NewValue],
         *,
         within: timedelta | JoinWindows,
         name: str,
         grace: timedelta = _NO_TIME,
         value: Type[NewValue] | None = None,
+        late: Late[K, V | Other] = "drop",
     ) -> dsl.Stream[K, NewValue]: ...
 
-    def join(self, other: Any, function: Any, **options: Any) -> dsl.Stream[Any, Any]:
+    def join(
+        self,
+        other: Any,
+        function: Any,
+        *,
+        on: Any = None,
+        within: timedelta | JoinWindows | None = None,
+        name: str | None = None,
+        grace: timedelta = _NO_TIME,
+        value: Any = None,
+        late: Late[Any, Any] = "drop",
+    ) -> dsl.Stream[Any, Any]:
         """Replace each value by the result of `function` for this value and a matching one of `other`.
 
         Records without a match are left out. A record matches
 
         - in a table: the value of the same key. If the table has a `history`, this is the value at the
-          timestamp of the record, and with `grace` the record waits this long for late values.
+          timestamp of the record.
         - in a global table: the value of the key that `on` returns.
         - in a stream: all records with the same key whose timestamps differ by at most `within`, or lie in
-          these `JoinWindows`. They may arrive up to `grace` late.
+          these `JoinWindows`.
 
-        `name` is part of the names of the join's stores and topics. A join with a table only needs it for
-        `grace`, or if the stream has new keys.
+        Args:
+            name: Part of the names of the join's stores and topics. A join with a table only needs a name
+                for `grace`, or if the stream has new keys.
+            grace: With a table, how long each record waits for late values. With a stream, how late records
+                may arrive.
+            value: The type or serde of the results. Default: the annotated return type of `function`.
+            late: What happens to records whose matches may have expired, as in `GroupedStream.windowed_by`.
+                A function is called once for each stream. Late records are still joined with what is left.
+
+        Example:
+            ```
+            located = orders.join(beds, lambda order, bed: Delivery(order, bed))
+            given = orders.join(doses, Treatment, within=timedelta(hours=1), name="given")
+            ```
         """
-        return self._join(other, function, **options)
+        return self._join(other, function, _Options(on, within, name, grace, value, late))
 
     @overload
     def left_join(
         self,
         other: dsl.Table[K, Other],
-        function: Callable[[V, Other | None], NewValue],
+        function: Callable[[*Key, V, Other | None], NewValue],
         *,
         value: Type[NewValue] | None = None,
         name: str | None = None,
         grace: timedelta = _NO_TIME,
+        late: Late[K, V] = "drop",
     ) -> dsl.Stream[K, NewValue]: ...
 
     @overload
     def left_join(
         self,
         other: dsl.GlobalTable[NewKey, Other],
-        function: Callable[[V, Other | None], NewValue],
+        function: Callable[[*Key, V, Other | None], NewValue],
         *,
-        on: Callable[[V], NewKey | None],
+        on: Callable[[*Key, V], NewKey | None],
         value: Type[NewValue] | None = None,
     ) -> dsl.Stream[K, NewValue]: ...
 
@@ -102,80 +138,95 @@ class StreamJoins(Generic[K, V]):
     def left_join(
         self,
         other: dsl.Stream[K, Other],
-        function: Callable[[V, Other | None], NewValue],
+        function: Callable[[*Key, V, Other | None], NewValue],
         *,
         within: timedelta | JoinWindows,
         name: str,
         grace: timedelta = _NO_TIME,
         value: Type[NewValue] | None = None,
+        late: Late[K, V | Other] = "drop",
     ) -> dsl.Stream[K, NewValue]: ...
 
-    def left_join(self, other: Any, function: Any, **options: Any) -> dsl.Stream[Any, Any]:
-        """Like `join`, but a record without a match is combined with None."""
-        return self._join(other, function, keeps_left=True, **options)
-
-    def outer_join(
-        self,
-        other: dsl.Stream[K, Other],
-        function: Callable[[V | None, Other | None], NewValue],
-        *,
-        within: timedelta | JoinWindows,
-        name: str,
-        grace: timedelta = _NO_TIME,
-        value: Type[NewValue] | None = None,
-    ) -> dsl.Stream[K, NewValue]:
-        """Like `join`, but records of both streams without a match are combined with None."""
-        return self._join(
-            other,
-            function,
-            value=value,
-            name=name,
-            within=within,
-            grace=grace,
-            keeps_left=True,
-            keeps_right=True,
-        )
-
-    def _join(
+    def left_join(
         self,
         other: Any,
         function: Any,
         *,
-        value: Any = None,
-        name: Any = None,
-        within: timedelta | JoinWindows | None = None,
-        grace: timedelta = _NO_TIME,
         on: Any = None,
-        keeps_left: bool = False,
-        keeps_right: bool = False,
+        within: timedelta | JoinWindows | None = None,
+        name: str | None = None,
+        grace: timedelta = _NO_TIME,
+        value: Any = None,
+        late: Late[Any, Any] = "drop",
     ) -> dsl.Stream[Any, Any]:
+        """Like `join`, but a record without a match is combined with None."""
+        return self._join(other, function, _Options(on, within, name, grace, value, late, keeps_left=True))
+
+    def outer_join(
+        self,
+        other: dsl.Stream[K, Other],
+        function: Callable[[*Key, V | None, Other | None], NewValue],
+        *,
+        within: timedelta | JoinWindows,
+        name: str,
+        grace: timedelta = _NO_TIME,
+        value: Type[NewValue] | None = None,
+        late: Late[K, V | Other] = "drop",
+    ) -> dsl.Stream[K, NewValue]:
+        """Like `join`, but records of both streams without a match are combined with None."""
+        options = _Options(None, within, name, grace, value, late, keeps_left=True, keeps_right=True)
+        return self._join(other, function, options)
+
+    def _join(self, other: Any, function: Any, options: _Options) -> dsl.Stream[Any, Any]:
         if not isinstance(other, dsl.Stream | dsl.Table | dsl.GlobalTable):
             raise TypeError(f"{other!r} is not a stream or table. Create one with app.stream or app.table.")
-        if isinstance(other, dsl.GlobalTable) != (on is not None):
+        if isinstance(other, dsl.GlobalTable) != (options.on is not None):
             raise TypeError("Joins with a global table need the argument `on`. Other joins do not have it.")
-        if isinstance(other, dsl.Stream) != (within is not None):
+        if isinstance(other, dsl.Stream) != (options.within is not None):
             raise TypeError("Joins of two streams need the argument `within`. Other joins do not have it.")
         self.step.check_same_app(other.step)
+        can_be_late = isinstance(other, dsl.Stream) or other.values.is_versioned
+        check_can_be_late(options.late, can_be_late=can_be_late, needs="a stream, or a table with a history")
+        joiner = self._function(function, "value", "other")
         if isinstance(other, dsl.GlobalTable):
-            start = joining.join_global(other.values, on, function, is_left=keeps_left)
+            on = self._function(options.on, "value")
+            start = joining.join_global(other.values, on, joiner, is_left=options.keeps_left)
             step = self.step.then("KSTREAM-LEFTJOIN-", start)
         elif isinstance(other, dsl.Table):
-            step = joins.join_stream_with_table(
-                self.step, other.step, other.values, function, name, grace, is_left=keeps_left
-            )
+            step = self._join_table(other, joiner, options)
         else:
-            assert within is not None
-            if name is None:
-                raise TypeError("Joins of two streams need a `name` for their stores.")
-            windows = within if isinstance(within, JoinWindows) else JoinWindows(within, within)
-            step = joins.join_streams(
-                self.step,
-                other.step,
-                function,
-                name,
-                windows,
-                grace,
-                keeps_left=keeps_left,
-                keeps_right=keeps_right,
-            )
-        return dsl.Stream(replace(step, value=format_of(function, value, step.name, "value")))
+            step = self._join_stream(other.step, joiner, options)
+        return dsl.Stream(replace(step, value=format_of(function, options.value, step.name, "value")))
+
+    def _join_table(self, table: dsl.Table[Any, Any], joiner: UserFunction, options: _Options) -> Step:
+        step = joins.join_stream_with_table(
+            self.step,
+            table.step,
+            table.values,
+            joiner,
+            options.name,
+            options.grace,
+            is_left=options.keeps_left,
+        )
+        add_late_step(options.late, self.step, step.name, step.name)
+        return step
+
+    def _join_stream(self, other: Step, joiner: UserFunction, options: _Options) -> Step:
+        within, name = options.within, options.name
+        assert within is not None, "checked by `_join`"
+        if name is None:
+            raise TypeError("Joins of two streams need a `name` for their stores.")
+        merged = joins.join_streams(
+            self.step,
+            other,
+            joiner,
+            name,
+            within if isinstance(within, JoinWindows) else JoinWindows(within, within),
+            options.grace,
+            keeps_left=options.keeps_left,
+            keeps_right=options.keeps_right,
+        )
+        sides = merged.topology.nodes[merged.name].parents
+        for records, side in zip((self.step, other), sides, strict=True):
+            add_late_step(options.late, records, side, name)
+        return merged

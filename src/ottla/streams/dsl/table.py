@@ -7,157 +7,89 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Any, Generic, Literal, overload
 
-from ottla.streams import dsl, joins, table_steps
-from ottla.streams.dsl.type_variables import K, NewKey, NewValue, Other, V
-from ottla.streams.processors import joining, stateless, suppressing, tables
+from ottla.streams import dsl, table_steps
+from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
+from ottla.streams.dsl.table_joins import TableJoins
+from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, V
+from ottla.streams.processors import suppressing, tables
 from ottla.streams.steps import Step
 from ottla.streams.table_values import StoredValues, Values
-from ottla.streams.types import (
-    Type,
-    WritableTopic,
-    check_takes,
-    format_of,
-)
+from ottla.streams.types import Type, WritableTopic, format_of
+from ottla.streams.user_function import UserFunction
 
 
-class Table(Generic[K, V]):
-    """The latest value of each key."""
+class Table(TableJoins[K, V, *Key]):
+    """The latest value of each key. `App.table`, `Stream.to_table` and aggregations return one.
+
+    Later steps get each change. Functions get the value, and after `with_key()` also its key.
+
+    Example:
+        ```
+        beds: Table[str, int] = app.table(Topic("beds", key=str, value=int), name="beds")
+        beds.filter(lambda bed: bed < 10).to(intensive_care)
+        ```
+    """
 
     def __init__(self, step: Step, values: Values) -> None:
         self.step, self.values = step, values
 
-    def filter(self, predicate: Callable[[V], object], *, name: str | None = None) -> Table[K, V]:
+    def with_key(self) -> Table[K, V, K]:
+        """Pass the key of each value to the functions of the next step, as their first argument.
+
+        Example:
+            ```
+            per_ward = beds.with_key().group_by(lambda bed, patient: bed // 100, key=int).count("per-ward")
+            ```
+        """
+        keyed: Table[K, V, K] = self._with_key()
+        return keyed
+
+    def filter(self, predicate: Callable[[*Key, V], object], *, name: str | None = None) -> Table[K, V]:
         """Keep the keys whose value makes `predicate` true. With a `name`, the result has a store."""
-        check_takes(predicate, "value")
+        return self._filter(self._function(predicate, "value"), name)
 
-        def keep(value: Any) -> V | None:
-            return value if predicate(value) else None
-
-        step, values, value = self.step, self.values, self.step.value
-        return Table(
-            *table_steps.replace_values(step, values, "KTABLE-FILTER-", keep, value, name, is_filter=True)
-        )
-
-    def filter_not(self, predicate: Callable[[V], object], *, name: str | None = None) -> Table[K, V]:
+    def filter_not(self, predicate: Callable[[*Key, V], object], *, name: str | None = None) -> Table[K, V]:
         """Leave out the keys whose value makes `predicate` true. With a `name`, the result has a store."""
-        check_takes(predicate, "value")
-        return self.filter(stateless.negate(predicate), name=name)
+        return self._filter(self._function(predicate, "value").negated(), name)
+
+    def _filter(self, predicate: UserFunction, name: str | None) -> Table[K, V]:
+        call, takes_key = predicate
+
+        def keep(key: Any, value: Any) -> Any:
+            is_kept = call(key, value) if takes_key else call(value)
+            return value if is_kept else None
+
+        step, values, function = self.step, self.values, UserFunction(keep, takes_key=True)
+        return Table(
+            *table_steps.replace_values(
+                step, values, "KTABLE-FILTER-", function, step.value, name, is_filter=True
+            )
+        )
 
     def map_values(
         self,
-        function: Callable[[V], NewValue],
+        function: Callable[[*Key, V], NewValue],
         *,
         value: Type[NewValue] | None = None,
         name: str | None = None,
     ) -> Table[K, NewValue]:
-        """Replace each value by the result of `function`. With a `name`, the result has a store."""
-        check_takes(function, "value")
+        """Replace each value by the result of `function`. None deletes the key.
+
+        Args:
+            value: The type or serde of the new values. Default: the annotated return type of `function`.
+            name: The name of a store for the results. Without a store, later steps call `function` again.
+
+        Example:
+            ```
+            names = patients.map_values(lambda patient: patient.name, value=str, name="names")
+            ```
+        """
+        mapper = self._function(function, "value")
         format_ = format_of(function, value, name or "map_values", "value")
         step, values, prefix = self.step, self.values, "KTABLE-MAPVALUES-"
         return Table(
-            *table_steps.replace_values(step, values, prefix, function, format_, name, is_filter=False)
+            *table_steps.replace_values(step, values, prefix, mapper, format_, name, is_filter=False)
         )
-
-    @overload
-    def join(
-        self,
-        other: Table[K, Other],
-        function: Callable[[V, Other], NewValue],
-        *,
-        value: Type[NewValue] | None = None,
-        name: str | None = None,
-    ) -> Table[K, NewValue]: ...
-
-    @overload
-    def join(
-        self,
-        other: Table[NewKey, Other],
-        function: Callable[[V, Other], NewValue],
-        *,
-        on: Callable[[V], NewKey | None],
-        name: str,
-        value: Type[NewValue] | None = None,
-    ) -> Table[K, NewValue]: ...
-
-    def join(
-        self, other: Any, function: Any, *, on: Any = None, value: Any = None, name: Any = None
-    ) -> Table[Any, Any]:
-        """Combine the values of keys that both tables have. With a `name`, the result has a store.
-
-        With `on`, the key of the other table is a foreign key, which `on` returns for each value of this one.
-        """
-        return self._join(other, function, on, value, name)
-
-    @overload
-    def left_join(
-        self,
-        other: Table[K, Other],
-        function: Callable[[V, Other | None], NewValue],
-        *,
-        value: Type[NewValue] | None = None,
-        name: str | None = None,
-    ) -> Table[K, NewValue]: ...
-
-    @overload
-    def left_join(
-        self,
-        other: Table[NewKey, Other],
-        function: Callable[[V, Other | None], NewValue],
-        *,
-        on: Callable[[V], NewKey | None],
-        name: str,
-        value: Type[NewValue] | None = None,
-    ) -> Table[K, NewValue]: ...
-
-    def left_join(
-        self, other: Any, function: Any, *, on: Any = None, value: Any = None, name: Any = None
-    ) -> Table[Any, Any]:
-        """Like `join`, but keys that only this table has are combined with None."""
-        return self._join(other, function, on, value, name, keeps_left=True)
-
-    def outer_join(
-        self,
-        other: Table[K, Other],
-        function: Callable[[V | None, Other | None], NewValue],
-        *,
-        value: Type[NewValue] | None = None,
-        name: str | None = None,
-    ) -> Table[K, NewValue]:
-        """Like `join`, but keys that only one of the tables has are combined with None."""
-        return self._join(other, function, None, value, name, keeps_left=True, keeps_right=True)
-
-    def _join(
-        self,
-        other: Table[Any, Any],
-        function: Any,
-        on: Any,
-        value: Any,
-        name: Any,
-        *,
-        keeps_left: bool = False,
-        keeps_right: bool = False,
-    ) -> Table[Any, Any]:
-        self.step.check_same_app(other.step)
-        if on is not None:
-            format_ = format_of(function, value, name, "value")
-            step, joined = joins.join_by_foreign_key(
-                self.step,
-                other.step,
-                self.values,
-                other.values,
-                on,
-                function,
-                format_,
-                name,
-                is_left=keeps_left,
-            )
-            return Table(step, joined)
-        merged = self.step.topology.new_name("KTABLE-MERGE-")
-        values = joining.JoinedValues(
-            self.values, other.values, function, keeps_left=keeps_left, keeps_right=keeps_right
-        )
-        format_ = format_of(function, value, merged, "value")
-        return Table(joins.join_tables(self.step, other.step, values, format_, merged, name), values)
 
     def suppress(
         self,
@@ -168,30 +100,47 @@ class Table(Generic[K, V]):
         max_records: int | None = None,
         max_bytes: int | None = None,
         when_full: Literal["fail", "emit"] = "fail",
+        late: Late[K, V | None] = "drop",
     ) -> Table[K, V]:
         """Pass on only the final result of each window, when its grace period is over.
 
-        With a `time_limit`, any table can pass on fewer changes: the first change of a key starts the time
-        limit, and at its end only the latest value is passed on.
+        Time is measured by the timestamps of the records in the same partition.
 
-        Time is measured by the timestamps of the records in the same partition. If there may be no further
-        record, set `idle`: when none arrives for this duration, time continues by the clock. Records that
-        arrive after their window has ended in this way are left out.
+        Args:
+            name: Changes that are held back are in the store `NAME-store`.
+            time_limit: Lets any table pass on fewer changes. The first change of a key starts the time limit,
+                and at its end only the latest value is passed on.
+            idle: When no record arrives for this duration, time continues by the clock.
+            max_records: How many keys the store of one task may have.
+            max_bytes: How many bytes the store of one task may have.
+            when_full: With "fail", the application ends with `BufferFull`. With "emit", the oldest changes
+                are passed on early, which needs a `time_limit`.
+            late: What happens to changes of a window that `idle` has ended, as in
+                `GroupedStream.windowed_by`.
 
-        Changes that are held back are in the store `NAME-store`. If it has more than `max_records` keys or
-        `max_bytes` bytes in one task, the application ends with BufferFull. With a `time_limit` and
-        `when_full="emit"`, the oldest changes are passed on early instead.
+        Example:
+            ```
+            counts.suppress("calm", time_limit=timedelta(seconds=10)).to(totals)
+            ```
         """
+        can_be_late = idle is not None and time_limit is None
+        check_can_be_late(late, can_be_late=can_be_late, needs="idle, and no time_limit")
         buffer = suppressing.BufferConfig(max_records, max_bytes, when_full)
-        return Table(*table_steps.suppress(self.step, self.values, name, time_limit, idle, buffer))
+        step, values = table_steps.suppress(self.step, self.values, name, time_limit, idle, buffer)
+        add_late_step(late, step, step.name, name)
+        return Table(step, values)
 
     def group_by(
-        self, function: Callable[[V], NewKey], *, key: Type[NewKey] | None = None
+        self, function: Callable[[*Key, V], NewKey], *, key: Type[NewKey] | None = None
     ) -> dsl.GroupedTable[NewKey, V]:
-        """Group by the result of `function`, which becomes the key."""
-        check_takes(function, "value")
+        """Group the values by the result of `function`, which becomes the key.
+
+        Args:
+            key: The type or serde of the new keys. Default: the annotated return type of `function`.
+        """
+        selector = self._function(function, "value")
         self.values.require_old_values()
-        start = tables.without_late_changes(self.values, tables.group_by(function))
+        start = tables.without_late_changes(self.values, tables.group_by(selector))
         step = self.step.then("KTABLE-SELECT-", start)
         return dsl.GroupedTable(replace(step, key=format_of(function, key, step.name, "key")))
 
@@ -222,7 +171,14 @@ class Table(Generic[K, V]):
 
 
 class GlobalTable(Generic[K, V]):
-    """A table that is complete in each process, so that streams can be joined with any of its keys."""
+    """A table that is complete in each process, so that streams can be joined with any of its keys.
+
+    Example:
+        ```
+        drugs = app.global_table(Topic("drugs", key=str, value=Drug))
+        priced = orders.join(drugs, Bill, on=lambda order: order.drug)
+        ```
+    """
 
     def __init__(self, step: Step, store: str) -> None:
         self.step, self.values = step, StoredValues(store)

@@ -1,10 +1,13 @@
 """The type variables in the signatures of streams and tables."""
 
-from typing import TypeVar
+from typing import TypeVar, TypeVarTuple
 
 K = TypeVar("K", covariant=True)
 V = TypeVar("V", covariant=True)
+Key = TypeVarTuple("Key")
+"""The arguments that functions get before the values: none, or the key after `with_key()`."""
 NewKey = TypeVar("NewKey")
 NewValue = TypeVar("NewValue")
 Other = TypeVar("Other")
 Total = TypeVar("Total")
+Number = TypeVar("Number", bound=float)

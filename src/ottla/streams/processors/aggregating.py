@@ -1,15 +1,17 @@
 """Steps that combine all values of a key into one. They forward changes: pairs of new and old value."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from ottla.streams.processors.tables import forward_expired
 from ottla.streams.state.key_value import KeyValueStore, Timestamped
 from ottla.streams.table_values import StoredValues
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
+from ottla.streams.user_function import UserFunction
 
-Aggregator = Callable[[Any, Any], Any]
-"""Returns the new aggregate from the old one and a value."""
+Aggregator = Callable[..., Any]
+"""Returns the new aggregate from the old one and a value. The key can be a further argument before these."""
 _NOTHING: Final = object()
 
 
@@ -23,6 +25,13 @@ class Aggregation(NamedTuple):
     """Combines the aggregates of two sessions that become one."""
     stream: int = 0
     """Index of the stream in a `cogroup`. As in Java, each stream closes windows by its own timestamps."""
+    takes_key: bool = False
+    """Whether `combine` and `merge` get the key. Processors then use the result of `for_key`."""
+
+    def for_key(self, key: Any) -> "Aggregation":
+        """Return the aggregation of one key, whose functions only get values."""
+        merge = None if self.merge is None else partial(self.merge, key)
+        return Aggregation(self.initial, partial(self.combine, key), merge, self.stream)
 
     def add(self, found: Timestamped[Any] | None, value: Any, timestamp: int) -> tuple[Any, int]:
         """Return the new aggregate, and the timestamp of the latest record."""
@@ -40,20 +49,26 @@ class Aggregation(NamedTuple):
 COUNTING: Final = Aggregation(int, lambda count, _: count + 1, int.__add__)
 
 
-def reduction(combine: Aggregator) -> Aggregation:
+def reduction(function: UserFunction) -> Aggregation:
     """Return an aggregation that begins with the first value."""
+    combine, takes_key = function
 
     def add(old: Any, value: Any) -> Any:
         return value if old is _NOTHING else combine(old, value)
 
-    return Aggregation(lambda: _NOTHING, add, add)
+    def add_with_key(key: Any, old: Any, value: Any) -> Any:
+        return value if old is _NOTHING else combine(key, old, value)
+
+    chosen = add_with_key if takes_key else add
+    return Aggregation(lambda: _NOTHING, chosen, chosen, takes_key=takes_key)
 
 
 def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactory:
     """Combine the values of each key. Records without a key or value are skipped."""
+    takes_key = aggregation.takes_key
 
     def start(context: ProcessorContext) -> RecordHandler:
-        forward, sends_old, add = context.forward, values.sends_old, aggregation.add
+        forward, sends_old, add_value = context.forward, values.sends_old, aggregation.add
         store: KeyValueStore[Any, Any] = context.store(values.store)
         forward_expired(store, context)
 
@@ -63,6 +78,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactor
                 return
             # Read the aggregate twice, because `combine` may change the object that it gets.
             old = aggregation.old_value(store.get(key)) if sends_old else None
+            add = aggregation.for_key(key).add if takes_key else add_value
             new, latest = add(store.get(key), value, timestamp)
             store.put(key, new, timestamp if new is None else latest)
             forward(key, (new, old), latest)
@@ -74,6 +90,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactor
 
 def aggregate_table(values: StoredValues, aggregation: Aggregation, remove: Aggregator) -> ProcessorFactory:
     """Process changes of a table: remove the old value from the aggregate, and add the new one."""
+    takes_key = aggregation.takes_key
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward, sends_old = context.forward, values.sends_old
@@ -86,10 +103,12 @@ def aggregate_table(values: StoredValues, aggregation: Aggregation, remove: Aggr
             if found is not None:
                 latest = max(timestamp, found.timestamp)
                 if old_value is not None:
-                    left = remove(found.value, old_value)
+                    total = found.value
+                    left = remove(key, total, old_value) if takes_key else remove(total, old_value)
                     found = None if left is None else Timestamped(left, latest)
             if new_value is not None:
-                found = Timestamped(*aggregation.add(found, new_value, latest))
+                of_key = aggregation.for_key(key) if takes_key else aggregation
+                found = Timestamped(*of_key.add(found, new_value, latest))
             new = None if found is None else found.value
             store.put(key, new, timestamp if new is None else latest)
             forward(key, (new, old), latest)

@@ -4,7 +4,6 @@ The task of a left value sends a subscription to the task that has its foreign k
 task responds with the current value of the foreign key, and again after each change.
 """
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -13,6 +12,7 @@ from ottla.streams.state.murmur3 import murmur3
 from ottla.streams.state.subscriptions import Instruction, Response, Subscription, SubscriptionStore
 from ottla.streams.table_values import Values
 from ottla.streams.topology import ProcessorContext, RecordHandler
+from ottla.streams.user_function import UserFunction
 
 
 @dataclass(frozen=True)
@@ -21,8 +21,8 @@ class ForeignKeyJoin:
 
     left: Values
     right: Values
-    select: Callable[[Any], Any]
-    function: Callable[[Any, Any], Any]
+    select: UserFunction
+    function: UserFunction
     value: Serde[Any]
     """The serde of left values."""
     store: str
@@ -35,14 +35,16 @@ class ForeignKeyJoin:
 
         def process(key: Any, change: tuple[Any, Any], timestamp: int) -> None:
             new, old = change
-            for foreign_key, instruction in self._instructions(new, old):
+            for foreign_key, instruction in self._instructions(key, new, old):
                 forward(foreign_key, Subscription(self._hash(new), instruction, key, partition), timestamp)
 
         return process
 
-    def _instructions(self, new: Any, old: Any) -> list[tuple[Any, Instruction]]:
+    def _instructions(self, key: Any, new: Any, old: Any) -> list[tuple[Any, Instruction]]:
         """Return the foreign keys that a change affects, each with the instruction to send."""
-        new_key, old_key = (None if value is None else self.select(value) for value in (new, old))
+        select, takes_key = self.select
+        new_key = None if new is None else select(key, new) if takes_key else select(new)
+        old_key = None if old is None else select(key, old) if takes_key else select(old)
         if new is None and old is None:
             return []
         has_moved = old_key is not None and new_key != old_key
@@ -105,14 +107,18 @@ class ForeignKeyJoin:
     def resolve(self, context: ProcessorContext) -> RecordHandler:
         """Join a response with the left value. Ignore it if this has changed since the subscription."""
         forward, get = context.forward, self.left.getter(context)
+        join, takes_key = self.function
 
         def process(key: Any, response: Response, timestamp: int) -> None:
             found = get(key)
             left = None if found is None else found.value
             if response.hash != self._hash(left):
                 return
-            is_joined = left is not None and (response.value is not None or self.is_left)
-            forward(key, self.function(left, response.value) if is_joined else None, timestamp)
+            right = response.value
+            if left is not None and (right is not None or self.is_left):
+                forward(key, join(key, left, right) if takes_key else join(left, right), timestamp)
+            else:
+                forward(key, None, timestamp)
 
         return process
 

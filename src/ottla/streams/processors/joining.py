@@ -7,14 +7,14 @@ from ottla.streams.state.buffer import RecordBuffer
 from ottla.streams.state.key_value import KeyValueStore, Timestamped
 from ottla.streams.table_values import ValueGetter, Values
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
-
-ValueJoiner = Callable[[Any, Any], Any]
+from ottla.streams.user_function import UserFunction
 
 
 def join_global(
-    table: Values, select: Callable[[Any], Any], function: ValueJoiner, *, is_left: bool
+    table: Values, select: UserFunction, function: UserFunction, *, is_left: bool
 ) -> ProcessorFactory:
     """Join each record with the value of the key that `select` returns."""
+    join, takes_key = function
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward, get = context.forward, table.getter(context)
@@ -23,32 +23,39 @@ def join_global(
             if value is None:
                 context.drop()
                 return
-            selected = select(value)
+            selected = select.call(key, value) if takes_key else select.call(value)
             found = None if selected is None else get(selected)
             if found is not None or is_left:
-                forward(key, function(value, None if found is None else found.value), timestamp)
+                other = None if found is None else found.value
+                forward(key, join(key, value, other) if takes_key else join(value, other), timestamp)
 
         return process
 
     return start
 
 
-def join_stream(table: Values, function: ValueJoiner, *, is_left: bool) -> ProcessorFactory:
+def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> ProcessorFactory:
     """Join each record with the current value of its key. A left join also keeps records without a match.
 
-    If the table is versioned, use the value at the timestamp of the record.
+    If the table is versioned, use the value at the timestamp of the record. The record is late if the
+    history no longer has this value.
     """
+    join, takes_key = function
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward, get, is_versioned = context.forward, table.getter(context), table.is_versioned
+        histories = [context.store(name) for name in table.require_stores() if is_versioned]
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if value is None or (key is None and not is_left):
                 context.drop()
                 return
             found = None if key is None else get(key, timestamp) if is_versioned else get(key)
+            if is_versioned and found is None and any(each.has_forgotten(timestamp) for each in histories):
+                context.pass_late(key, value, timestamp)
             if found is not None or is_left:
-                forward(key, function(value, None if found is None else found.value), timestamp)
+                other = None if found is None else found.value
+                forward(key, join(key, value, other) if takes_key else join(value, other), timestamp)
 
         return process
 
@@ -56,7 +63,7 @@ def join_stream(table: Values, function: ValueJoiner, *, is_left: bool) -> Proce
 
 
 def join_after_grace(
-    table: Values, function: ValueJoiner, buffer: str, grace_ms: int, *, is_left: bool
+    table: Values, function: UserFunction, buffer: str, grace_ms: int, *, is_left: bool
 ) -> ProcessorFactory:
     """Like `join_stream`, but each record waits `grace_ms` for late values of the table (KIP-923)."""
     start_join = join_stream(table, function, is_left=is_left)
@@ -92,9 +99,10 @@ class JoinedValues:
     is_versioned = False
 
     def __init__(
-        self, left: Values, right: Values, function: ValueJoiner, *, keeps_left: bool, keeps_right: bool
+        self, left: Values, right: Values, function: UserFunction, *, keeps_left: bool, keeps_right: bool
     ) -> None:
-        self.left, self.right, self._function = left, right, function
+        self.left, self.right = left, right
+        self._function, self._takes_key = function
         self._keeps_left, self._keeps_right = keeps_left, keeps_right
         self.store: str | None = None
         """The store for the results, if there is one."""
@@ -119,7 +127,7 @@ class JoinedValues:
 
         def get(key: Any) -> Timestamped[Any] | None:
             left, right = get_left(key), get_right(key)
-            value = self._join(left and left.value, right and right.value)
+            value = self._join(key, left and left.value, right and right.value)
             times = [found.timestamp for found in (left, right) if found is not None]
             return None if value is None else Timestamped(value, max(times))
 
@@ -135,13 +143,18 @@ class JoinedValues:
         return self._changes(context, self.right, self._join, keeps_unmatched=self._keeps_left)
 
     def changes_of_right(self, context: ProcessorContext) -> RecordHandler:
-        def join(right: Any, left: Any) -> Any:
-            return self._join(left, right)
+        def join(key: Any, right: Any, left: Any) -> Any:
+            return self._join(key, left, right)
 
         return self._changes(context, self.left, join, keeps_unmatched=self._keeps_right)
 
     def _changes(
-        self, context: ProcessorContext, other: Values, join: ValueJoiner, *, keeps_unmatched: bool
+        self,
+        context: ProcessorContext,
+        other: Values,
+        join: Callable[[Any, Any, Any], Any],
+        *,
+        keeps_unmatched: bool,
     ) -> RecordHandler:
         """Join the changes of one table with the current values of the other."""
         forward, get, sends_old = context.forward, other.getter(context), self.sends_old
@@ -155,7 +168,7 @@ class JoinedValues:
                 joined = None
             else:
                 joined, timestamp = found.value, max(timestamp, found.timestamp)
-            forward(key, (join(new, joined), join(old, joined) if sends_old else None), timestamp)
+            forward(key, (join(key, new, joined), join(key, old, joined) if sends_old else None), timestamp)
 
         return process
 
@@ -172,8 +185,10 @@ class JoinedValues:
 
         return process
 
-    def _join(self, left: Any, right: Any) -> Any:
+    def _join(self, key: Any, left: Any, right: Any) -> Any:
         if left is None and right is None:
             return None
         is_complete = (left is not None or self._keeps_right) and (right is not None or self._keeps_left)
-        return self._function(left, right) if is_complete else None
+        if not is_complete:
+            return None
+        return self._function(key, left, right) if self._takes_key else self._function(left, right)

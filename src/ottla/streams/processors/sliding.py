@@ -20,7 +20,7 @@ def aggregate_sliding(
     A window ends at each record, and another one starts right after each record that is not the last one.
     Records without a key or value, and late ones, are skipped.
     """
-    difference_ms = milliseconds(windows.difference)
+    difference_ms, takes_key = milliseconds(windows.difference), aggregation.takes_key
 
     def start(context: ProcessorContext) -> RecordHandler:
         emitter = start_emitter(context)
@@ -33,7 +33,10 @@ def aggregate_sliding(
             sliding.closed_ms = emitter.advance(timestamp)
             if timestamp + difference_ms < sliding.closed_ms:
                 context.drop()
+                context.pass_late(key, value, timestamp)
                 return
+            if takes_key:
+                sliding.aggregation = aggregation.for_key(key)
             if timestamp < difference_ms:
                 sliding.add_early(key, value, timestamp)
             else:
@@ -59,7 +62,7 @@ class _SlidingAggregate:
         aggregation: Aggregation,
     ) -> None:
         self._forward, self._sends_old = forward, values.sends_old
-        self._difference_ms, self._aggregation = difference_ms, aggregation
+        self._difference_ms, self.aggregation = difference_ms, aggregation
         self._store: WindowStore[Any, Any] = context.store(values.store)
         self.closed_ms = 0
         """Windows that ended before this time do not change any more."""
@@ -121,9 +124,9 @@ class _SlidingAggregate:
         """Add a value to a window. `first` is the aggregate of a new one that has earlier records too."""
         window = self._window(key, start_ms)
         if window.end_ms >= self.closed_ms:
-            old = self._aggregation.old_value(self._store.get(window)) if self._sends_old else None
+            old = self.aggregation.old_value(self._store.get(window)) if self._sends_old else None
             found = first or self._store.get(window)  # read again: the aggregation may change it
-            self._put(window, Timestamped(*self._aggregation.add(found, value, timestamp)), old)
+            self._put(window, Timestamped(*self.aggregation.add(found, value, timestamp)), old)
 
     def _put(self, window: Windowed[Any], new: Timestamped[Any], old: Any) -> None:
         self._store.put(window.key, new.value, window.start_ms, new.timestamp)

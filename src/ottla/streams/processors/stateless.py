@@ -1,28 +1,26 @@
 """Steps without state."""
 
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
+from ottla.streams.user_function import UserFunction
 
 
-def filter_records(predicate: Callable[[Any], object]) -> ProcessorFactory:
+def filter_records(predicate: UserFunction) -> ProcessorFactory:
+    call, takes_key = predicate
+
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            if predicate(value):
+            if call(key, value) if takes_key else call(value):
                 forward(key, value, timestamp)
 
         return process
 
     return start
-
-
-def negate(predicate: Callable[[Any], object]) -> Callable[[Any], bool]:
-    """Return the opposite predicate."""
-    return lambda value: not predicate(value)
 
 
 def map_records(function: Callable[[Any, Any], tuple[Any, Any]]) -> ProcessorFactory:
@@ -38,24 +36,29 @@ def map_records(function: Callable[[Any, Any], tuple[Any, Any]]) -> ProcessorFac
     return start
 
 
-def map_values(function: Callable[[Any], Any]) -> ProcessorFactory:
+def map_values(function: UserFunction) -> ProcessorFactory:
+    call, takes_key = function
+
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            forward(key, function(value), timestamp)
+            forward(key, call(key, value) if takes_key else call(value), timestamp)
 
         return process
 
     return start
 
 
-def map_values_async(function: Callable[[Any], Awaitable[Any]]) -> ProcessorFactory:
+def map_values_async(function: UserFunction) -> ProcessorFactory:
+    call, takes_key = function
+
     def start(context: ProcessorContext) -> RecordHandler:
-        forward, call = context.forward, context.call
+        forward, schedule = context.forward, context.call
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            call(key, partial(function, value), lambda result: forward(key, result, timestamp))
+            bound = partial(call, key, value) if takes_key else partial(call, value)
+            schedule(key, bound, lambda result: forward(key, result, timestamp))
 
         return process
 
@@ -75,12 +78,14 @@ def flat_map(function: Callable[[Any, Any], Iterable[tuple[Any, Any]]]) -> Proce
     return start
 
 
-def flat_map_values(function: Callable[[Any], Iterable[Any]]) -> ProcessorFactory:
+def flat_map_values(function: UserFunction) -> ProcessorFactory:
+    call, takes_key = function
+
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            for new_value in function(value):
+            for new_value in call(key, value) if takes_key else call(value):
                 forward(key, new_value, timestamp)
 
         return process
@@ -88,12 +93,14 @@ def flat_map_values(function: Callable[[Any], Iterable[Any]]) -> ProcessorFactor
     return start
 
 
-def select_key(function: Callable[[Any], Any]) -> ProcessorFactory:
+def select_key(function: UserFunction) -> ProcessorFactory:
+    call, takes_key = function
+
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            forward(function(value), value, timestamp)
+            forward(call(key, value) if takes_key else call(value), value, timestamp)
 
         return process
 
@@ -136,7 +143,7 @@ def skip_null_keys(are_used: Callable[[], bool]) -> ProcessorFactory:
     return start
 
 
-def split(predicates: Sequence[Callable[[Any], object]], children: Sequence[str]) -> ProcessorFactory:
+def split(predicates: Sequence[UserFunction], children: Sequence[str]) -> ProcessorFactory:
     """Pass each record to the first child whose predicate is true. The last child gets the others."""
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -144,8 +151,8 @@ def split(predicates: Sequence[Callable[[Any], object]], children: Sequence[str]
         branches = list(zip(predicates, matching, strict=True))
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            for predicate, forward in branches:
-                if predicate(value):
+            for (call, takes_key), forward in branches:
+                if call(key, value) if takes_key else call(value):
                     forward(key, value, timestamp)
                     return
             others(key, value, timestamp)

@@ -1,6 +1,5 @@
 """Joins of two streams: records with the same key whose timestamps are near."""
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -8,6 +7,7 @@ from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.unmatched import TimestampedKey, UnmatchedStore
 from ottla.streams.state.windows import WindowStore
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
+from ottla.streams.user_function import UserFunction
 
 
 def join_and_store(store_name: str) -> ProcessorFactory:
@@ -31,7 +31,9 @@ def join_and_store(store_name: str) -> ProcessorFactory:
 class StreamJoin:
     """A join of two streams."""
 
-    function: Callable[[Any, Any], Any]
+    name: str
+    """The name of the store for the records of the left stream."""
+    function: UserFunction
     before_ms: int
     """How much earlier than a record of the left stream a matching record of the right stream can be."""
     after_ms: int
@@ -47,9 +49,23 @@ class StreamJoin:
         """
 
         def start(context: ProcessorContext) -> RecordHandler:
-            return _Side(context, self, others, is_left=is_left, keeps_unmatched=keeps_unmatched).process
+            join = _Side(context, self, others, is_left=is_left, keeps_unmatched=keeps_unmatched).process
+            after_ms = self.after_ms if is_left else self.before_ms
+            return self._finding_late(context, join, after_ms) if context.has_late_step else join
 
         return start
+
+    def _finding_late(self, context: ProcessorContext, join: RecordHandler, after_ms: int) -> RecordHandler:
+        """Wrap `join`. A record is late if its window has closed, so that its matches may have expired."""
+        latest, open_ms = context.saved_time(f"{self.name}/latest"), max(after_ms, 0) + self.grace_ms
+
+        def process(key: Any, value: Any, timestamp: int) -> None:
+            latest.ms = max(latest.ms, timestamp)
+            if timestamp + open_ms < latest.ms:
+                context.pass_late(key, value, timestamp)
+            join(key, value, timestamp)
+
+        return process
 
 
 class _Side:
@@ -74,6 +90,7 @@ class _Side:
             (join.before_ms, join.after_ms) if is_left else (join.after_ms, join.before_ms)
         )
         self._context = context
+        self._function, self._takes_key = join.function
         self._others: WindowStore[Any, Any] = context.store(others)
         self._unmatched: UnmatchedStore[Any] | None = None
         if join.unmatched is not None:
@@ -95,7 +112,7 @@ class _Side:
             return
         if key is None:
             if self._keeps_unmatched:
-                self._forward(None, self._combine(value, None), timestamp)
+                self._forward(None, self._combine(key, value, None), timestamp)
             else:
                 self._context.drop()
             return
@@ -106,11 +123,11 @@ class _Side:
         for other_ms, other in found:
             if unmatched is not None:
                 unmatched.remove(TimestampedKey(other_ms, not self._is_left, key), timestamp)
-            self._forward(key, self._combine(value, other.value), max(timestamp, other_ms))
+            self._forward(key, self._combine(key, value, other.value), max(timestamp, other_ms))
         if found or not self._keeps_unmatched or unmatched is None:
             return
         if last_ms < self._latest.ms:
-            self._forward(key, self._combine(value, None), timestamp)
+            self._forward(key, self._combine(key, value, None), timestamp)
         else:
             self._earliest.ms = min(self._earliest.ms, timestamp)
             unmatched.add(TimestampedKey(timestamp, self._is_left, key), value, timestamp)
@@ -137,8 +154,10 @@ class _Side:
     def _forward_unmatched(self, key_bytes: bytes, value_bytes: bytes, record: TimestampedKey[bytes]) -> None:
         assert self._unmatched is not None, "only left and outer joins have unmatched records"
         key, value = self._unmatched.decode(key_bytes, value_bytes, is_left=record.is_left)
-        joined = self._join.function(*((value, None) if record.is_left else (None, value)))
+        left, right = (value, None) if record.is_left else (None, value)
+        joined = self._function(key, left, right) if self._takes_key else self._function(left, right)
         self._forward(key, joined, record.timestamp)
 
-    def _combine(self, value: Any, other: Any) -> Any:
-        return self._join.function(*((value, other) if self._is_left else (other, value)))
+    def _combine(self, key: Any, value: Any, other: Any) -> Any:
+        left, right = (value, other) if self._is_left else (other, value)
+        return self._function(key, left, right) if self._takes_key else self._function(left, right)

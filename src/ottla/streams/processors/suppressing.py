@@ -73,6 +73,9 @@ class _Suppression:
             self._pending.put(key, change, timestamp, timestamp, self._context.headers())
         elif key.end_ms > self._pending.closed_ms:
             self._pending.put(key, (change[0], None), key.end_ms, timestamp, self._context.headers())
+        else:
+            self._context.drop()
+            self._context.pass_late(key, change[0], timestamp)
         self._pass_on(self._pending.until(self._latest.ms - self._wait_ms), timestamp)
         if self._buffer.has_limit:
             self._pass_on(self._excess(), timestamp)

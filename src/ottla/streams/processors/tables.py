@@ -1,6 +1,5 @@
 """Steps of tables. They get and forward changes: pairs of new and old value."""
 
-from collections.abc import Callable
 from typing import Any
 
 from ottla.client.serde import Serde, nullable
@@ -9,6 +8,7 @@ from ottla.streams.state.key_value import KeyValueStore
 from ottla.streams.state.versions import VersionedStore
 from ottla.streams.table_values import SourceValues, Values
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler, ReleaseHandler
+from ottla.streams.user_function import UserFunction
 
 Change = tuple[Any, Any]
 
@@ -77,6 +77,7 @@ def read_versions(store_name: str) -> ProcessorFactory:
                 forward(key, change if is_latest else LateChange(change), timestamp)
             else:
                 context.drop()
+                context.pass_late(key, value, timestamp)
 
         return process
 
@@ -103,12 +104,13 @@ def without_late_changes(values: Values, start: ProcessorFactory) -> ProcessorFa
 
 
 def replace_values(
-    values: Values, function: Callable[[Any], Any], store_name: str | None, *, skips_empty: bool
+    values: Values, function: UserFunction, store_name: str | None, *, skips_empty: bool
 ) -> ProcessorFactory:
     """Replace each value by the result of `function`. None deletes the key.
 
     With `skips_empty`, a change without a new and an old value is not forwarded.
     """
+    call, takes_key = function
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward, sends_old = context.forward, values.sends_old
@@ -116,14 +118,15 @@ def replace_values(
 
         def process(key: Any, change: Change, timestamp: int) -> None:
             new, old = change
-            new = None if new is None else function(new)
+            if new is not None:
+                new = call(key, new) if takes_key else call(new)
             if not sends_old:
                 old = None
             elif store is not None:
                 found = store.get(key)
                 old = None if found is None else found.value
             elif old is not None:
-                old = function(old)
+                old = call(key, old) if takes_key else call(old)
             if skips_empty and sends_old and new is None and old is None:
                 return
             if store is not None:
@@ -136,15 +139,17 @@ def replace_values(
     return start
 
 
-def group_by(function: Callable[[Any], Any]) -> ProcessorFactory:
+def group_by(function: UserFunction) -> ProcessorFactory:
     """Forward changes with the key that `function` returns. If it changes, the old key gets a deletion."""
+    call, takes_key = function
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
 
-        def process(_: Any, change: Change, timestamp: int) -> None:
+        def process(key: Any, change: Change, timestamp: int) -> None:
             new, old = change
-            new_key, old_key = (None if value is None else function(value) for value in change)
+            new_key = None if new is None else call(key, new) if takes_key else call(new)
+            old_key = None if old is None else call(key, old) if takes_key else call(old)
             if new_key is not None and new_key == old_key:
                 forward(new_key, (new, old), timestamp)
                 return

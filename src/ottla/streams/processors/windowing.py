@@ -17,13 +17,15 @@ def aggregate_windows(
 ) -> ProcessorFactory:
     """Combine the values of each key and window.
 
-    Records without a key, and windows whose grace period is over, are skipped.
+    Records without a key, and windows whose grace period is over, are skipped. A record is late if this
+    leaves it in no window.
     """
-    size_ms = milliseconds(windows.size)
+    size_ms, advance_ms = milliseconds(windows.size), milliseconds(windows.advance or windows.size)
+    takes_key = aggregation.takes_key
 
     def start(context: ProcessorContext) -> RecordHandler:
         emitter = start_emitter(context)
-        forward, sends_old, add = emitter.forward_change, values.sends_old, aggregation.add
+        forward, sends_old, add_value = emitter.forward_change, values.sends_old, aggregation.add
         store: WindowStore[Any, Any] = context.store(values.store)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
@@ -31,6 +33,7 @@ def aggregate_windows(
                 context.drop()
                 return
             closed_ms = emitter.advance(timestamp)
+            add = aggregation.for_key(key).add if takes_key else add_value
             for start_ms in windows.starts(timestamp):
                 if start_ms + size_ms > closed_ms:
                     # Takes half the time of `Windowed(…)`.
@@ -40,6 +43,8 @@ def aggregate_windows(
                     forward(window, (new, old), at)
                 else:
                     context.drop()
+                    if start_ms + advance_ms > timestamp:  # the last window of the record
+                        context.pass_late(key, value, timestamp)
 
         return process
 
@@ -53,8 +58,7 @@ def aggregate_sessions(
 
     A record extends each session within the gap. If there are several, they become one.
     """
-    gap_ms, merge = milliseconds(windows.gap), aggregation.merge
-    assert merge is not None, "aggregations of sessions can merge them"
+    gap_ms, takes_key = milliseconds(windows.gap), aggregation.takes_key
 
     def start(context: ProcessorContext) -> RecordHandler:
         emitter = start_emitter(context)
@@ -66,19 +70,22 @@ def aggregate_sessions(
                 context.drop()
                 return
             closed_ms = emitter.advance(timestamp)
-            total, start_ms, end_ms = aggregation.initial(), timestamp, timestamp
+            of_key = aggregation.for_key(key) if takes_key else aggregation
+            total, start_ms, end_ms = of_key.initial(), timestamp, timestamp
             near = list(store.find(key, max(timestamp - gap_ms, closed_ms), timestamp + gap_ms))
             for session, found in near:
-                total = merge(total, found)
+                assert of_key.merge is not None, "aggregations of sessions can merge them"
+                total = of_key.merge(total, found)
                 start_ms, end_ms = min(start_ms, session.start_ms), max(end_ms, session.end_ms)
             if end_ms < closed_ms:
                 context.drop()
+                context.pass_late(key, value, timestamp)
                 return
             if start_ms < end_ms:
                 for session, found in near:
                     store.put(session, None, timestamp)
                     forward(session, (None, found), session.end_ms)
-            merged, new = Windowed(key, start_ms, end_ms), aggregation.combine(total, value)
+            merged, new = Windowed(key, start_ms, end_ms), of_key.combine(total, value)
             store.put(merged, new, timestamp)
             forward(merged, (new, None), end_ms)
 

@@ -65,12 +65,16 @@ class VersionedStore(Generic[K, V]):
             timestamp = TIMESTAMP.unpack_from(latest)[0]
             if as_of_ms is None or timestamp <= as_of_ms:
                 return Timestamped(self._value.deserialize(latest[8:]), timestamp)
-        if as_of_ms is None or as_of_ms < self._stream_time_ms - self._history_ms:
+        if as_of_ms is None or self.has_forgotten(as_of_ms):
             return None
         found = self._ending_after(key_bytes, as_of_ms)
         if found is None or found.value is None or found.from_ms > as_of_ms:
             return None
         return Timestamped(self._value.deserialize(found.value), found.from_ms)
+
+    def has_forgotten(self, time_ms: int) -> bool:
+        """Return whether a time is before the history."""
+        return time_ms < self._stream_time_ms - self._history_ms
 
     def versions(self, key: K, from_ms: int, to_ms: int) -> Iterator[Version[V]]:
         """Iterate over the values that `get` returns at any time from `from_ms` to `to_ms`, oldest first."""

@@ -1,0 +1,190 @@
+"""The aggregations that all grouped streams have, with and without windows."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import timedelta
+from typing import Any, Generic, NamedTuple, overload
+
+from ottla.client.serde import serde_for
+from ottla.streams import aggregations, dsl
+from ottla.streams.dsl.key_access import KeyAccess
+from ottla.streams.dsl.late_records import Late, add_late_step
+from ottla.streams.dsl.type_variables import K, Key, NewValue, Number, V
+from ottla.streams.processors import statistics
+from ottla.streams.processors.aggregating import COUNTING, Aggregation, reduction
+from ottla.streams.processors.emitting import Emit
+from ottla.streams.processors.statistics import Summary
+from ottla.streams.steps import Step
+from ottla.streams.types import Format, Type, Unknown, format_of
+from ottla.streams.user_function import UserFunction
+from ottla.streams.windows import Windows
+
+
+class Windowing(NamedTuple):
+    """The arguments of `windowed_by`. The defaults are those of groups without windows."""
+
+    windows: Windows | None = None
+    emit: Emit = Emit()
+    late: Late[Any, Any] = "drop"
+
+
+NO_WINDOWS = Windowing()
+
+
+class Groups(KeyAccess, Generic[K, V, *Key]):
+    """Records grouped by key, or by key and window. `K` is the type of the keys of the resulting tables."""
+
+    def __init__(self, step: Step, windowing: Windowing = NO_WINDOWS) -> None:
+        self.step, self._windowing = step, windowing
+
+    def count(self, name: str, *, ttl: timedelta | None = None) -> dsl.Table[K, int]:
+        """Count the records of each group.
+
+        Args:
+            name: The name of the store for the results, as in all aggregations.
+            ttl: Deletes the result of a key that has had no record for this duration. Windows can't have one.
+
+        Example:
+            ```
+            counts = orders.group_by_key().count("orders-per-patient")
+            ```
+        """
+        return self._aggregate(name, "AGGREGATE", COUNTING, serde_for(int), ttl)
+
+    @overload
+    def sum(self, name: str, *, ttl: timedelta | None = None) -> dsl.Table[K, V]: ...
+
+    @overload
+    def sum(
+        self, name: str, of: Callable[[*Key, V], Number], *, ttl: timedelta | None = None
+    ) -> dsl.Table[K, Number]: ...
+
+    def sum(self, name: str, of: Any = None, *, ttl: timedelta | None = None) -> dsl.Table[K, Any]:
+        """Add the values of each group, or the numbers that `of` returns for them. See `count`.
+
+        Example:
+            ```
+            doses = orders.group_by_key().sum("doses", lambda order: order.milligrams)
+            ```
+        """
+        format_ = self._format_of(None, None, name) if of is None else statistics.NUMBER
+        return self._aggregate(name, "AGGREGATE", statistics.summing(self._of(of)), format_, ttl)
+
+    def mean(
+        self, name: str, of: Callable[[*Key, V], float] | None = None, *, ttl: timedelta | None = None
+    ) -> dsl.Table[K, float]:
+        """Compute the mean of the values of each group, or of the numbers that `of` returns. See `count`.
+
+        Example:
+            ```
+            means = pulses.group_by_key().windowed_by(TimeWindows(timedelta(minutes=1))).mean("means")
+            ```
+        """
+        means = self._aggregate(name, "AGGREGATE", statistics.averaging(self._of(of)), statistics.MEAN, ttl)
+        return dsl.Table(*aggregations.means_as_floats(means.step, means.values))
+
+    @overload
+    def min(self, name: str, *, ttl: timedelta | None = None) -> dsl.Table[K, V]: ...
+
+    @overload
+    def min(
+        self,
+        name: str,
+        of: Callable[[*Key, V], NewValue],
+        *,
+        value: Type[NewValue] | None = None,
+        ttl: timedelta | None = None,
+    ) -> dsl.Table[K, NewValue]: ...
+
+    def min(
+        self, name: str, of: Any = None, *, value: Any = None, ttl: timedelta | None = None
+    ) -> dsl.Table[K, Any]:
+        """Keep the smallest value of each group, or the smallest result of `of`. See `count`.
+
+        Args:
+            value: The type or serde of the results of `of`. Default: its annotated return type, or numbers.
+        """
+        aggregation = statistics.choosing(min, self._of(of))
+        return self._aggregate(name, "AGGREGATE", aggregation, self._format_of(of, value, name), ttl)
+
+    @overload
+    def max(self, name: str, *, ttl: timedelta | None = None) -> dsl.Table[K, V]: ...
+
+    @overload
+    def max(
+        self,
+        name: str,
+        of: Callable[[*Key, V], NewValue],
+        *,
+        value: Type[NewValue] | None = None,
+        ttl: timedelta | None = None,
+    ) -> dsl.Table[K, NewValue]: ...
+
+    def max(
+        self, name: str, of: Any = None, *, value: Any = None, ttl: timedelta | None = None
+    ) -> dsl.Table[K, Any]:
+        """Keep the largest value of each group, or the largest result of `of`. See `min`."""
+        aggregation = statistics.choosing(max, self._of(of))
+        return self._aggregate(name, "AGGREGATE", aggregation, self._format_of(of, value, name), ttl)
+
+    @overload
+    def summarize(
+        self, name: str, of: Callable[[*Key, V], float] | None = None, *, ttl: timedelta | None = None
+    ) -> dsl.Table[K, Summary]: ...
+
+    @overload
+    def summarize(
+        self, name: str, of: Mapping[str, Callable[[*Key, V], float]], *, ttl: timedelta | None = None
+    ) -> dsl.Table[K, dict[str, Summary]]: ...
+
+    def summarize(self, name: str, of: Any = None, *, ttl: timedelta | None = None) -> dsl.Table[K, Any]:
+        """Compute count, sum, mean, minimum and maximum of each group at once, in one store. See `count`.
+
+        Args:
+            of: Returns the number for a value. With a dictionary of such functions, each result is a
+                dictionary with the same keys.
+
+        Example:
+            ```
+            vitals = by_patient.summarize(
+                "vitals", {"pulse": lambda vital: vital.pulse, "oxygen": lambda vital: vital.oxygen}
+            )
+            alerts = vitals.filter(lambda each: each["pulse"].mean > 120 or each["oxygen"].min < 90)
+            ```
+        """
+        if not isinstance(of, Mapping):
+            aggregation = statistics.summarizing(self._of(of))
+            return self._aggregate(name, "AGGREGATE", aggregation, serde_for(Summary), ttl)
+        functions = {label: self._function(function, "value") for label, function in of.items()}
+        aggregation = statistics.summarizing_each(functions)
+        return self._aggregate(name, "AGGREGATE", aggregation, serde_for(dict[str, Summary]), ttl)
+
+    def reduce(
+        self, name: str, function: Callable[[*Key, V, V], V], *, ttl: timedelta | None = None
+    ) -> dsl.Table[K, V]:
+        """Combine the values of each group, like `functools.reduce`. See `count`.
+
+        Example:
+            ```
+            latest = vitals.group_by_key().reduce("latest", lambda old, new: max(old, new, key=measured_at))
+            ```
+        """
+        aggregation = reduction(self._function(function, "total", "value"))
+        return self._aggregate(name, "REDUCE", aggregation, self.step.value, ttl)
+
+    def _of(self, of: Any) -> UserFunction | None:
+        return None if of is None else self._function(of, "value")
+
+    def _format_of(self, of: Any, given: Any, name: str) -> Format:
+        """Return the format of the results of `of`, which are numbers unless the user names another type."""
+        format_ = self.step.value if of is None and given is None else format_of(of, given, name, "value")
+        return statistics.NUMBER if isinstance(format_, Unknown) else format_
+
+    def _aggregate(
+        self, name: str, kind: str, aggregation: Aggregation, value: Format, ttl: timedelta | None = None
+    ) -> dsl.Table[K, Any]:
+        windows, emit, late = self._windowing
+        step, values = aggregations.aggregate(self.step, windows, emit, name, kind, aggregation, value, ttl)
+        add_late_step(late, self.step, step.name, name)
+        return dsl.Table(step, values)

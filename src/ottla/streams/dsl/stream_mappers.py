@@ -1,0 +1,183 @@
+"""The steps of a stream that process one record after the other, without state."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import replace
+from typing import Generic
+
+from ottla.streams import dsl
+from ottla.streams.dsl.key_access import KeyAccess
+from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, V
+from ottla.streams.processors import stateless
+from ottla.streams.steps import Step
+from ottla.streams.types import Type, check_takes, format_of
+
+
+class StreamMappers(KeyAccess, Generic[K, V, *Key]):
+    """The methods of `Stream` that filter and transform records."""
+
+    step: Step
+
+    def filter(self, predicate: Callable[[*Key, V], object]) -> dsl.Stream[K, V]:
+        """Keep the records for which `predicate` is true.
+
+        Example:
+            ```
+            fast = pulses.filter(lambda pulse: pulse > 120)
+            ```
+        """
+        start = stateless.filter_records(self._function(predicate, "value"))
+        return dsl.Stream(self.step.then("KSTREAM-FILTER-", start))
+
+    def filter_not(self, predicate: Callable[[*Key, V], object]) -> dsl.Stream[K, V]:
+        """Leave out the records for which `predicate` is true."""
+        start = stateless.filter_records(self._function(predicate, "value").negated())
+        return dsl.Stream(self.step.then("KSTREAM-FILTER-", start))
+
+    def map_values(
+        self, function: Callable[[*Key, V], NewValue], *, value: Type[NewValue] | None = None
+    ) -> dsl.Stream[K, NewValue]:
+        """Replace each value by the result of `function`.
+
+        Args:
+            value: The type or serde of the new values, which later steps need to store or repartition them.
+                Default: the annotated return type of `function`.
+
+        Example:
+            ```
+            pulses = vitals.map_values(lambda vital: vital.pulse, value=int)
+            ```
+        """
+        step = self.step.then("KSTREAM-MAPVALUES-", stateless.map_values(self._function(function, "value")))
+        return dsl.Stream(replace(step, value=format_of(function, value, step.name, "value")))
+
+    def map_values_async(
+        self, function: Callable[[*Key, V], Awaitable[NewValue]], *, value: Type[NewValue] | None = None
+    ) -> dsl.Stream[K, NewValue]:
+        """Replace each value by the result of a coroutine function, such as a request to a service.
+
+        Calls for different keys run at the same time, and those for the same key one after the other. Records
+        keep their order. The transaction waits for all calls, so they must end within
+        `transaction_timeout_ms`.
+
+        Example:
+            ```
+            async def look_up(order: Order) -> Price:
+                return await prices.get(order.drug)
+
+            priced = orders.map_values_async(look_up)
+            ```
+        """
+        start = stateless.map_values_async(self._function(function, "value"))
+        step = self.step.then("KSTREAM-MAPVALUES-", start)
+        step.topology.has_async_steps = True
+        return dsl.Stream(replace(step, value=format_of(function, value, step.name, "value")))
+
+    def flat_map_values(
+        self, function: Callable[[*Key, V], Iterable[NewValue]], *, value: Type[NewValue] | None = None
+    ) -> dsl.Stream[K, NewValue]:
+        """Replace each value by all values that `function` returns for it.
+
+        Example:
+            ```
+            words = lines.flat_map_values(str.split, value=str)
+            ```
+        """
+        start = stateless.flat_map_values(self._function(function, "value"))
+        step = self.step.then("KSTREAM-FLATMAPVALUES-", start)
+        return dsl.Stream(replace(step, value=format_of(function, value, step.name, "value", 0)))
+
+    def map(
+        self,
+        function: Callable[[K, V], tuple[NewKey, NewValue]],
+        *,
+        key: Type[NewKey] | None = None,
+        value: Type[NewValue] | None = None,
+    ) -> dsl.Stream[NewKey, NewValue]:
+        """Replace each key and value by the result of `function`.
+
+        The next step with state repartitions the records. To keep the key, use `with_key().map_values`.
+
+        Args:
+            key: The type or serde of the new keys. Default: from the annotated return type of `function`.
+            value: The same for the new values.
+
+        Example:
+            ```
+            by_bed = admissions.map(lambda patient, bed: (bed, patient), key=int, value=str)
+            ```
+        """
+        check_takes(function, "key", "value")
+        step = self.step.then("KSTREAM-MAP-", stateless.map_records(function))
+        new_key = format_of(function, key, step.name, "key", 0)
+        new_value = format_of(function, value, step.name, "value", 1)
+        return dsl.Stream(replace(step, key=new_key, value=new_value, has_new_key=True))
+
+    def flat_map(
+        self,
+        function: Callable[[K, V], Iterable[tuple[NewKey, NewValue]]],
+        *,
+        key: Type[NewKey] | None = None,
+        value: Type[NewValue] | None = None,
+    ) -> dsl.Stream[NewKey, NewValue]:
+        """Replace each record by all pairs of key and value that `function` returns for it. See `map`."""
+        check_takes(function, "key", "value")
+        step = self.step.then("KSTREAM-FLATMAP-", stateless.flat_map(function))
+        new_key = format_of(function, key, step.name, "key", 0, 0)
+        new_value = format_of(function, value, step.name, "value", 0, 1)
+        return dsl.Stream(replace(step, key=new_key, value=new_value, has_new_key=True))
+
+    def select_key(
+        self, function: Callable[[*Key, V], NewKey], *, key: Type[NewKey] | None = None
+    ) -> dsl.Stream[NewKey, V]:
+        """Replace each key by the result of `function`.
+
+        Args:
+            key: The type or serde of the new keys. Default: the annotated return type of `function`.
+
+        Example:
+            ```
+            by_ward = vitals.select_key(lambda vital: vital.ward, key=str)
+            ```
+        """
+        step = self.step.then("KSTREAM-KEY-SELECT-", stateless.select_key(self._function(function, "value")))
+        return dsl.Stream(replace(step, key=format_of(function, key, step.name, "key"), has_new_key=True))
+
+    def peek(self, function: Callable[[K, V], object]) -> dsl.Stream[K, V]:
+        """Call `function` with the key and value of each record, and pass on the record unchanged.
+
+        After a failure, `function` can be called again for the same record.
+
+        Example:
+            ```
+            pulses.peek(print).to(copies)
+            ```
+        """
+        check_takes(function, "key", "value")
+        return dsl.Stream(self.step.then("KSTREAM-PEEK-", stateless.peek(function)))
+
+    def foreach(self, function: Callable[[K, V], object]) -> None:
+        """Call `function` with the key and value of each record. See `peek`."""
+        check_takes(function, "key", "value")
+        self.step.then("KSTREAM-FOREACH-", stateless.peek(function))
+
+    def split(self, *predicates: Callable[[*Key, V], object]) -> list[dsl.Stream[K, V]]:
+        """Pass each record to the stream of the first predicate that is true.
+
+        Returns:
+            A stream for each predicate, and a last one for the other records.
+
+        Example:
+            ```
+            high, low, normal = pulses.split(lambda pulse: pulse > 120, lambda pulse: pulse < 50)
+            ```
+        """
+        functions = [self._function(predicate, "value") for predicate in predicates]
+        topology = self.step.topology
+        name = topology.new_name("KSTREAM-BRANCH-")
+        children = [f"{name}{at}" for at in (*range(1, len(predicates) + 1), 0)]
+        branching = self.step.then_named(name, stateless.split(functions, children))
+        for child in children:
+            topology.new_name(child)  # Kafka Streams uses a number for each branch
+        return [dsl.Stream(branching.then_named(child, stateless.pass_through)) for child in children]

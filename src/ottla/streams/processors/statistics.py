@@ -1,0 +1,149 @@
+"""Ready aggregations: sum, mean, minimum and maximum.
+
+Each is a way to turn one number into a result, and a way to merge two results. The result of no values is
+None. `of` returns the number for a value; without it, the value is the number.
+"""
+
+import operator
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, Final, Self
+
+from ottla.client.serde import Serde, serde_for
+from ottla.streams.processors.aggregating import Aggregation
+from ottla.streams.user_function import UserFunction
+
+_NUMBER_TYPE: Final[Any] = int | float
+NUMBER: Final[Serde[Any]] = serde_for(_NUMBER_TYPE)
+"""Numbers in JSON, in which integers stay integers."""
+
+
+@dataclass(frozen=True, slots=True)
+class Summary:
+    """Count, sum, mean, minimum and maximum of some numbers. `summarize` returns a table of these.
+
+    Example:
+        ```
+        by_patient.summarize("pulses").map_values(lambda pulses: pulses.max - pulses.min).to(spreads)
+        ```
+    """
+
+    count: int
+    sum: int | float
+    mean: float
+    min: int | float
+    max: int | float
+
+
+@dataclass(frozen=True, slots=True)
+class _StoredMean:
+    mean: float
+    sum: int | float
+    count: int
+
+
+class _Mean(float):
+    """A mean that also has its sum and count, so that numbers can be added. Queries use it as a float."""
+
+    __slots__ = ("count", "sum")
+    sum: float
+    count: int
+
+    @classmethod
+    def of(cls, total: float, count: int) -> Self:
+        mean = cls(total / count)
+        mean.sum, mean.count = total, count
+        return mean
+
+
+class MeanSerde:
+    """A mean in its store and changelog: JSON with the fields `mean`, `sum` and `count`."""
+
+    def __init__(self) -> None:
+        self._json = serde_for(_StoredMean)
+
+    def serialize(self, data: _Mean) -> bytes | None:
+        return self._json.serialize(_StoredMean(float(data), data.sum, data.count))
+
+    def deserialize(self, data: bytes | None) -> _Mean:
+        stored = self._json.deserialize(data)
+        return _Mean.of(stored.sum, stored.count)
+
+
+MEAN: Final[Serde[Any]] = MeanSerde()
+
+
+def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
+    """Return the aggregation that adds numbers, or subtracts them if `sign` is -1."""
+    return _merging(of, operator.pos if sign > 0 else operator.neg, operator.add)
+
+
+def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
+    """Return the aggregation that adds numbers to a mean, or removes them if `sign` is -1."""
+
+    def merge(first: _Mean, second: _Mean) -> _Mean | None:
+        count = first.count + second.count
+        return _Mean.of(first.sum + second.sum, count) if count else None
+
+    return _merging(of, lambda number: _Mean.of(sign * number, sign), merge)
+
+
+def choosing(choose: Callable[[Any, Any], Any], of: UserFunction | None) -> Aggregation:
+    """Return the aggregation that keeps the value that `min` or `max` chooses."""
+    return _merging(of, lambda value: value, choose)
+
+
+def summarizing(of: UserFunction | None) -> Aggregation:
+    """Return the aggregation whose results are a `Summary`."""
+    return _merging(of, _summary_of, _merge_summaries)
+
+
+def summarizing_each(functions: Mapping[str, UserFunction]) -> Aggregation:
+    """Return the aggregation whose results have a `Summary` for each function."""
+
+    def summaries_of(*arguments: Any) -> dict[str, Summary]:
+        return {label: _summary_of(function.call(*arguments)) for label, function in functions.items()}
+
+    def merge(first: dict[str, Summary], second: dict[str, Summary]) -> dict[str, Summary]:
+        # A stored result lacks the labels that a new version of the application has added.
+        both = {label: _merge_summaries(first[label], second[label]) for label in first if label in second}
+        return first | second | both
+
+    takes_key = any(function.takes_key for function in functions.values())
+    return _merging(UserFunction(summaries_of, takes_key), lambda summaries: summaries, merge)
+
+
+def _summary_of(number: float) -> Summary:
+    return Summary(count=1, sum=number, mean=number / 1, min=number, max=number)
+
+
+def _merge_summaries(first: Summary, second: Summary) -> Summary:
+    count, total = first.count + second.count, first.sum + second.sum
+    lowest, highest = min(first.min, second.min), max(first.max, second.max)
+    return Summary(count=count, sum=total, mean=total / count, min=lowest, max=highest)
+
+
+def _merging(
+    of: UserFunction | None, result_of: Callable[[Any], Any], merge: Callable[[Any, Any], Any]
+) -> Aggregation:
+    """Return the aggregation that merges the results of single values. It ignores null values."""
+
+    def merge_results(first: Any, second: Any) -> Any:
+        return second if first is None else merge(first, second)
+
+    def add(total: Any, value: Any) -> Any:
+        if value is None:
+            return total
+        return merge_results(total, result_of(value if of is None else of.call(value)))
+
+    if of is None or not of.takes_key:
+        return Aggregation(_no_result, add, merge_results)
+
+    def add_with_key(key: Any, total: Any, value: Any) -> Any:
+        return total if value is None else merge_results(total, result_of(of.call(key, value)))
+
+    return Aggregation(_no_result, add_with_key, lambda _key, *both: merge_results(*both), takes_key=True)
+
+
+def _no_result() -> None:
+    return None

@@ -1,0 +1,140 @@
+"""Each step for which a record can be too late passes it to a stream, or to the dead-letter topic."""
+
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from ottla.streams import (
+    App,
+    GroupedStream,
+    SessionWindows,
+    SlidingWindows,
+    TimeWindows,
+    Topic,
+    TopologyError,
+    TopologyTestDriver,
+)
+
+PULSES, BEDS = Topic("pulses", key=str, value=int), Topic("beds", key=str, value=int)
+LATE, FAILED = Topic("late", key=str, value=int), Topic("failed")
+SECOND = timedelta(seconds=1)
+
+
+def grouped(app: App, topic: Topic[str, int] = PULSES) -> GroupedStream[str, int]:
+    return app.stream(topic).group_by_key()
+
+
+def add(total: int, value: int) -> int:
+    return total + value
+
+
+STEPS: dict[str, Callable[[App, Any], object]] = {
+    "tumbling": lambda app, late: grouped(app).windowed_by(TimeWindows(SECOND), late=late).count("step"),
+    "hopping": lambda app, late: (
+        grouped(app).windowed_by(TimeWindows(3 * SECOND, advance=SECOND), late=late).count("step")
+    ),
+    "final results": lambda app, late: (
+        grouped(app).windowed_by(TimeWindows(SECOND), emit="close", late=late).mean("step")
+    ),
+    "sliding": lambda app, late: grouped(app).windowed_by(SlidingWindows(SECOND), late=late).count("step"),
+    "sessions": lambda app, late: grouped(app).windowed_by(SessionWindows(SECOND), late=late).count("step"),
+    "repartitioned": lambda app, late: (
+        app.stream(PULSES).group_by(lambda _: "ana", key=str).windowed_by(TimeWindows(SECOND), late=late)
+    ).count("step"),
+    "cogroup": lambda app, late: (
+        grouped(app, BEDS).cogroup(add).cogroup(grouped(app), add).windowed_by(TimeWindows(SECOND), late=late)
+    ).aggregate("step", int),
+    "table": lambda app, late: app.table(PULSES, name="step", history=SECOND, late=late),
+    "to_table": lambda app, late: app.stream(PULSES).to_table("step", history=SECOND, late=late),
+    "join with a history": lambda app, late: app.stream(PULSES).join(
+        app.table(BEDS, name="beds", history=SECOND), add, name="step", late=late
+    ),
+    "left side of a join": lambda app, late: app.stream(PULSES).join(
+        app.stream(BEDS), add, within=SECOND, name="step", late=late
+    ),
+    "right side of a join": lambda app, late: app.stream(BEDS).left_join(
+        app.stream(PULSES), lambda bed, _: bed, within=SECOND, name="step", late=late
+    ),
+}
+
+
+def send_a_late_pulse(app: App) -> TopologyTestDriver:
+    """Of the three pulses, only the value 2 is too late."""
+    driver = TopologyTestDriver(app)
+    driver.send(BEDS, 7, key="ana", timestamp_ms=60_500)
+    for pulse, timestamp_ms in ((1, 60_500), (2, 10_000), (3, 60_000)):
+        driver.send(PULSES, pulse, key="ana", timestamp_ms=timestamp_ms, headers=[("unit", b"bpm")])
+    return driver
+
+
+@pytest.mark.parametrize("step", STEPS)
+def test_a_late_record_goes_to_the_stream_of_late_records_unchanged(step: str) -> None:
+    app = App("app")
+    STEPS[step](app, lambda late: late.to(LATE))
+    (record,) = send_a_late_pulse(app).read_records(LATE)
+    assert (record.key, record.value, record.timestamp) == ("ana", 2, 10_000)
+    assert list(record.headers) == [("unit", b"bpm")]
+
+
+@pytest.mark.parametrize("step", STEPS)
+def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str) -> None:
+    app = App("app", errors_dead_letter_queue_topic_name="failed")
+    STEPS[step](app, "dead_letter")
+    (letter,) = send_a_late_pulse(app).read_records(FAILED)
+    assert letter.value == PULSES.value.serialize(2)
+    assert dict(letter.headers)["__streams.errors.exception"] == b"LateRecord"
+    assert dict(letter.headers)["__streams.errors.message"] == b"The record is too late for step."
+
+
+def test_a_dead_letter_of_a_late_record_does_not_undo_its_other_results() -> None:
+    app = App("app", errors_dead_letter_queue_topic_name="failed")
+    total = grouped(app).sum("total")
+    STEPS["tumbling"](app, "dead_letter")
+    assert send_a_late_pulse(app).query(total)["ana"] == 6
+
+
+def test_a_record_that_still_counts_in_one_of_its_windows_is_not_late() -> None:
+    app = App("app")
+    STEPS["hopping"](app, lambda late: late.to(LATE))
+    driver = TopologyTestDriver(app)
+    for timestamp_ms in (10_000, 8000, 7999):
+        driver.send(PULSES, timestamp_ms, key="ana", timestamp_ms=timestamp_ms)
+    assert driver.read(LATE) == [("ana", 7999)]
+
+
+def test_a_change_of_a_window_that_idle_time_has_ended_is_late_for_suppress() -> None:
+    app, late_counts = App("app"), list[int | None]()
+    counts = grouped(app).windowed_by(TimeWindows(SECOND)).count("counts")
+    counts.suppress("final", idle=SECOND, late=lambda late: late.foreach(lambda _, n: late_counts.append(n)))
+    driver = TopologyTestDriver(app)
+    driver.send(PULSES, 1, key="ana", timestamp_ms=0)
+    for _ in range(4):
+        driver.advance(SECOND)
+    driver.send(PULSES, 1, key="ana", timestamp_ms=1)
+    assert late_counts == [2]
+
+
+def test_dead_letters_of_late_records_need_a_topic() -> None:
+    with pytest.raises(TopologyError, match="Set errors_dead_letter_queue_topic_name"):
+        STEPS["tumbling"](App("app"), "dead_letter")
+
+
+def test_a_misspelt_action_is_refused() -> None:
+    with pytest.raises(ValueError, match="dead_letter"):
+        STEPS["tumbling"](App("app"), "deadletter")
+
+
+@pytest.mark.parametrize(
+    "add_step",
+    [
+        lambda app: app.table(PULSES, late=print),
+        lambda app: app.stream(PULSES).to_table("step", late=print),
+        lambda app: app.stream(PULSES).join(app.table(BEDS), add, late=print),
+        lambda app: app.table(PULSES).suppress("step", time_limit=SECOND, late=print),
+    ],
+)
+def test_a_step_that_has_no_late_records_refuses_the_argument(add_step: Callable[[Any], object]) -> None:
+    with pytest.raises(TopologyError, match="No record is late for this step"):
+        add_step(App("app"))
