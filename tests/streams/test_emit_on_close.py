@@ -92,6 +92,27 @@ def test_a_session_that_was_closed_by_the_clock_is_not_part_of_a_later_one() -> 
     assert driver.read(COUNTS) == [("ana@0", 1), ("ana@5000", 1)]
 
 
+@pytest.mark.parametrize("held_back_by", ["emit", "suppress"])
+def test_joined_tables_end_with_both_final_values_if_one_input_is_behind(held_back_by: str) -> None:
+    app, breaths = App("ward"), Topic("breaths", key=str, value=int)
+
+    def final_counts(topic: Topic[str, int]) -> Table[Windowed[str], int]:
+        groups, windows = app.stream(topic).group_by_key(), TimeWindows(10 * SECOND)
+        if held_back_by == "emit":
+            return groups.windowed_by(windows, emit="close").count(topic.name)
+        return groups.windowed_by(windows).count(topic.name).suppress(f"final-{topic.name}")
+
+    joined = final_counts(PULSES).join(final_counts(breaths), lambda one, other: 100 * one + other)
+    joined.to_stream().map(lambda window, counts: (str(window.start_ms), counts)).to(COUNTS)
+    driver = TopologyTestDriver(app)
+    driver.send(breaths, 12, key="ana", timestamp_ms=0)
+    for second in range(1, 61):
+        driver.send(PULSES, 72, key="ana", timestamp_ms=1000 * (second - 1))
+        if second > 20:
+            driver.send(breaths, 12, key="ana", timestamp_ms=1000 * (second - 20))
+    assert dict(driver.read(COUNTS)) == dict.fromkeys(["0", "10000", "20000", "30000"], 1010)
+
+
 def test_a_standby_replica_keeps_no_expired_windows_in_its_index() -> None:
     store = ClosingWindowStore[str, int](PULSES.key, PULSES.value, MemoryStorage(), log_nothing, 10, 10)
     for start_ms in range(0, 1000, 10):

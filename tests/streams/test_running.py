@@ -418,10 +418,12 @@ def test_asynchronous_steps_run_at_the_same_time(bootstrap: str) -> None:
     async def work() -> None:
         id_ = f"look-up-{uuid4().hex}"
         orders, found = Topic(f"{id_}-in", key=str, value=int), Topic(f"{id_}-out", key=str, value=int)
-        together = asyncio.Barrier(20)
+        events: list[str] = []
 
         async def look_up(number: int) -> int:
-            await together.wait()  # continues when 20 calls wait
+            events.append("(")
+            await asyncio.sleep(0)
+            events.append(")")
             return number
 
         app = App(id_, bootstrap_servers=bootstrap)
@@ -429,16 +431,17 @@ def test_asynchronous_steps_run_at_the_same_time(bootstrap: str) -> None:
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.create_topic(orders.name, 1)
         async with Producer(bootstrap_servers=bootstrap) as producer:
-            for number in range(20):
+            for number in range(200):
                 await producer.enqueue(orders, number, key=str(number))
         async with (
             app,
             Consumer(found, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer,
         ):
             values: list[int] = []
-            while len(values) < 20:
+            while len(values) < 200:
                 values += [record.value for record in await consumer.poll()]
-        assert values == list(range(20))
+        assert values == list(range(200))
+        assert "((" in "".join(events)
 
     run(work)
 

@@ -20,22 +20,22 @@ def waiting(patients: list[RawRecord], pulses: list[RawRecord]) -> WaitingRecord
 
 def test_the_oldest_record_is_next() -> None:
     both = waiting(records(PATIENTS, 2, 5), records(PULSES, 1, 3, 4))
-    taken, offsets = both.take_ready(lambda _: True)
+    taken = both.ready(lambda _: True, 10)
     assert [record.timestamp for record in taken] == [1, 2, 3, 4, 5]
-    assert offsets == {PATIENTS: 2, PULSES: 3}
+    assert both.remove(taken) == {PATIENTS: 2, PULSES: 3}
     assert not both
 
 
 def test_records_wait_for_a_partition_that_has_more() -> None:
     both = waiting([], records(PULSES, 1, 3))
-    assert both.take_ready(lambda partition: partition == PULSES) == ([], {})
+    assert both.ready(lambda partition: partition == PULSES, 10) == []
     both.add(PATIENTS, records(PATIENTS, 0, 2))
-    taken, offsets = both.take_ready(lambda partition: partition == PULSES)
+    taken = both.ready(lambda partition: partition == PULSES, 10)
     assert [record.timestamp for record in taken] == [0, 1, 2]
-    assert offsets == {PATIENTS: 2, PULSES: 1}
+    assert both.remove(taken) == {PATIENTS: 2, PULSES: 1}
     assert both.count(PULSES) == 1
 
 
 def test_records_do_not_wait_for_a_partition_without_more_records() -> None:
-    taken, _ = waiting([], records(PULSES, 1, 3)).take_ready(lambda partition: partition == PATIENTS)
+    taken = waiting([], records(PULSES, 1, 3)).ready(lambda partition: partition == PATIENTS, 10)
     assert len(taken) == 2

@@ -87,6 +87,10 @@ class SimLoop(asyncio.SelectorEventLoop):
     def time(self) -> float:
         return self._idle.now
 
+    def block(self, duration_s: float) -> None:
+        """Let time pass without running any callback, as code does that blocks the event loop."""
+        self._idle.now += duration_s
+
     async def on(self, host: str, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine as code of `host`."""
         return await self.create_task(work, context=context_of(host))

@@ -48,6 +48,7 @@ def aggregate(
     before = step.partitioned_by_key(name)
     store, key, start = _results(step.key, value, windows, emit, ttl, values)
     step.topology.add_store(store)
+    step.topology.has_idle_timers |= emit.idle_ms is not None
     return replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value), values
 
 

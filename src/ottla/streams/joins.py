@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from ottla.client.serde import Serde, nullable
 from ottla.streams.processors import joining, stateless, stream_joining
@@ -21,6 +21,9 @@ from ottla.streams.topology import Processor, Sink, Source, Store, TopologyError
 from ottla.streams.types import Format, require_serde
 from ottla.streams.user_function import UserFunction
 from ottla.streams.windows import JoinWindows, grace_milliseconds, milliseconds
+
+_JOINED_WINDOWS_MS: Final = 24 * 60 * 60 * 1000
+"""How far one of two joined tables of windows can be behind the other."""
 
 
 def join_stream_with_table(
@@ -179,6 +182,17 @@ def _send_through_topic(steps: Sequence[Step], name: str, key: Serde[Any], value
     return Step(topology, f"{name}-source", key, value)
 
 
+def _keeping_joined_windows(store: Store) -> Store:
+    """Return a store whose closed windows stay, so that a table that is behind can still join them."""
+    if not store.windows or store.is_joined:
+        return store
+    assert store.retention_ms is not None, "windows expire"
+    assert isinstance(store.create, partial), "all steps create their stores in this way"
+    retention_ms = store.retention_ms + _JOINED_WINDOWS_MS
+    create = partial(store.create, retention_ms=retention_ms)
+    return replace(store, create=create, retention_ms=retention_ms, is_joined=True)
+
+
 def join_tables(
     left: Step, right: Step, values: joining.JoinedValues, value: Format, merged: str, name: str | None
 ) -> Step:
@@ -195,6 +209,8 @@ def join_tables(
         without_late_changes(values.right, values.changes_of_right),
         values.left.require_stores(),
     )
+    for store in (*values.left.require_stores(), *values.right.require_stores()):
+        topology.stores[store] = _keeping_joined_windows(topology.stores[store])
     stores = () if name is None else (name,)
     if name is not None:
         values.store = name

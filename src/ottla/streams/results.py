@@ -1,9 +1,8 @@
-"""What a task returns to its caller: records to write, changes of stores, and asynchronous calls."""
+"""What a task returns to its caller: records to write, and changes of stores."""
 
-from collections.abc import Awaitable, Callable, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Sequence
+from typing import NamedTuple
 
-from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 
@@ -22,14 +21,3 @@ class Output(NamedTuple):
 
 Change = tuple[TopicPartition, bytes, bytes | None, int]
 """A change of a store: its changelog, and key, value and timestamp of the record to write there."""
-
-
-class Call(NamedTuple):
-    """A call of an asynchronous step."""
-
-    key: Any
-    function: Callable[[], Awaitable[Any]]
-    finish: Callable[[Any], None]
-    """Continues with the result."""
-    record: RawRecord
-    """The record that caused the call."""

@@ -126,7 +126,7 @@ class Runner:
     @property
     def is_idle(self) -> bool:
         """Whether this process has started, has committed all its results, and waits for records."""
-        return self.running.is_set() and self._executor is not None and not self._executor.has_work
+        return self.running.is_set() and self._executor is not None and self._executor.is_idle
 
     def replicas(self, store: str, allow_stale: bool = False) -> list[Replica]:
         """Return the parts of a store that this process has. With `allow_stale`, standbys count too."""
@@ -251,9 +251,18 @@ class Runner:
             transactional_id=transactional_id if self._settings.is_exactly_once else None,
             transaction_timeout_ms=self._settings.transaction_timeout_ms,
         )
+        background = Background(self._on_error)
         try:
             async with producer:
-                self._executor = TaskExecutor(consumer, producer, self._settings, self.metrics)
+                self._executor = TaskExecutor(
+                    self._topology,
+                    self._settings,
+                    consumer=consumer,
+                    producer=producer,
+                    metrics=self.metrics,
+                    background=background,
+                    follows_abort=self._executor is not None and self._settings.is_exactly_once,
+                )
                 await self._process(membership, self._executor)
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and error.code in REFUSED_RECORD:
@@ -264,6 +273,8 @@ class Runner:
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
             self._manager.restart()
+        finally:
+            await background.stop()
 
     async def _process(self, membership: Membership, executor: TaskExecutor) -> None:
         manager = self._manager

@@ -52,6 +52,8 @@ class StreamsSettings(ClientSettings):
     """Number of replicas of the topics that the application creates. -1: the default of the cluster."""
     transaction_timeout_ms: int = 10_000
     """How long a transaction may be open. After a crash, other processes wait up to this time."""
+    max_poll_records: int = 500
+    """How many records a process takes from its consumer at once. The results do not depend on it."""
     max_poll_interval_ms: int = 300_000
     """How long steps may take for the same records. Then other processes get the partitions."""
 
@@ -71,6 +73,8 @@ class StreamsSettings(ClientSettings):
             )
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
+        if self.max_poll_records < 1:
+            raise ValueError(f"max_poll_records must be at least 1, not {self.max_poll_records}.")
         if self.replication_factor < 1 and self.replication_factor != -1:
             raise ValueError("replication_factor must be at least 1, or -1 for the default of the cluster.")
 

@@ -24,7 +24,7 @@ def store_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str
 def disk_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]:
     """Like `store_formats`, for state on disk."""
     formats = store_formats(topology, subtopology)
-    return {name: f"{_kind(topology.stores[name])}: {format_}" for name, format_ in formats.items()}
+    return {name: f"{_layout(topology.stores[name])}: {format_}" for name, format_ in formats.items()}
 
 
 def closing_delay_name(store: str) -> str:
@@ -64,6 +64,11 @@ def _format(store: Store) -> str:
     size_ms = store.create.keywords.get("size_ms") if store.windows else None
     size = "" if size_ms is None else f" of {size_ms} ms"
     return f"{kind}{size} of {', '.join(map(_name, store.create.args))}"
+
+
+def _layout(store: Store) -> str:
+    """Return what decides the keys on disk. The retention decides the length of segments."""
+    return _kind(store) if store.retention_ms is None else f"{_kind(store)} for {store.retention_ms} ms"
 
 
 def _kind(store: Store) -> str:

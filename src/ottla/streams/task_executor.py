@@ -2,16 +2,18 @@
 
 import asyncio
 import logging
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
 from itertools import groupby
 from operator import itemgetter
 from typing import Final
 
+from ottla.client.background import Background
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.client.core.call import raise_error
+from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.producing.deliveries import RecordMetadata
@@ -19,17 +21,23 @@ from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.async_calls import finish_calls
 from ottla.streams.group.membership import Membership
+from ottla.streams.idle_checks import IdleChecks
+from ottla.streams.input_ends import InputEnds
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.results import Change
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.task import Task
+from ottla.streams.task_feeder import TaskFeeder
+from ottla.streams.topology import Topology
 from ottla.streams.waiting_records import WaitingRecords, partition_of
 
 _WAITING_POLL_MS: Final = 10
-"""How long to poll while records wait for older ones of other partitions."""
+"""How long to poll while records wait for older ones of other partitions, or tasks for idle checks."""
 _WAITING_RECORDS_MAX: Final = 20_000
 """Per partition. A lower limit would be slow, because a pause discards the rest of a fetch."""
+_CAREFUL_TRANSACTIONS: Final = 100
+"""How many transactions after an aborted one write their results only at their end."""
 _log = logging.getLogger("ottla.streams")
 
 
@@ -38,18 +46,33 @@ class TaskExecutor:
 
     def __init__(
         self,
+        topology: Topology,
+        settings: StreamsSettings,
+        *,
         consumer: Consumer[bytes | None, bytes | None],
         producer: Producer,
-        settings: StreamsSettings,
         metrics: StreamsMetrics,
+        background: Background,
+        follows_abort: bool,
     ) -> None:
-        self._consumer, self._producer = consumer, producer
+        """`follows_abort` says that the previous transaction of this process was aborted."""
+        self._topology, self._consumer, self._producer = topology, consumer, producer
         self._interval_s, self._wall_s = settings.commit_interval_ms / 1000, current_ports().wall_s
         self._metrics, self._now_s = metrics, asyncio.get_running_loop().time
-        self._waiting: dict[Task, WaitingRecords] = {}
+        self._poll_records_max = settings.max_poll_records
+        self._ends = InputEnds(consumer, background)
+        self._idle_checks = IdleChecks(topology, consumer.cluster, background)
+        self._feeders: dict[Task, TaskFeeder] = {}
+        self._turns: deque[TaskFeeder] = deque()
+        """The same feeders. The next one to get time is first."""
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
+        self._outputs: list[EncodedRecord] = []
+        """The results that the producer has not got yet."""
+        self._careful_transactions = _CAREFUL_TRANSACTIONS if follows_abort else 0
+        """A transaction can only time out after its first write. Without this, one record that takes longer
+        than the timeout could abort each transaction that has the results of earlier records."""
         self._changed_tasks: dict[Task, None] = {}
-        """The tasks that had records or results in this transaction."""
+        """The tasks that have new offsets or results since the last commit."""
         self._changes: defaultdict[TopicPartition, dict[bytes | int, Change]] = defaultdict(dict)
         """By changelog: the last change of each key in this transaction, or all for a versioned store."""
         self._versioned_changelogs: set[TopicPartition] = set()
@@ -58,52 +81,76 @@ class TaskExecutor:
         self._is_in_transaction = False
 
     def set_tasks(self, tasks: Iterable[Task]) -> None:
-        self._waiting = {
-            task: self._waiting.get(task) or WaitingRecords(task.inputs(), task.timestamp_of)
-            for task in tasks
-        }
-        self._by_input = {
-            partition: waiting for task, waiting in self._waiting.items() for partition in task.inputs()
-        }
+        self._feeders = {task: self._feeders.get(task) or TaskFeeder(task) for task in tasks}
+        self._turns = deque(self._feeders.values())
+        self._by_input = {partition: each.waiting for each in self._turns for partition in each.task.inputs()}
+        self._changed_tasks = {task: None for task in self._changed_tasks if task in self._feeders}
         self._versioned_changelogs = {
-            topic_partition for task in self._waiting for topic_partition in task.versioned_changelogs()
+            topic_partition for task in self._feeders for topic_partition in task.versioned_changelogs()
         }
-        self._metrics.set_tasks(self._waiting)
+        self._metrics.set_tasks(self._feeders)
 
     async def poll(self, timeout_ms: int) -> bool:
         """Wait for records or a timer, at most `timeout_ms`. Returns whether `run_transaction` has work."""
-        if any(self._waiting.values()):
+        self._idle_checks.update(self._feeders, self._now_ms())
+        if self._ends.has_news or any(feeder.has_backlog for feeder in self._turns):
+            return True  # more records would only need memory
+        if any(self._by_input.values()) or self._idle_checks.is_checking:
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
         began_s = self._now_s()
-        records = await self._consumer.poll(timeout_ms=min(timeout_ms, self._next_timer_ms()))
+        records = await self._consumer.poll(self._poll_records_max, min(timeout_ms, self._next_timer_ms()))
         self._metrics.measure("poll", self._now_s() - began_s)
+        self._ends.after_poll(self._feeders)
         for name, new in groupby(records, partition_of):
             partition = TopicPartition(*name)
             self._by_input[partition].add(partition, new)
-        return self.has_work
+        if self._topology.has_idle_timers:
+            self._skip_markers()
+        return self._has_work()
 
     @property
-    def has_work(self) -> bool:
-        """Whether records wait, a timer is due, or results are not committed yet."""
-        return self._is_in_transaction or any(self._waiting.values()) or self._next_timer_ms() == 0
+    def is_idle(self) -> bool:
+        """Whether all results are committed, no records wait, and no timer is due."""
+        has_due_timer = any(task.idle_timers.next_ms <= self._now_ms() for task in self._feeders)
+        return not (self._is_in_transaction or self._has_work() or has_due_timer)
+
+    def _has_work(self) -> bool:
+        has_records = any(self._by_input.values()) or bool(self._changed_tasks)
+        return has_records or self._next_timer_ms() == 0 or self._idle_checks.has_result
+
+    def _skip_markers(self) -> None:
+        """Advance offsets past the markers and aborted records of transactions, as Kafka Streams does.
+
+        Otherwise, the committed offsets would never reach the ends for which `IdleChecks` wait.
+        """
+        for task, feeder in self._feeders.items():
+            for partition in task.inputs():
+                position = self._consumer.position(partition) or 0
+                if position > task.offsets.get(partition, 0) and not feeder.waiting.count(partition):
+                    task.offsets[partition] = position
+                    self._changed_tasks[task] = None
+
+    def _now_ms(self) -> int:
+        return int(self._wall_s() * 1000)
 
     def _next_timer_ms(self) -> int:
         """Return how long to wait for the next timer, or a long time."""
-        next_ms = min((task.timers["wall"].next_ms for task in self._waiting), default=TIME_MAX)
-        return max(0, next_ms - int(self._wall_s() * 1000))
+        next_ms = min((task.timers["wall"].next_ms for task in self._feeders), default=TIME_MAX)
+        return max(0, next_ms - self._now_ms())
 
     async def run_transaction(self, membership: Membership, is_paused: Callable[[], bool]) -> None:
-        """Process all records that wait or arrive during the commit interval, in one transaction."""
+        """Process records during the commit interval, in one transaction. The rest waits for the next one."""
         ends_s = self._now_s() + self._interval_s
         self._is_in_transaction = True
         async with self._committing(membership):
-            await self._process()
+            await self._process(ends_s)
             while (left_ms := int((ends_s - self._now_s()) * 1000)) > 0:
                 await self.poll(left_ms)
                 if is_paused():
                     break
-                await self._process()
+                await self._process(ends_s)
             began_s = self._now_s()
+            await self._write_outputs()
             if not self._producer.has_transactions:
                 # Otherwise, the state could be restored with the effects of results that were not written.
                 await self._producer.flush()
@@ -117,6 +164,7 @@ class TaskExecutor:
         self._metrics.measure("commit", self._now_s() - began_s)
         self._changed_tasks.clear()
         self._changelog_ends.clear()
+        self._careful_transactions = max(0, self._careful_transactions - 1)
         self._is_in_transaction = False
 
     @asynccontextmanager
@@ -155,25 +203,40 @@ class TaskExecutor:
             for partition, offset in (task.offsets or {task.inputs()[0]: 0}).items()
         }
 
-    async def _process(self) -> None:
-        """Process the records that can be processed now, and call the timers that are due."""
-        for task, waiting in self._waiting.items():
-            records, offsets = waiting.take_ready(self._is_at_end)
-            began_s, dropped = self._now_s(), task.dropped_records
-            task.process(records, int(self._wall_s() * 1000))
-            if records:
-                self._metrics.measure("process", self._now_s() - began_s, len(records))
-            _warn_of_drops(task, dropped)
-            has_closed_windows = task.advance(int(self._wall_s() * 1000))
-            await finish_calls(task)
-            task.offsets |= offsets  # after the calls, because queries wait for these offsets
-            outputs, changes = task.take_results()
-            if records or outputs or changes or has_closed_windows:
-                self._changed_tasks[task] = None
-                self._metrics.count_batch(task, records, outputs, changes)
-                self._collect_changes(changes)
-                await self._producer.enqueue_all(outputs)
+    async def _process(self, ends_s: float) -> None:
+        """Let the tasks take turns, until each has had one batch or the time is over."""
+        self._ends.has_news = False
+        for _ in range(len(self._turns)):
+            feeder = self._turns[0]
+            self._turns.rotate(-1)
+            if await self._process_batch(feeder, ends_s) and self._now_s() >= ends_s:
+                break
         self._limit_waiting_records()
+
+    async def _process_batch(self, feeder: TaskFeeder, ends_s: float) -> bool:
+        """Process records of one task, and call its timers that are due. Returns whether it had work."""
+        task, began_s = feeder.task, self._now_s()
+        dropped = task.dropped_records
+        records = await feeder.feed(self._ends.is_at_end, self._now_ms(), ends_s)
+        if records:
+            self._metrics.measure("process", self._now_s() - began_s, len(records))
+        _warn_of_drops(task, dropped)
+        has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
+        await finish_calls(task)
+        outputs, changes = task.take_results()
+        if not (records or outputs or changes or has_closed_windows):
+            return False
+        self._changed_tasks[task] = None
+        self._metrics.count_batch(task, records, outputs, changes)
+        self._collect_changes(changes)
+        self._outputs += outputs
+        if not self._careful_transactions:
+            await self._write_outputs()
+        return True
+
+    async def _write_outputs(self) -> None:
+        outputs, self._outputs = self._outputs, []
+        await self._producer.enqueue_all(outputs)
 
     def _limit_waiting_records(self) -> None:
         """Pause partitions that are far ahead of the other inputs of their task, until these catch up."""
@@ -184,9 +247,6 @@ class TaskExecutor:
                 self._consumer.pause([partition])
             elif count < _WAITING_RECORDS_MAX // 2 and partition in paused:
                 self._consumer.resume([partition])
-
-    def _is_at_end(self, partition: TopicPartition) -> bool:
-        return self._consumer.current_lag(partition) == 0
 
     def _collect_changes(self, changes: list[Change]) -> None:
         for changelog, consecutive in groupby(changes, itemgetter(0)):

@@ -65,7 +65,7 @@ class ProcessorContext(Protocol):
         """Return a saved time of the task, initially -1. `name` must begin with the name of a store."""
 
     def call(self, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]) -> None:
-        """Call an asynchronous function after the current records, and then `finish` with its result."""
+        """Call an asynchronous function, and later `finish` with its result. Only for `async_steps`."""
 
     def isolate(self, release: ReleaseHandler) -> ReleaseHandler:
         """Wrap `release`, so that a held-back result that fails can be skipped on its own.
@@ -92,6 +92,9 @@ class ProcessorContext(Protocol):
         self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
     ) -> Timer:
         """Call `function` regularly. Times of the clock `stream` are the timestamps of records."""
+
+    def call_when_caught_up(self, interval_ms: int, function: TimerCallback) -> None:
+        """Call `function` regularly, but only when no earlier record is still on its way to the task."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,6 +170,8 @@ class Store:
     """For results of windows: the kind of the windows, such as `TimeWindows`."""
     closing_delay_ms: int | None = None
     """For final results of windows: how long after its end a window closes."""
+    is_joined: bool = False
+    """For results of windows: whether they stay longer, because another table is joined with them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,7 +218,11 @@ class Topology:
     """For each step, the source that reads its shared repartition topic. Empty unless `is_optimized`."""
     hashed_values: dict[str, Serde[Any]] = field(default_factory=dict)
     """Serdes of values that are encoded only to hash them, by the TOPIC in their subject `TOPIC-value`."""
-    has_async_steps: bool = False
+    async_steps: dict[str, int] = field(default_factory=dict)
+    """For each asynchronous step, how many of its calls may run at the same time."""
+    timed_steps: set[str] = field(default_factory=set)
+    """The steps that can have timers: the processors that users write."""
+    has_idle_timers: bool = False
     _index: int = 0
 
     def new_name(self, prefix: str, given: str | None = None) -> str:

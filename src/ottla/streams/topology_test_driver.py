@@ -3,7 +3,8 @@
 import asyncio
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -129,7 +130,7 @@ class TopologyTestDriver(Driver):
     def advance(self, duration: timedelta) -> None:
         self.now_ms += milliseconds(duration)
         for task in self._tasks:
-            task.advance(self.now_ms)
+            task.advance(self.now_ms, caught_up_ms=self.now_ms)
             self._process(self._results(task))
 
     def _write(self, record: Output) -> None:
@@ -145,18 +146,15 @@ class TopologyTestDriver(Driver):
             record = self._append(waiting.popleft())
             if record.topic in self._readers:
                 task = self._readers[record.topic]
-                try:
+                with _discarding_results_on_error(task):
                     task.process((record,), self.now_ms)
-                except Exception:
-                    task.take_calls()  # a test can continue, without the results of the failed record
-                    task.take_results()
-                    raise
                 waiting.extend(self._results(task))
                 task.offsets[TopicPartition(record.topic, 0)] = record.offset + 1
 
     def _results(self, task: Task) -> list[Output]:
-        if task.has_calls:
-            asyncio.run(finish_calls(task))
+        with _discarding_results_on_error(task):
+            if task.pipeline.queue:
+                asyncio.run(finish_calls(task))
         outputs, changes = task.take_results()
         task.state.commit({})
         return [*map(Output._make, outputs)] + [
@@ -177,3 +175,14 @@ class TopologyTestDriver(Driver):
         )
         log.append(record)
         return record
+
+
+@contextmanager
+def _discarding_results_on_error(task: Task) -> Iterator[None]:
+    """Let a test continue after an error, without the results of the failed record."""
+    try:
+        yield
+    except Exception:
+        task.pipeline.queue.clear()
+        task.take_results()
+        raise

@@ -1,8 +1,9 @@
 """The records that a task processes next."""
 
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from heapq import merge
+from itertools import islice
 from operator import attrgetter, itemgetter
 from typing import Final
 
@@ -28,42 +29,37 @@ class WaitingRecords:
     def add(self, partition: TopicPartition, records: Iterable[RawRecord]) -> None:
         self._waiting[partition] += records
 
-    def take_ready(
-        self, is_at_end: Callable[[TopicPartition], bool]
-    ) -> tuple[Sequence[RawRecord], dict[TopicPartition, int]]:
-        """Remove the records that can be processed now. Returns them, the oldest first, and the next offsets.
+    def ready(self, is_at_end: Callable[[TopicPartition], bool], count_max: int) -> Sequence[RawRecord]:
+        """Return up to `count_max` records that can be processed now, the oldest first.
 
         A partition can have older records that were not fetched yet. Until then, the records of the other
         partitions wait (KIP-695). `is_at_end` returns whether all records of a partition were fetched.
         """
-        if any(
-            not records and not is_at_end(topic_partition)
-            for topic_partition, records in self._waiting.items()
-        ):
-            return [], {}
-        filled = [topic_partition for topic_partition, records in self._waiting.items() if records]
+        if any(not records and not is_at_end(partition) for partition, records in self._waiting.items()):
+            return []
+        filled = {partition: records for partition, records in self._waiting.items() if records}
         if len(filled) == 1:  # the usual case needs no work for each record
-            taken, self._waiting[filled[0]] = self._waiting[filled[0]], []
-            return taken, {filled[0]: taken[-1].offset + 1}
-        unfinished = [
-            self._waiting[topic_partition] for topic_partition in filled if not is_at_end(topic_partition)
-        ]
-        taken = self._until({id(records[-1]) for records in unfinished})
-        offsets = {}
-        for topic_partition, count in Counter(map(partition_of, taken)).items():
-            partition = TopicPartition(*topic_partition)
-            offsets[partition] = self._waiting[partition][count - 1].offset + 1
-            del self._waiting[partition][:count]
-        return taken, offsets
-
-    def _until(self, last_known: Container[int]) -> list[RawRecord]:
-        """Return the oldest records, up to the first one whose `id` is in `last_known`."""
-        taken: list[RawRecord] = []
-        for record in merge(*self._waiting.values(), key=self._timestamp_of):
-            taken.append(record)
+            return next(iter(filled.values()))[:count_max]
+        last_known = {id(records[-1]) for partition, records in filled.items() if not is_at_end(partition)}
+        ready: list[RawRecord] = []
+        for record in islice(merge(*filled.values(), key=self._timestamp_of), count_max):
+            ready.append(record)
             if id(record) in last_known:
                 break
-        return taken
+        return ready
+
+    def remove(self, processed: Sequence[RawRecord]) -> dict[TopicPartition, int]:
+        """Remove the first records that `ready` has returned. Returns their partitions' next offsets."""
+        if processed and len(self._waiting) == 1:
+            counts = {partition_of(processed[0]): len(processed)}
+        else:
+            counts = Counter(map(partition_of, processed))
+        offsets = {}
+        for name, count in counts.items():
+            partition = TopicPartition(*name)
+            offsets[partition] = self._waiting[partition][count - 1].offset + 1
+            del self._waiting[partition][:count]
+        return offsets
 
     def count(self, partition: TopicPartition) -> int:
         """Return how many records of a partition wait."""

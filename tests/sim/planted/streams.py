@@ -67,8 +67,8 @@ def _tasks_continue_after_an_aborted_transaction() -> Plant:
 def _state_is_stored_before_the_transaction_is_committed() -> Plant:
     process = TaskExecutor._process
 
-    async def process_and_store(self: TaskExecutor) -> None:
-        await process(self)
+    async def process_and_store(self: TaskExecutor, ends_s: float) -> None:
+        await process(self, ends_s)
         for task in self._changed_tasks:
             task.state.commit({})
 

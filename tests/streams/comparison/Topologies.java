@@ -306,6 +306,15 @@ public class Topologies {
         TOPOLOGIES.put("session_on_close", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(30), ms(50)))
             .emitStrategy(EmitStrategy.onWindowClose()).count(sessions("counts", Serdes.Long())), Serdes.Long()));
+        TOPOLOGIES.put("join_on_close", b -> {
+            KTable<Windowed<String>, Long> left = left(b).groupByKey(Grouped.with(TEXT, TEXT))
+                .windowedBy(TimeWindows.ofSizeWithNoGrace(ms(100))).emitStrategy(EmitStrategy.onWindowClose())
+                .count(keptWindows("left-counts", Serdes.Long()));
+            KTable<Windowed<String>, Long> right = right(b).groupByKey(Grouped.with(TEXT, TEXT))
+                .windowedBy(TimeWindows.ofSizeAndGrace(ms(100), ms(200))).emitStrategy(EmitStrategy.onWindowClose())
+                .count(keptWindows("right-counts", Serdes.Long()));
+            writeWindows(left.outerJoin(right, (one, other) -> one + "+" + other), TEXT);
+        });
         TOPOLOGIES.put("session_reduce", b -> writeWindows(left(b).groupByKey(Grouped.with(TEXT, TEXT))
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(150), ms(400)))
             .reduce(Topologies::both, sessions("all", TEXT)), TEXT));

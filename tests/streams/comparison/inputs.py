@@ -1,7 +1,7 @@
 """Generates the inputs of the topologies: out of order, late, and with null keys and values."""
 
 import random
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 
@@ -27,6 +27,16 @@ def inputs(seed: int, count: int) -> Iterator[Input]:
             chosen.choice(("a", "e", "b", "c", "b", None)),
             latest_ms - chosen.choice((0, 0, 0, 0, 15, 60, 170, 400)),
         )
+
+
+def as_one_backlog(records: Iterable[Input]) -> list[Input]:
+    """Make each record later than all before it in the other topic. A task then keeps their order."""
+    latest_ms, backlog = {"left": 0, "right": 0}, []
+    for record in records:
+        timestamp = max(record.timestamp, latest_ms["right" if record.topic == "left" else "left"] + 1)
+        latest_ms[record.topic] = max(latest_ms[record.topic], timestamp)
+        backlog.append(record._replace(timestamp=timestamp))
+    return backlog
 
 
 RECORDED_INPUTS = list(inputs(seed=25, count=60))

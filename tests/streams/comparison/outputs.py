@@ -9,6 +9,7 @@ from typing import Any
 from ottla.client.core.consumer.record import RawRecord
 from ottla.streams import App, TopologyTestDriver
 from tests.streams.comparison.inputs import Input
+from tests.streams.comparison.timings import BacklogDriver, Timing
 from tests.streams.comparison.topologies import LEFT, RIGHT, TOPOLOGIES
 
 _NAMES = re.compile(r"(?<=stores: \[)[^]]+|(?<= (?:<--|-->) ).+")
@@ -42,17 +43,25 @@ def _comparable(line: str) -> str:
     return line.replace(names[0], ", ".join(sorted(names[0].split(", ")))) if names else line
 
 
-def output_of(name: str, records: Sequence[Input], **settings: Any) -> list[str]:
-    """Run a topology in Python. Return the same lines as Topologies.java."""
+def output_of(
+    name: str, records: Sequence[Input], timing: Timing | None = None, **settings: Any
+) -> list[str]:
+    """Run a topology in Python. Return the same lines as Topologies.java.
+
+    Without a `timing`, each record is processed at once, and the wall clock advances after it.
+    """
     app = App("app", **settings)
     TOPOLOGIES[name](app)
-    driver = TopologyTestDriver(app)
     topics = {topic.name: topic for topic in (LEFT, RIGHT)}
     description = app.topology.describe()
+    driver = TopologyTestDriver(app) if timing is None else BacklogDriver(app, timing)
     for record in records:
         if record.topic in description:
             driver.send(topics[record.topic], record.value, key=record.key, timestamp_ms=record.timestamp)
-            driver.advance(timedelta(seconds=2))
+            if timing is None:
+                driver.advance(timedelta(seconds=2))
+    if isinstance(driver, BacklogDriver):
+        driver.run()
     lines = [_comparable(f"| {line}") for line in description.splitlines()]
     for topic, written in sorted(driver.written.items()):
         if topic not in (*topics, *_OWN_FORMATS):

@@ -473,6 +473,19 @@ def session_on_close(app: App) -> None:
 
 
 @topology
+def join_on_close(app: App) -> None:
+    """The windows of the right table close later. Those of the left table must still be there."""
+
+    def counts(topic: Topic[Text, Text], grace: timedelta) -> Table[Windowed[Text], Any]:
+        windowed = (
+            app.stream(topic).group_by_key().windowed_by(TimeWindows(ms(100), grace=grace), emit="close")
+        )
+        return windowed.count(f"{topic.name}-counts")
+
+    write_windows(counts(LEFT, ms(0)).outer_join(counts(RIGHT, ms(200)), both), OUT)
+
+
+@topology
 def session_reduce(app: App) -> None:
     windowed = app.stream(LEFT).group_by_key().windowed_by(SessionWindows(ms(150), grace=ms(400)))
     write_windows(windowed.reduce("all", both), OUT)

@@ -6,21 +6,30 @@ from ottla.streams import App, Topic, TopologyTestDriver
 from ottla.streams.topology import Sink, Topology
 from ottla.streams.topology_test_driver import Driver
 from ottla.testing.streams import SimulatedTestDriver
-from tests.streams.comparison.inputs import Input, inputs
+from tests.streams.comparison.inputs import Input, as_one_backlog, inputs
+from tests.streams.comparison.timings import add_async_steps
 from tests.streams.comparison.topologies import LEFT, RIGHT, TOPOLOGIES
 
 Results = list[tuple[str, bytes | None, bytes | None, int]]
 """Topic, key, value and timestamp of records."""
 
 
-def results_with_and_without_faults(name: str, seed: int) -> tuple[Results, Results]:
-    """Run a topology twice with the same input. With an even seed, its state is on disk."""
+def results_with_and_without_faults(
+    name: str, seed: int, *, is_async: bool = False
+) -> tuple[Results, Results]:
+    """Run a topology twice with the same input. With an even seed, its state is on disk.
+
+    With `is_async`, the simulated one has asynchronous steps, and gets both topics in long backlogs.
+    """
     app = App("app", state_store="memory" if seed % 2 else "lmdb")
     TOPOLOGIES[name](app)
     records, plain = list(inputs(seed, count=40)), TopologyTestDriver(app)
+    records = as_one_backlog(records) if is_async else records
     _send(plain, app.topology, records)
     sinks = [app.topology.topic(node.topic) for node in app.topology.nodes.values() if isinstance(node, Sink)]
     topics = sorted(topic for topic in {*sinks, *plain.written} if not topic.startswith("app-"))
+    if is_async:
+        add_async_steps(app.topology, "source")
     with SimulatedTestDriver(app, seed=seed) as simulated:
         _send(simulated, app.topology, records)
         return _results(simulated, topics), _results(plain, topics)

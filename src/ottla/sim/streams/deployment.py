@@ -17,6 +17,7 @@ from ottla.sim.cluster.plan import Fault, Kind
 from ottla.sim.streams.observer import Observer
 from ottla.sim.streams.process import BROKER_SETTINGS, SESSION_S, ProcessFault, SimProcess, unless_failed
 from ottla.sim.streams.rounds import split_into_rounds
+from ottla.sim.streams.timing import Timing
 from ottla.sim.world import SimWorld
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.results import Output
@@ -66,7 +67,9 @@ class Deployment:
         """`wall_s` is the wall clock of the application, in seconds since 1970."""
         self._world, self._random, self._wall_s = world, world.random, wall_s
         world.loop.iterations_max = sys.maxsize  # tests can have any length
-        self._topology = replace(topology, repartition_topics=dict.fromkeys(topology.repartition_topics))
+        self._timing = Timing(world, self._log)
+        topology = replace(topology, repartition_topics=dict.fromkeys(topology.repartition_topics))
+        self._topology = self._timing.with_slow_steps(topology)
         standby = {"group.streams.num.standby.replicas": world.random.choice(["0", "1"])}
         self._members = members = create_cluster(world, 1, 3, _SETTINGS | standby)
         self._settings = StreamsSettings(
@@ -76,6 +79,7 @@ class Deployment:
             error_handler=settings.error_handler,
             group_instance_id=settings.group_instance_id,
             transaction_timeout_ms=settings.transaction_timeout_ms,
+            max_poll_records=self._timing.poll_records_max,
             **members.settings(topology.application_id),
         )
         self._timeout_s = _TIMEOUT_S + settings.transaction_timeout_ms // 1000
@@ -146,10 +150,16 @@ class Deployment:
     # --- rounds ------------------------------------------------------------------------------------
 
     async def _run_round(self, records: Sequence[Output], *, has_faults: bool) -> None:
-        work = [self._write(records)]
+        if len({record.topic for record in records}) > 1:
+            async with self._timing.backlog(self._processes, self._members, records):
+                await self._write(records)
+            work = []
+        else:
+            work = [self._write(records)]
         if has_faults:
+            self._timing.slow_down_sometimes()
             self._is_stable = False
-            self._log(f"send {len(records)} record(s) to {records[0].topic}")
+            self._log(f"send {len(records)} record(s), the first one to {records[0].topic}")
             work.append(self._fail_process())
             if self._random.random() < _BROKER_FAULT_PROBABILITY:
                 work.append(self._fail_broker())

@@ -70,6 +70,7 @@ class SimProcess:
         """One task for each start. Killed ones stay, because garbage collection would run their cleanup."""
         self.failure: asyncio.Future[Exception] = world.loop.create_future()
         """Gets the error that has ended the application."""
+        self.is_paused = False
         self._start()
 
     async def inject(self, fault: ProcessFault, lasts_s: float) -> None:
@@ -86,6 +87,10 @@ class SimProcess:
                 await asyncio.sleep(lasts_s)
                 self._start()
 
+    def routes_to(self, host: str) -> list[tuple[str, str]]:
+        """Return the routes between the tasks of this process and a machine. Heartbeats have their own."""
+        return [(self._main_thread, host), (host, self._main_thread)]
+
     async def stop(self) -> None:
         """Finish the current transaction, and leave the group."""
         self.runner.stopped.set()
@@ -98,6 +103,7 @@ class SimProcess:
         create_state = None if self._settings.state_store == "memory" else self._directory.open
         directory = StateDirectory(None, self._directory.id)
         self.runner = Runner(self._topology, self._settings, directory, 1, create_state, self._run_heartbeats)
+        self.runner.is_paused = lambda: self.is_paused
         self._runs.append(self._world.loop.create_task(self._run(), context=self._context(self._main_thread)))
 
     async def _run(self) -> None:

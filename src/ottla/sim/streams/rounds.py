@@ -14,26 +14,47 @@ from ottla.streams.topology import ChoosingSink, Sink, Topology
 def split_into_rounds(
     records: Sequence[Output], topology: Topology, random: Random, rounds_min: int
 ) -> list[list[Output]]:
-    """Return at least `rounds_min` rounds, if there are enough records. Each has records of one topic."""
+    """Return at least `rounds_min` rounds, if there are enough records.
+
+    A round with several topics must be written completely before the application reads it.
+    """
     if _can_overtake(topology):
         return [[record] for record in records]
     starts = random.sample(range(len(records)), min(len(records), rounds_min))
+    ordered = _topics_ordered_by_time(topology)
     rounds: list[list[Output]] = []
+    latest_ms: dict[str, int] = {}  # of each topic in the last round
     for index, record in enumerate(records):
-        if not rounds or index in starts or record.topic != rounds[-1][-1].topic:
+        keeps_order = all(
+            topic == record.topic or (record.topic in ordered.get(topic, ()) and time_ms < record.timestamp)
+            for topic, time_ms in latest_ms.items()
+        )
+        if not rounds or index in starts or not keeps_order:
             rounds.append([])
+            latest_ms.clear()
         rounds[-1].append(record)
+        latest_ms[record.topic] = max(record.timestamp, latest_ms.get(record.topic, 0))
     return rounds
+
+
+def _topics_ordered_by_time(topology: Topology) -> dict[str, list[str]]:
+    """Return for each topic the topics whose records the same task sorts by the timestamps of the test."""
+    return {
+        topic: each.topics
+        for each in topology.subtopologies()
+        if not any(source.timestamp for source in each.sources.values())
+        for topic in each.topics
+    }
 
 
 def _can_overtake(topology: Topology) -> bool:
     """Return whether a record might overtake the results of an earlier record of the same topic.
 
-    This happens where two paths meet, and one is slower: it has an asynchronous step, or a topic that the
-    application writes and reads again.
+    This happens where two paths meet, and one is slower: it has a topic that the application writes and
+    reads again.
     """
     nodes, subtopologies = topology.nodes.values(), topology.subtopologies()
-    if topology.has_async_steps or any(isinstance(node, ChoosingSink) for node in nodes):
+    if any(isinstance(node, ChoosingSink) for node in nodes):
         return True
     written = [node.topic for node in nodes if isinstance(node, Sink)]
     read_again = {topic for each in subtopologies for topic in each.topics if topic in written}

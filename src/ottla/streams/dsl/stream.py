@@ -137,6 +137,7 @@ class Stream(StreamMappers[K, V, *Key], StreamJoins[K, V, *Key]):
         """
         check_is_function(create)
         step = self.step.then("KSTREAM-PROCESSOR-", process_with(create), self._connect(stores))
+        step.topology.timed_steps.add(step.name)
         new_key = format_of(None, key, step.name, "key")
         new_value = format_of(None, value, step.name, "value")
         return Stream(replace(step, key=new_key, value=new_value, has_new_key=True))
@@ -153,6 +154,7 @@ class Stream(StreamMappers[K, V, *Key], StreamJoins[K, V, *Key]):
         """
         check_is_function(create)
         step = self.step.then("KSTREAM-PROCESSVALUES-", process_values_with(create), self._connect(stores))
+        step.topology.timed_steps.add(step.name)
         return Stream(replace(step, value=format_of(None, value, step.name, "value")))
 
     def _connect(self, stores: tuple[Any, ...]) -> tuple[str, ...]:

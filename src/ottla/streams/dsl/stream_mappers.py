@@ -53,13 +53,21 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         return dsl.Stream(replace(step, value=format_of(function, value, step.name, "value")))
 
     def map_values_async(
-        self, function: Callable[[*Key, V], Awaitable[NewValue]], *, value: Type[NewValue] | None = None
+        self,
+        function: Callable[[*Key, V], Awaitable[NewValue]],
+        *,
+        value: Type[NewValue] | None = None,
+        concurrency: int = 64,
     ) -> dsl.Stream[K, NewValue]:
         """Replace each value by the result of a coroutine function, such as a request to a service.
 
-        Calls for different keys run at the same time, and those for the same key one after the other. Records
-        keep their order. The transaction waits for all calls, so they must end within
-        `transaction_timeout_ms`.
+        Later steps get the same records in the same order as with `map_values`. Calls for different keys run
+        at the same time, and those for the same key one after the other.
+
+        Args:
+            function: Returns the new value.
+            value: The type or serde of the new values.
+            concurrency: How many calls of this step may run at the same time in each process.
 
         Example:
             ```
@@ -69,9 +77,11 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
             priced = orders.map_values_async(look_up)
             ```
         """
+        if not isinstance(concurrency, int) or concurrency < 1:
+            raise ValueError(f"concurrency is {concurrency!r}, but must be an int of at least 1.")
         start = stateless.map_values_async(self._function(function, "value"))
         step = self.step.then("KSTREAM-MAPVALUES-", start)
-        step.topology.has_async_steps = True
+        step.topology.async_steps[step.name] = concurrency
         return dsl.Stream(replace(step, value=format_of(function, value, step.name, "value")))
 
     def flat_map_values(

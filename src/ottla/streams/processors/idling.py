@@ -1,7 +1,10 @@
 """Advances time with the wall clock for a step that gets no records."""
 
 from collections.abc import Callable
+from dataclasses import dataclass
 
+from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.timers import TimerCallback
 from ottla.streams.topology import ProcessorContext
 
 
@@ -23,8 +26,41 @@ class IdleTimer:
                 on_idle(self._intervals * idle_ms)
 
         if idle_ms is not None:
-            context.call_every(idle_ms, on_interval, "wall")
+            context.call_when_caught_up(idle_ms, on_interval)
 
     def reset(self) -> None:
         """Start counting the intervals again. Called for each record."""
         self._intervals = -1
+
+
+@dataclass(slots=True)
+class _Timer:
+    due_ms: int
+    interval_ms: int
+    function: TimerCallback
+
+
+class IdleTimers:
+    """The timers of a task that are only called when it has caught up with its inputs.
+
+    A whole interval passes between two calls of a timer. So the time that a task waits for records which are
+    on their way does not count.
+    """
+
+    def __init__(self) -> None:
+        self._timers: list[_Timer] = []
+
+    @property
+    def next_ms(self) -> int:
+        """When the next timer is due, by the wall clock."""
+        return min((timer.due_ms for timer in self._timers), default=TIME_MAX)
+
+    def add(self, now_ms: int, interval_ms: int, function: TimerCallback) -> None:
+        self._timers.append(_Timer(now_ms + interval_ms, interval_ms, function))
+
+    def run(self, now_ms: int, caught_up_ms: int) -> None:
+        """Call the timers that were due at `caught_up_ms`. The task has all records from before that time."""
+        for timer in self._timers:
+            if timer.due_ms <= caught_up_ms:
+                timer.due_ms = now_ms + timer.interval_ms
+                timer.function(now_ms)

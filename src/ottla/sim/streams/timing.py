@@ -1,0 +1,76 @@
+"""Varies when a simulated application gets its records, and how long they take. Results must not change."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from random import Random
+from typing import Any, Final
+
+from ottla.protocol.ids import TopicPartition
+from ottla.sim.cluster.members import Members
+from ottla.sim.streams.process import SimProcess
+from ottla.sim.world import SimWorld
+from ottla.streams.results import Output
+from ottla.streams.topology import Processor, Topology
+
+_POLL_RECORDS: Final = (1, 500, 3)
+"""Consecutive seeds use all of these batch sizes."""
+_SLOW_RECORDS_MAX: Final = 3
+_SLOW_S: Final = 0.3
+"""A slow record takes longer than a transaction, so that the next record is in another one."""
+_PAUSE_S: Final = 0.4
+"""Before and after a backlog is written. A running poll ends in this time."""
+_LATE_S: Final = 0.5
+
+
+class Timing:
+    """The batch size, the slow steps and the backlogs of one simulation."""
+
+    def __init__(self, world: SimWorld, log: Callable[[str], None]) -> None:
+        self._world, self._random, self._log = world, Random(world.seed), log
+        self.poll_records_max = _POLL_RECORDS[world.seed % len(_POLL_RECORDS)]
+        self._slow_records = 0
+
+    def with_slow_steps(self, topology: Topology) -> Topology:
+        """Return the topology with one more step after each source, which can block the event loop."""
+        sources = (
+            source.name
+            for each in topology.subtopologies()
+            if not each.is_global
+            for source in each.sources.values()
+        )
+        steps = [Processor(f"{source}-delay", (source,), lambda _: self._block) for source in sources]
+        return replace(topology, nodes=topology.nodes | {step.name: step for step in steps})
+
+    def slow_down_sometimes(self) -> None:
+        """Let the next few records take long, or none of them."""
+        self._slow_records = self._random.randint(0, _SLOW_RECORDS_MAX)
+
+    def _block(self, _key: Any, _value: Any, _timestamp: int) -> None:
+        if self._slow_records:
+            self._slow_records -= 1
+            self._world.loop.block(_SLOW_S)
+
+    @asynccontextmanager
+    async def backlog(
+        self, processes: Sequence[SimProcess], members: Members, records: Sequence[Output]
+    ) -> AsyncIterator[None]:
+        """Pause the application while the block writes `records`. Then it can fetch one topic only late."""
+        late = self._random.choice(records).topic
+        self._log(f"let {len(records)} records wait, and delay those of {late}")
+        cluster = members.connect("timing")
+        leader = (await cluster.refresh([late])).leader(TopicPartition(late, 0))
+        await cluster.close()
+        hosts = [broker.host for broker in members.brokers if broker.config.node_id == leader]
+        routes = [route for process in processes for host in hosts for route in process.routes_to(host)]
+        for process in processes:
+            process.is_paused = True
+        await asyncio.sleep(_PAUSE_S)
+        self._world.network.cut(routes)
+        yield
+        await asyncio.sleep(_PAUSE_S)
+        for process in processes:
+            process.is_paused = False
+        await asyncio.sleep(_LATE_S)
+        self._world.network.restore(routes)

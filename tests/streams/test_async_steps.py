@@ -1,0 +1,106 @@
+"""Calls of asynchronous steps overlap, and nothing but their duration shows it."""
+
+import asyncio
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from ottla.streams import App, Stream, Topic, TopologyTestDriver
+from tests.streams.comparison.timings import BacklogDriver
+
+ORDERS, BEDS, RESULTS, FAILED = (
+    Topic(name, key=str, value=int) for name in ("orders", "beds", "results", "failed")
+)
+
+
+class Service:
+    """Counts how many calls run at the same time."""
+
+    def __init__(self, latency_s: float = 1) -> None:
+        self._latency_s, self._running, self.most = latency_s, 0, 0
+
+    async def call(self, number: int) -> int:
+        self._running += 1
+        self.most = max(self.most, self._running)
+        await asyncio.sleep(self._latency_s)
+        self._running -= 1
+        return number
+
+
+def run_backlog(app: App, orders: int, keys: int = 1_000) -> BacklogDriver:
+    """Let each order wait, after a change of its bed."""
+    driver = BacklogDriver(app)
+    for number in range(orders):
+        if "beds" in app.topology.describe():
+            driver.send(BEDS, number, key=str(number % keys), timestamp_ms=2 * number)
+        driver.send(ORDERS, number, key=str(number % keys), timestamp_ms=2 * number + 1)
+    driver.run()
+    return driver
+
+
+@pytest.mark.parametrize(
+    ("options", "most"), [({}, 64), ({"concurrency": 3}, 3), ({"concurrency": 300}, 300)]
+)
+def test_as_many_calls_run_at_once_as_the_step_allows(options: dict[str, Any], most: int) -> None:
+    app, service = App("ward"), Service(latency_s=20)
+    app.stream(ORDERS).map_values_async(service.call, **options).to(RESULTS)
+    run_backlog(app, orders=5 * most)
+    assert service.most == most
+
+
+@pytest.mark.parametrize("concurrency", [0, 1.5, None])
+def test_the_concurrency_is_a_positive_int(concurrency: Any) -> None:
+    with pytest.raises(ValueError, match="must be an int of at least 1"):
+        App("ward").stream(ORDERS).map_values_async(Service().call, concurrency=concurrency)
+
+
+def test_calls_overlap_between_steps_with_state() -> None:
+    app, service = App("ward"), Service()
+    with_beds = app.stream(ORDERS).join(app.table(BEDS), max, value=int)
+    with_beds.map_values_async(service.call, concurrency=8).group_by_key().count("counts").to(RESULTS)
+    run_backlog(app, orders=50)
+    assert service.most == 8
+
+
+def test_steps_before_and_after_a_call_see_the_same_state_of_a_table() -> None:
+    app = App("ward")
+    beds = app.table(BEDS)
+    first_beds = app.stream(ORDERS).join(beds, lambda _, bed: bed, value=int)
+    first_beds.map_values_async(Service().call).join(beds, int.__sub__).to(RESULTS)
+    assert run_backlog(app, orders=20, keys=1).read(RESULTS) == [("0", 0)] * 20
+
+
+def fail_for_multiples_of(divisor: int) -> Callable[[int], int]:
+    return lambda number: number + 0 // (number % divisor)
+
+
+def test_records_that_fail_before_in_or_after_a_call_are_skipped_as_without_it() -> None:
+    def results(call: Callable[[Stream[str, int]], Stream[str, int]]) -> tuple[object, ...]:
+        app = App("ward", errors_dead_letter_queue_topic_name="failed")
+        orders = app.stream(ORDERS)
+        orders.group_by_key().count("counts").to(RESULTS)
+        called = call(orders.map_values(fail_for_multiples_of(3), value=int))
+        called.map_values(fail_for_multiples_of(7)).to(RESULTS)
+        driver = run_backlog(app, orders=50, keys=4)
+        return driver.read(RESULTS), driver.read(FAILED)
+
+    async def fail_later(number: int) -> int:
+        return fail_for_multiples_of(5)(number)
+
+    expected = results(lambda orders: orders.map_values(fail_for_multiples_of(5), value=int))
+    assert results(lambda orders: orders.map_values_async(fail_later)) == expected
+
+
+def test_a_driver_continues_after_a_call_has_failed() -> None:
+    async def invert(number: int) -> int:
+        return 100 // number
+
+    app = App("ward")
+    app.stream(ORDERS).to(RESULTS)
+    app.stream(ORDERS).map_values_async(invert).to(RESULTS)
+    driver = TopologyTestDriver(app)
+    with pytest.raises(ZeroDivisionError):
+        driver.send(ORDERS, 0, key="ana")
+    driver.send(ORDERS, 4, key="ana")
+    assert driver.read(RESULTS) == [("ana", 4), ("ana", 25)]
