@@ -36,8 +36,8 @@ TRANSLATED = {
 }
 RUN_BY_OTHER_TESTS = {"docs/testing.md", "docs/image.md", "docs/security.md", "docs/python-recipes.md"}
 """Run by test_examples.py, test_docker.py, test_securing.py and test_recipes.py."""
-WITH_FRAGMENTS = {"docs/python-reference.md"}
-"""Its examples are lines from docstrings, not programs."""
+WITH_FRAGMENTS = {"docs/python-reference.md", "docs/streams-reference.md"}
+"""Their examples are lines from docstrings, not programs."""
 LANGUAGES_NOT_RUN = {"", "mermaid", "properties", "yaml"}
 SKIPPED_NOTES = {"needs docker", "takes long"}
 """Blocks that other tests run, or none."""

@@ -18,6 +18,8 @@ from ottla.streams import (
     TopologyTestDriver,
     Windowed,
 )
+from ottla.streams.queries.key_query import KeyQuery, Result
+from ottla.streams.queries.results import result_as_json
 
 
 @dataclass
@@ -116,3 +118,12 @@ def test_a_grouped_table_subtracts_the_values_that_change() -> None:
     driver.send(VITALS, Vital(90, 1.0, "b"), key="ana")
     assert dict(driver.query(sums)) == {"a": 0, "b": 170}
     assert dict(driver.query(means)) == {"b": 85}
+
+
+def test_a_query_in_json_returns_a_mean_as_a_number() -> None:
+    app = App("app")
+    means = app.stream(PULSES).group_by_key().mean("means")
+    driver = TopologyTestDriver(app)
+    driver.send(PULSES, 60, key="ana")
+    result = Result(driver.query(means)["ana"], [])
+    assert result_as_json(KeyQuery("means", "ana"), result, with_position=False) == b"60.0\n"

@@ -10,7 +10,9 @@ from ottla.server.config.support import BROKER_SUPPORTED, TOPIC_SUPPORTED
 from tests.support.paths import ROOT
 
 
-@pytest.mark.parametrize("name", ["configuration.md", "apis.md", "commands.md", "python-reference.md"])
+@pytest.mark.parametrize(
+    "name", ["configuration.md", "apis.md", "commands.md", "python-reference.md", "streams-reference.md"]
+)
 def test_a_page_is_up_to_date(name: str) -> None:
     path = ROOT / "docs" / name
     assert path.read_text(encoding="utf-8") == pages()[path], f"docs/{name} is stale: run `make docs`"

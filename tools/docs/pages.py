@@ -6,6 +6,7 @@ from tools.docs.apis import apis_page
 from tools.docs.commands import commands_page
 from tools.docs.configuration import configuration_page
 from tools.docs.python_reference import python_reference_page
+from tools.docs.streams_reference import streams_reference_page
 
 _DOCS = Path(__file__).parents[2] / "docs"
 
@@ -17,4 +18,5 @@ def pages() -> dict[Path, str]:
         _DOCS / "apis.md": apis_page(),
         _DOCS / "commands.md": commands_page(),
         _DOCS / "python-reference.md": python_reference_page(),
+        _DOCS / "streams-reference.md": streams_reference_page(),
     }

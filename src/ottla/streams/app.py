@@ -45,6 +45,13 @@ class App:
 
     `application_id` is the prefix of its topics, and the name of its consumer group. Call `run`, or use the
     application with `async with` beside other code.
+
+    Example:
+        ```
+        app = App("word-count", bootstrap_servers="localhost:9092")
+        app.stream(lines).flat_map_values(str.split, value=str).to(words)
+        app.run()
+        ```
     """
 
     @reading_configured_by(StreamsSettings)
@@ -66,10 +73,16 @@ class App:
         *topics: Topic[Key, Value],
         timestamp: Callable[[ConsumerRecord[Key, Value]], int | datetime] | None = None,
     ) -> Stream[Key, Value]:
-        """Read topics.
+        """Read topics as a stream. All of them must have the same types.
 
-        `timestamp` returns the time of a record, as a datetime with a zone or in milliseconds since 1970.
-        Windows, joins and results then use this time instead of the record's timestamp.
+        Args:
+            timestamp: Returns the time of a record, as a datetime with a zone or in milliseconds since 1970.
+                Windows, joins and results then use this time instead of the record's timestamp.
+
+        Example:
+            ```
+            vitals = app.stream(Topic("vitals", key=str, value=Vital), timestamp=lambda each: each.value.at)
+            ```
         """
         return Stream(read_stream(self.topology, topics, timestamp))
 
@@ -85,14 +98,21 @@ class App:
     ) -> Table[Key, Value]:
         """Read a topic as a table: the latest value of each key. A null value deletes the key.
 
-        With a `name`, you can query the table. It can then have one of these:
+        Args:
+            name: The name of the store, which you can query. A table with `ttl` or `history` needs one.
+            ttl: Deletes a key that has had no record for this duration from the table, not from the topic.
+            history: Keeps earlier values for this duration. A join then combines each record of a stream with
+                the value at its timestamp, even if one of them arrives late (KIP-914).
+            timestamp: As in `stream`. It also gets deletions, whose value is None.
+            late: What happens to records that are older than the history, as in `GroupedStream.windowed_by`.
 
-        - `ttl`: a key that has had no record for this duration is deleted from the table, but not from the
-          topic.
-        - `history`: the table also keeps earlier values for this duration. A join then combines each record
-          of a stream with the value at its timestamp, even if one of them arrives late (KIP-914).
+        Raises:
+            TopologyError: The table has both `ttl` and `history`, or a stream also reads the topic.
 
-        `timestamp` is as in `stream`. It also gets deletions, whose value is None.
+        Example:
+            ```
+            beds = app.table(Topic("beds", key=str, value=int), name="beds", history=timedelta(hours=1))
+            ```
         """
         check_can_be_late(late, can_be_late=history is not None, needs="a history")
         step, values = read_table(self.topology, topic, name, ttl=ttl, history=history, timestamp=timestamp)
@@ -115,6 +135,12 @@ class App:
         """Process records until the program gets SIGINT or SIGTERM.
 
         Several `processes` share the work. One that is killed is started again, with a growing delay.
+
+        Example:
+            ```
+            if __name__ == "__main__":
+                app.run(processes=4)
+            ```
         """
         if processes < 1:
             raise ValueError(f"processes is {processes}, but must be at least 1.")
@@ -219,6 +245,12 @@ class App:
 
         The view stays up to date. It raises QueryFailed outside the thread of the application, and after the
         application has stopped. If an error has ended the application, the view raises this error.
+
+        Example:
+            ```
+            async with app:
+                print(app.query(counts).get("hello"))
+            ```
         """
         check_is_table(table)
         store = table.store
@@ -233,6 +265,12 @@ class App:
 
         `record` is a result of `producer.send`, a list of such results, or a position. Raises QueryFailed
         after `default_api_timeout_ms`.
+
+        Example:
+            ```
+            written = await producer.send(lines, "hello")
+            view = await app.query_after(counts, written)
+            ```
         """
         view = self.query(table)
         records = bound_records(self.topology, table.store, record)
@@ -263,6 +301,11 @@ class App:
         options are `after`, `partition` and `allow_stale`, see `QueryOptions`.
 
         Raises QueryFailed after `default_api_timeout_ms`.
+
+        Example:
+            ```
+            count = await app.get(counts, "hello")
+            ```
         """
         value, _ = await self.get_with_position(table, key, as_of_ms=as_of_ms, **options)
         return value

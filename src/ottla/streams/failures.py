@@ -30,6 +30,14 @@ class Failure(NamedTuple):
 
     If a timer or a held-back result has failed, the record has the offset -1, and its topic is the name of
     the step's store. Key and value are those of the held-back result, or None for a timer.
+
+    Example:
+        ```
+        def skip_undecodable(failure: Failure) -> Literal["continue", "fail"]:
+            return "continue" if failure.kind == "deserialization" else "fail"
+
+        app = App("ward", error_handler=skip_undecodable)
+        ```
     """
 
     record: RawRecord

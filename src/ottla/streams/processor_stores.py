@@ -148,9 +148,15 @@ class _Sessions(WindowMapping[K, V]):
 
 
 class StateStore(ProcessorStore[MutableMapping[K, V]]):
-    """A store for processors, for example `StateStore("last-seen", key=str, value=int)`.
+    """A store for processors, which they use as a dictionary.
 
     With a `ttl`, a key is deleted when its value has not been set for this duration.
+
+    Example:
+        ```
+        last_seen = StateStore("last-seen", key=str, value=int)
+        context.store(last_seen)["ana"] = context.timestamp
+        ```
     """
 
     def __init__(self, name: str, *, key: Type[K], value: Type[V], ttl: timedelta | None = None) -> None:
@@ -161,6 +167,12 @@ class VersionedStateStore(ProcessorStore[VersionedMapping[K, V]]):
     """Like `StateStore`, but it keeps each value for `history` after it was replaced (KIP-889).
 
     A value or deletion becomes the latest version unless its key has a version with a later timestamp.
+
+    Example:
+        ```
+        beds = VersionedStateStore("beds", key=str, value=int, history=timedelta(days=1))
+        an_hour_ago = context.store(beds).version("ana", context.timestamp - 3_600_000)
+        ```
     """
 
     def __init__(self, name: str, *, key: Type[K], value: Type[V], history: timedelta) -> None:
@@ -174,6 +186,12 @@ class WindowStateStore(ProcessorStore[WindowMapping[K, V]]):
     """A store for processors whose keys are `Windowed(key, start_ms, end_ms)`, all of the same `size`.
 
     A window is deleted when the task stores one that starts `retention` later.
+
+    Example:
+        ```
+        peaks = WindowStateStore("peaks", key=str, value=int, size=MINUTE, retention=60 * MINUTE)
+        context.store(peaks)[Windowed("ana", 0, 60_000)] = 72
+        ```
     """
 
     def __init__(
@@ -184,7 +202,14 @@ class WindowStateStore(ProcessorStore[WindowMapping[K, V]]):
 
 
 class DuplicateWindowStateStore(ProcessorStore[DuplicateWindows[K, V]]):
-    """Like `WindowStateStore`, but each window keeps all values that are added to it (`retainDuplicates`)."""
+    """Like `WindowStateStore`, but each window keeps all values that are added to it (`retainDuplicates`).
+
+    Example:
+        ```
+        pulses = DuplicateWindowStateStore("pulses", key=str, value=int, size=MINUTE, retention=MINUTE)
+        context.store(pulses).add(Windowed("ana", 0, 60_000), 72)
+        ```
+    """
 
     def __init__(
         self, name: str, *, key: Type[K], value: Type[V], size: timedelta, retention: timedelta
@@ -197,6 +222,12 @@ class SessionStateStore(ProcessorStore[WindowMapping[K, V]]):
     """A store for processors whose keys are `Windowed(key, start_ms, end_ms)`, of any size.
 
     A session is deleted when the task stores one that ends `retention` later.
+
+    Example:
+        ```
+        visits = SessionStateStore("visits", key=str, value=int, retention=timedelta(days=1))
+        earlier = context.store(visits).fetch("ana", 0, context.timestamp)
+        ```
     """
 
     def __init__(self, name: str, *, key: Type[K], value: Type[V], retention: timedelta) -> None:

@@ -8,7 +8,13 @@ _BAR_WIDTH: Final = 20
 
 
 class RestoreProgress(NamedTuple):
-    """The progress of a task: it has read `restored` of the `total` changelog offsets that it needs."""
+    """The progress of a task: it has read `restored` of the `total` changelog offsets that it needs.
+
+    Example:
+        ```
+        app = App("ward", restore_listener=lambda progress: print(progress.restored, progress.total))
+        ```
+    """
 
     task: TaskId
     restored: int

@@ -33,6 +33,12 @@ class Driver(ABC):
     """The methods with which a test runs an application. All topics have one partition.
 
     Time only passes when a record has a later timestamp, or by `advance`.
+
+    Example:
+        ```
+        def test_counts(streams_driver: Callable[[App], Driver]) -> None:
+            driver = streams_driver(app)
+        ```
     """
 
     def __init__(self, app: "App") -> None:
@@ -51,7 +57,13 @@ class Driver(ABC):
         timestamp_ms: int | None = None,
         headers: Sequence[Header] = (),
     ) -> None:
-        """Write a record to a topic. Raises TypeError if it does not have the topic's types."""
+        """Write a record to a topic. Raises TypeError if it does not have the topic's types.
+
+        Example:
+            ```
+            driver.send(pulses, 72, key="ana", timestamp_ms=60_000)
+            ```
+        """
         check_is_topic(topic)
         topic.register_blocking()
         value_bytes, key_bytes = topic.serialize(value, key)
@@ -103,7 +115,15 @@ def _possible_topics(app: "App") -> list[str] | None:
 
 
 class TopologyTestDriver(Driver):
-    """A driver without a broker. `send` processes each record at once, and raises the errors of steps."""
+    """A driver without a broker. `send` processes each record at once, and raises the errors of steps.
+
+    Example:
+        ```
+        driver = TopologyTestDriver(app)
+        driver.send(lines, "hello")
+        assert driver.read(totals) == [("hello", 1)]
+        ```
+    """
 
     def __init__(self, app: "App") -> None:
         super().__init__(app)

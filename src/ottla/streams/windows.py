@@ -14,6 +14,12 @@ class TimeWindows:
     """Windows of a fixed size. A new one starts every `advance`, so they overlap if this is less than `size`.
 
     Records that arrive up to `grace` after the end of their window are still counted.
+
+    Example:
+        ```
+        TimeWindows(timedelta(minutes=5))  # from 10:00 to before 10:05, from 10:05 to before 10:10, …
+        TimeWindows(timedelta(minutes=5), advance=timedelta(minutes=1))  # from 10:00, from 10:01, …
+        ```
     """
 
     size: timedelta
@@ -49,7 +55,15 @@ class TimeWindows:
 
 @dataclass(frozen=True)
 class SlidingWindows:
-    """A window for each distinct set of records that are at most `difference` apart."""
+    """A window for each distinct set of records that are at most `difference` apart.
+
+    A window includes its start and its end. Records that arrive up to `grace` after its end still count.
+
+    Example:
+        ```
+        peaks = by_patient.windowed_by(SlidingWindows(timedelta(minutes=5))).max("peaks")
+        ```
+    """
 
     difference: timedelta
     grace: timedelta = _NONE
@@ -66,7 +80,15 @@ class SlidingWindows:
 
 @dataclass(frozen=True)
 class SessionWindows:
-    """Windows that end when a key has no records for longer than `gap`."""
+    """Windows that end when a key has no records for longer than `gap`.
+
+    Records that arrive up to `grace` later can still extend a session, or merge two sessions.
+
+    Example:
+        ```
+        visits = by_patient.windowed_by(SessionWindows(timedelta(minutes=30))).count("visits")
+        ```
+    """
 
     gap: timedelta
     grace: timedelta = _NONE
@@ -89,6 +111,11 @@ class JoinWindows:
     """Which records of another stream match a record: those up to `before` earlier, and up to `after` later.
 
     A duration can be negative: `JoinWindows(before=-MINUTE, after=HOUR)` leaves out the first minute.
+
+    Example:
+        ```
+        given = orders.join(doses, Treatment, within=JoinWindows(after=timedelta(hours=1)), name="given")
+        ```
     """
 
     before: timedelta = _NONE

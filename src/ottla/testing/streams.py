@@ -31,6 +31,13 @@ class SimulatedTestDriver(Driver):
 
     `send` only collects records. The next call of another method processes them. It raises the error of a
     step, or TimeoutError if the application makes no progress. Either ends the simulation.
+
+    Example:
+        ```
+        with SimulatedTestDriver(app, seed=7) as driver:
+            driver.send(lines, "hello")
+            assert driver.read(totals) == [("hello", 1)]
+        ```
     """
 
     def __init__(self, app: App, *, seed: int = 1) -> None:

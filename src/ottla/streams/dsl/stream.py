@@ -28,7 +28,7 @@ from ottla.streams.types import (
 )
 
 
-class Stream(StreamMappers[K, V, *Key], StreamJoins[K, V, *Key]):
+class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     """A stream of records, each of which is an event. `App.stream` returns one.
 
     Each method adds a step to the application, and leaves the stream unchanged. Several steps can follow the

@@ -1,4 +1,25 @@
-"""Aggregations of sliding windows."""
+"""Aggregations of sliding windows (KIP-450).
+
+A window that slides over the time axis only changes its content when a record enters or leaves it. So each
+record needs at most two windows: its left window ends at the record, and its right window starts one
+millisecond after the record. A right window is only created when it has a record.
+
+With a difference of 10 ms, the records a, b, c and d of one key arrive in this order:
+
+    record      creates its left window    creates a right window    is added to
+    a at 100    90-100 {a}
+    b at 104    94-104 {a b}               101-111 {b}, of a
+    c at 112    102-112 {b c}              105-115 {c}, of b
+    d at 103    93-103 {a d}               104-114 {b c}, of d       94-104, 101-111, 102-112
+
+The store has only aggregates, not records. A new window therefore copies the aggregate of a neighbour:
+
+- A left window copies the last window that ends before the record, and adds the record: 102-112 is 101-111
+  plus c. It begins empty if the previous record is too old for it.
+- The right window of the previous record begins with the new record alone, as 105-115 does with c.
+- The right window of a record that is out of order copies the last window that contains the record's time,
+  before the record is added: 104-114 is what 102-112 was.
+"""
 
 from typing import Any
 

@@ -8,7 +8,13 @@ from ottla.streams.queries.positions import Bound, bound_records
 
 
 class QueryOptions(TypedDict, total=False):
-    """Keyword arguments of `App.get` and the methods like it."""
+    """Keyword arguments of `App.get` and the methods like it.
+
+    Example:
+        ```
+        count = await app.get(counts, "hello", after=await producer.send(lines, "hello"))
+        ```
+    """
 
     after: Bound
     """Records that the table must process first: results of `producer.send`, or a position (KIP-796)."""

@@ -49,4 +49,10 @@ def result_as_json(query: KeyQuery, result: Result, *, with_position: bool) -> b
         found = [version._asdict() for version in found]
     if with_position:
         found = {"value": found, "position": write_position(result.position)}
-    return json.encode(found) + b"\n"
+    return json.encode(found, enc_hook=_as_json_type) + b"\n"
+
+
+def _as_json_type(value: object) -> object:
+    if isinstance(value, float):  # the result of `mean` has a subclass
+        return float(value)
+    raise TypeError(f"JSON has no type for {type(value).__name__}")

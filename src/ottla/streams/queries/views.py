@@ -33,7 +33,14 @@ class ReadableStore(Protocol[K, V]):
 
 
 class StoreView(Mapping[K, V]):
-    """The state of a table as a mapping. Each access finds the current stores, because tasks move."""
+    """The state of a table as a mapping. Each access finds the current stores, because tasks move.
+
+    Example:
+        ```
+        view = app.query(counts)
+        print(view["hello"], dict(view.range("a", "b")))
+        ```
+    """
 
     def __init__(
         self,

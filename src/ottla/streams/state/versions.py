@@ -1,4 +1,22 @@
-"""Tables that also have their earlier values (KIP-889)."""
+"""Tables that also have their earlier values (KIP-889).
+
+The latest value of each key is stored under the key, so that most reads need one look-up. Each earlier value
+is stored under the key and the time at which it ends, in `Segments`, which delete it `history_ms` later.
+
+The records of one key can arrive in any order:
+
+    record           earlier values, from and until        latest value
+    a at 10                                                a from 10
+    b at 30          a 10-30                               b from 30
+    c at 20          a 10-20, c 20-30                      b from 30
+    deleted at 40    a 10-20, c 20-30, b 30-40
+
+A record that is out of order splits the value that was valid at its time: c shortens a, and gets its end.
+
+To find the value at a time before the latest value, read the first earlier value that ends after this time,
+and check that it had begun. For the time 25 this is c. For 5 it is a, which begins later, so the key had no
+value. For 45 there is no such value: a gap is a deletion.
+"""
 
 from collections.abc import Iterator
 from heapq import merge
@@ -17,7 +35,14 @@ _STREAM_TIME = b""
 
 
 class Version(NamedTuple, Generic[V]):
-    """A value of a key, with the period in which it is valid."""
+    """A value of a key, with the period in which it is valid.
+
+    Example:
+        ```
+        for bed, from_ms, to_ms in await app.get_versions(beds, "ana"):
+            print(bed, from_ms, to_ms)
+        ```
+    """
 
     value: V
     valid_from_ms: int

@@ -13,7 +13,13 @@ _END_AND_START: Final = Struct(">qq")
 
 
 class Windowed(NamedTuple, Generic[K]):
-    """A key in a window. Times are in milliseconds since 1970."""
+    """A key in a window. Times are in milliseconds since 1970.
+
+    Example:
+        ```
+        count = app.query(counts)[Windowed("ana", 0, 60_000)]
+        ```
+    """
 
     key: K
     start_ms: int
