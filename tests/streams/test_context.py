@@ -109,7 +109,7 @@ async def unchanged(value: str) -> str:
     return value
 
 
-@pytest.mark.parametrize("is_async", [False])
+@pytest.mark.parametrize("is_async", [False, True])
 def test_headers_that_a_processor_sets_belong_to_one_result(is_async: bool) -> None:
     app = App("app")
     results = app.stream(PULSES).process(processor(forward_twice), key=str, value=str)

@@ -74,6 +74,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
             async def look_up(order: Order) -> Price:
                 return await prices.get(order.drug)
 
+
             priced = orders.map_values_async(look_up)
             ```
         """
