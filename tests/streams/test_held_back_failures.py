@@ -7,7 +7,17 @@ from typing import Any, Literal
 import pytest
 
 from ottla.client.serde import Long
-from ottla.streams import App, Context, Failure, StateStore, Stream, TimeWindows, Topic, TopologyTestDriver
+from ottla.streams import (
+    App,
+    Context,
+    Failure,
+    StateStore,
+    Stream,
+    TimeWindows,
+    Topic,
+    TopologyError,
+    TopologyTestDriver,
+)
 
 NUMBERS, OTHERS = Topic("numbers", key=str, value=int), Topic("others", key=str, value=int)
 RESULTS, FAILED = Topic("results", key=str, value=int), Topic("failed", value=int)
@@ -59,7 +69,7 @@ class NoZero(Long):
 
 
 @pytest.mark.parametrize("step", ["suppress", "close", "ttl", "left_join", "grace"])
-def test_a_held_back_result_that_cannot_be_decoded_blocks_no_other_record(step: str) -> None:
+def test_a_held_back_result_that_cannot_be_decoded_is_never_skipped(step: str) -> None:
     app = App("app", errors_dead_letter_queue_topic_name=FAILED.name)
     numbers = app.stream(NUMBERS).map_values(int, value=NoZero())
     match step:
@@ -76,10 +86,10 @@ def test_a_held_back_result_that_cannot_be_decoded_blocks_no_other_record(step: 
             numbers.left_join(table, lambda *_: 1, name="both", grace=SECOND)
     numbers.to(RESULTS)
     driver = TopologyTestDriver(app)
-    for number in range(3):
-        driver.send(NUMBERS, number, key=str(number), timestamp_ms=number * 5_000)
-    assert driver.read(RESULTS) == [("0", 0), ("1", 1), ("2", 2)]
-    assert len(driver.read(Topic(FAILED.name))) == 1
+    driver.send(NUMBERS, 0, key="0", timestamp_ms=0)
+    with pytest.raises(TopologyError, match="can't read its stored state"):
+        driver.send(NUMBERS, 1, key="1", timestamp_ms=5_000)
+    assert not driver.read(Topic(FAILED.name))
 
 
 def test_the_handler_gets_a_held_back_result_once_and_can_end_the_application() -> None:

@@ -18,6 +18,7 @@ from ottla.streams import (
     TopologyTestDriver,
     Windowed,
 )
+from ottla.streams.processors.statistics import MEAN
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.results import result_as_json
 
@@ -126,4 +127,4 @@ def test_a_query_in_json_returns_a_mean_as_a_number() -> None:
     driver = TopologyTestDriver(app)
     driver.send(PULSES, 60, key="ana")
     result = Result(driver.query(means)["ana"], [])
-    assert result_as_json(KeyQuery("means", "ana"), result, with_position=False) == b"60.0\n"
+    assert result_as_json(KeyQuery("means", "ana"), result, MEAN, with_position=False) == b"60.0\n"

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from ottla.client.producing.deliveries import EarlierRecordFailed as EarlierRecordFailed
     from ottla.client.producing.deliveries import RecordMetadata as RecordMetadata
     from ottla.client.properties import environment_properties as environment_properties
+    from ottla.client.serde import Double as Double
+    from ottla.client.serde import Integer as Integer
     from ottla.client.serde import RegistryError as RegistryError
     from ottla.client.serde import Serde as Serde
     from ottla.client.serde import nullable as nullable
@@ -68,11 +70,13 @@ _MODULES = {
     "ConsumerGroupMetadata": "ottla.client.core.producer.transactions",
     "ConsumerRecord": "ottla.client.core.consumer.record",
     "Disconnected": "ottla.net.channel",
+    "Double": "ottla.client.serde",
     "EarlierRecordFailed": "ottla.client.producing.deliveries",
     "ErrorCode": "ottla.protocol.errors",
     "FencedInstanceId": "ottla.protocol.errors",
     "GroupNotEmpty": "ottla.protocol.errors",
     "GroupNotFound": "ottla.protocol.errors",
+    "Integer": "ottla.client.serde",
     "InvalidConfiguration": "ottla.protocol.errors",
     "InvalidTopic": "ottla.protocol.errors",
     "InvalidTransactionState": "ottla.protocol.errors",

@@ -14,7 +14,8 @@ from ottla.client.json_serdes import (
 from ottla.protocol.errors import KafkaError
 
 T = TypeVar("T")
-_INT64 = Struct(">q")
+_INT32, _INT64, _FLOAT64 = Struct(">i"), Struct(">q"), Struct(">d")
+_EXACT_INTEGER_MAX = 2**53
 
 
 class Serde(Protocol[T]):
@@ -106,6 +107,55 @@ class Long:
             size = len(_not_null(data))
             raise InvalidData(f"{size} bytes instead of the {_INT64.size} of an integer") from None
         return number
+
+
+class Integer:
+    """Integers of 32 bits, like Kafka's `IntegerSerializer`. The type `int` stands for those of 64 bits.
+
+    Example:
+        ```
+        beds = Topic("beds", key=Integer(), value=str)
+        ```
+    """
+
+    def serialize(self, data: int) -> bytes:
+        """Return four bytes."""
+        try:
+            return _INT32.pack(data)
+        except error:
+            raise InvalidData(f"this {type(_not_null(data)).__name__} is not an integer of 32 bits") from None
+
+    def deserialize(self, data: bytes | None) -> int:
+        """Return the number."""
+        return int(_unpacked(_INT32, data, "an Integer"))
+
+
+class Double:
+    """Floats, also NaN and infinity, like Kafka's `DoubleSerializer`. The type `float` stands for JSON.
+
+    Example:
+        ```
+        temperatures = Topic("temperatures", key=str, value=Double())
+        ```
+    """
+
+    def serialize(self, data: float) -> bytes:
+        """Return eight bytes."""
+        if not (isinstance(data, int) and abs(data) <= _EXACT_INTEGER_MAX):
+            _checked(data, float)
+        return _FLOAT64.pack(data)
+
+    def deserialize(self, data: bytes | None) -> float:
+        """Return the number."""
+        return _unpacked(_FLOAT64, data, "a Double")
+
+
+def _unpacked(format_: Struct, data: bytes | None, name: str) -> float:
+    data = _not_null(data)
+    if len(data) != format_.size:
+        raise InvalidData(f"{len(data)} bytes instead of the {format_.size} of {name}")
+    number: float = format_.unpack(data)[0]
+    return number
 
 
 class _Nullable(Generic[T]):

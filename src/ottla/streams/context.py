@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_
 from ottla.client.core.consumer.record import RawRecord
 from ottla.net.client_settings import check_choice
 from ottla.protocol.records.records import Header
+from ottla.streams.lent_values import LentValues
 from ottla.streams.processor_stores import Opened, ProcessorStore
 from ottla.streams.table_values import ValueGetter
 from ottla.streams.timers import Timer, TimerCallback
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.types import check_time
+from ottla.streams.user_function import check_has_run
 from ottla.streams.windows import check_positive, milliseconds
 
 if TYPE_CHECKING:
@@ -78,6 +80,7 @@ class BaseContext:
         self._task, self._is_in_timer = task, False
         self.timestamp = 0
         """Timestamp of the current record, or current time in a timer, in milliseconds since 1970."""
+        self.lent_values = LentValues()
 
     @property
     def topic(self) -> str | None:
@@ -138,7 +141,7 @@ class BaseContext:
         def call(now_ms: int) -> None:
             self.timestamp, self._is_in_timer = now_ms, True
             try:
-                function()
+                _call(self.lent_values, function)
             finally:
                 self._is_in_timer = False
 
@@ -187,6 +190,8 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
             timestamp = self.timestamp
         else:
             check_time(timestamp, "timestamp")
+        if self.lent_values:  # later steps can share the store
+            self.lent_values.save()
         if headers is None:
             self._task.forward(key, value, timestamp)
         else:
@@ -218,10 +223,23 @@ class ValuesContext(BaseContext, Generic[OutValue]):
                 "A timer has no record whose key `forward` could use. Use `process` instead of "
                 "`process_values`: its context has `forward(key, value)`."
             )
+        if self.lent_values:
+            self.lent_values.save()
         if headers is None:
             self._task.forward(self.key, value, self.timestamp)
         else:
             self._forward_with(headers, self.key, value, self.timestamp)
+
+
+def _call(lent_values: LentValues, function: Callable[..., object], *arguments: Any) -> None:
+    """Call a processor or its timer, and save its changes to the values of stores."""
+    try:
+        if (result := function(*arguments)) is not None:
+            check_has_run(result)
+        if lent_values:
+            lent_values.save()
+    finally:
+        lent_values.clear()
 
 
 def _checked_headers(headers: Sequence[Header]) -> tuple[Header, ...]:
@@ -245,7 +263,7 @@ def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             context.timestamp = timestamp
-            process_record(key, value)
+            _call(context.lent_values, process_record, key, value)
 
         return process
 
@@ -263,7 +281,7 @@ def process_values_with(
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             context.key, context.timestamp = key, timestamp
-            process_record(key, value)
+            _call(context.lent_values, process_record, key, value)
 
         return process
 

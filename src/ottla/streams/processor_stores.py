@@ -1,11 +1,13 @@
 """The stores of the processors that users write. A processor uses most of them as a dictionary."""
 
-from collections.abc import Callable, Iterator, MutableMapping
+from collections.abc import Callable, Hashable, Iterator, MutableMapping
+from copy import deepcopy
 from datetime import timedelta
 from functools import partial
 from typing import Any, Generic, Protocol, TypeVar
 
 from ottla.client.serde import Serde, serde_for
+from ottla.streams.lent_values import IMMUTABLE, LentValues, Loan
 from ottla.streams.state.expiring import key_value_store
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore
@@ -21,34 +23,44 @@ V = TypeVar("V")
 Opened = TypeVar("Opened", covariant=True)
 
 
-class HasTimestamp(Protocol):
-    """A context, which has the timestamp of the current record."""
+class StoreContext(Protocol):
+    """The part of a processor's context that its stores use."""
 
     timestamp: int
+    lent_values: LentValues
 
 
 class ProcessorStore(Generic[Opened]):
     """The definition of a store. `open` wraps the store of one task for a processor."""
 
-    def __init__(self, definition: Store, open_: Callable[[Any, HasTimestamp], Opened]) -> None:
+    def __init__(self, definition: Store, open_: Callable[[Any, StoreContext], Opened]) -> None:
         self.name, self.definition, self.open = definition.name, definition, open_
 
 
 class _StoreMapping(MutableMapping[K, V]):
-    """A store as a dictionary. New values have the timestamp of the current record."""
+    """A store as a dictionary. New values have the timestamp of the current record.
 
-    def __init__(self, store: Any, context: HasTimestamp) -> None:
+    Changes to a value, as in `store[key].append(x)`, are saved when the call of the processor ends.
+    """
+
+    def __init__(self, store: Any, context: StoreContext) -> None:
         self._store, self._context = store, context
 
     def __getitem__(self, key: K) -> V:
-        found = self._store.get(key)
-        if found is None:
+        value = self._read(key)
+        if value is None:
             raise KeyError(key)
-        value: V = found.value
-        return value
+        return self._lent(key, value)
+
+    def __contains__(self, key: Any) -> bool:
+        return self._read(key) is not None
 
     def __setitem__(self, key: K, value: V | None) -> None:
-        self._store.put(key, value, self._context.timestamp)
+        self._write(key, value)
+        if type(value) not in IMMUTABLE:
+            self._lend(key, value, self._read(key))
+        else:
+            self._end_loan(key)
 
     def __delitem__(self, key: K) -> None:
         if key not in self:
@@ -68,6 +80,36 @@ class _StoreMapping(MutableMapping[K, V]):
         for key in self:
             self[key] = None
 
+    def _read(self, key: K) -> V | None:
+        found = self._store.get(key)
+        return None if found is None else found.value
+
+    def _write(self, key: K, value: V | None) -> None:
+        self._store.put(key, value, self._context.timestamp)
+
+    def _lent(self, key: K, stored: V) -> V:
+        """Return the object for a value that was just read. In one call, it is always the same."""
+        if type(stored) in IMMUTABLE:
+            return stored
+        loan = self._context.lent_values.find(self._place(key), stored)
+        value: V = (loan or self._lend(key, self._read(key), stored)).value
+        return value
+
+    def _lend(self, key: K, value: V | None, stored: V | None) -> Loan:
+        key = key if type(key) in IMMUTABLE else deepcopy(key)
+        loan = Loan(
+            value, stored, self._store.formats[1], partial(self._read, key), partial(self._write, key)
+        )
+        self._context.lent_values.add(self._place(key), loan)
+        return loan
+
+    def _end_loan(self, key: K) -> None:
+        if self._context.lent_values:
+            self._context.lent_values.pop(self._place(key), None)
+
+    def _place(self, key: Any) -> Hashable:
+        return self._store, self._store.formats[0].serialize(key)
+
 
 class VersionedMapping(_StoreMapping[K, V]):
     """A store with earlier values, as a dictionary of the latest ones."""
@@ -79,26 +121,32 @@ class VersionedMapping(_StoreMapping[K, V]):
         """
         if timestamp < 0:
             raise ValueError(f"timestamp is {timestamp}, but must be in milliseconds since 1970.")
+        self._context.lent_values.save()
         return self._store.put(key, value, timestamp) is not None
 
     def version(self, key: K, as_of_ms: int = TIME_MAX) -> Version[V] | None:
         """Return the version that was valid at `as_of_ms`, by default the latest. None if there is none."""
+        self._context.lent_values.save()
         return next(self._store.versions(key, as_of_ms, as_of_ms), None)
 
 
 class WindowMapping(_StoreMapping[Windowed[K], V]):
     """A store of windows or sessions as a dictionary."""
 
-    def __getitem__(self, key: Windowed[K]) -> V:
-        self._check(key)
-        return super().__getitem__(key)
-
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
         """Return the windows of `key` that start in this period, or its sessions that overlap it.
 
         The period includes both times. The result is sorted by end time.
         """
-        return list(self._store.find(key, from_ms, to_ms))
+        found = list(self._store.find(key, from_ms, to_ms))
+        return [(window, self._lent(window, value)) for window, value in found]
+
+    def _read(self, key: Windowed[K]) -> V | None:
+        self._check(key)
+        return super()._read(key)
+
+    def _place(self, key: Any) -> Hashable:
+        return super()._place(key.key), key.start_ms, key.end_ms
 
     def _check(self, window: Windowed[K]) -> None:
         check_has_window(window)
@@ -107,11 +155,11 @@ class WindowMapping(_StoreMapping[Windowed[K], V]):
 
 
 class _FixedWindows(WindowMapping[K, V]):
-    def __init__(self, size_ms: int, store: WindowStore[K, V], context: HasTimestamp) -> None:
+    def __init__(self, size_ms: int, store: WindowStore[K, V], context: StoreContext) -> None:
         super().__init__(store, context)
         self._size_ms = size_ms
 
-    def __setitem__(self, key: Windowed[K], value: V | None) -> None:
+    def _write(self, key: Windowed[K], value: V | None) -> None:
         self._check(key)
         self._store.put(key.key, value, key.start_ms, self._context.timestamp)
 
@@ -122,7 +170,7 @@ class _FixedWindows(WindowMapping[K, V]):
 class DuplicateWindows(Generic[K, V]):
     """A store in which each window can have several values. They stay in the order of `add`."""
 
-    def __init__(self, size_ms: int, store: WindowStore[K, V], context: HasTimestamp) -> None:
+    def __init__(self, size_ms: int, store: WindowStore[K, V], context: StoreContext) -> None:
         self._size_ms, self._store, self._context = size_ms, store, context
 
     def add(self, window: Windowed[K], value: V) -> None:
@@ -142,9 +190,9 @@ class DuplicateWindows(Generic[K, V]):
 
 
 class _Sessions(WindowMapping[K, V]):
-    def __setitem__(self, key: Windowed[K], value: V | None) -> None:
+    def _write(self, key: Windowed[K], value: V | None) -> None:
         self._check(key)
-        super().__setitem__(key, value)
+        super()._write(key, value)
 
 
 class StateStore(ProcessorStore[MutableMapping[K, V]]):

@@ -23,6 +23,7 @@ from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal, Reloadable
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
+from ottla.streams.stored_types import open_checked
 from ottla.streams.task_context import TaskContext
 from ottla.streams.timers import TimerCallback, Timers
 from ottla.streams.topology import (
@@ -326,7 +327,9 @@ class Task:
         def log(key: bytes, value: bytes | None, timestamp: int) -> None:
             add((changelog, key, value, timestamp))
 
-        return store.create(self.state.storage(name), log if store.source_topic is None else log_nothing)
+        return open_checked(
+            store, self.state.storage(name), log if store.source_topic is None else log_nothing
+        )
 
 
 def _timestamp_of(extracting: Mapping[str, Source], record: RawRecord) -> int:

@@ -3,13 +3,14 @@
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from inspect import signature
+from inspect import isasyncgenfunction, iscoroutinefunction, signature
 from types import FunctionType, UnionType
 from typing import Any, NamedTuple, Protocol, TypeVar, Union, get_args, get_origin, get_type_hints
 
 from ottla.client.serde import Serde, nullable, serde_for
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology import TopologyError
+from ottla.streams.user_function import ONLY_AWAITED_BY
 
 Result = TypeVar("Result")
 WrittenKey = TypeVar("WrittenKey", contravariant=True)
@@ -47,7 +48,7 @@ def format_of(function: Callable[..., Any] | None, given: Any, step: str, part: 
     arguments in the annotation: for `list[tuple[int, str]]`, the items 0 and 1 lead to `str`.
     """
     if function is not None:
-        check_is_function(function)
+        check_is_function(function, may_be_async=True)
     if given is not None:
         return _serde(given)
     returned = _returned(function, items)
@@ -68,17 +69,19 @@ def require_serde(format_: Format, needed_by: str) -> Serde[Any]:
     return format_
 
 
-def check_is_function(function: object) -> None:
-    """Raise TypeError if `function` can't be called, for example because it was called already."""
+def check_is_function(function: object, *, may_be_async: bool = False) -> None:
+    """Raise TypeError if `function` can't be called, or its result would have to be awaited."""
     if not callable(function):
         raise TypeError(
             f"{function!r} is not a function. Pass a function without calling it, as in peek(print)."
         )
+    if not may_be_async and (iscoroutinefunction(function) or isasyncgenfunction(function)):
+        raise TypeError(f"The function for this step ({call_site()}) is an `async def`. {ONLY_AWAITED_BY}")
 
 
-def check_takes(function: Callable[..., Any], *arguments: str) -> None:
+def check_takes(function: Callable[..., Any], *arguments: str, may_be_async: bool = False) -> None:
     """Raise TypeError if `function` can't be called with these arguments, such as "key" and "value"."""
-    check_is_function(function)
+    check_is_function(function, may_be_async=may_be_async)
     if isinstance(function, FunctionType):  # the signatures of other callables can be missing or wrong
         try:
             signature(function, follow_wrapped=False).bind(*arguments)

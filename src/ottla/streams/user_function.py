@@ -1,7 +1,10 @@
 """The function that the user passes to a step, which gets the key of each record or does not."""
 
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
+from typing import Any, Final, NamedTuple
+
+ONLY_AWAITED_BY: Final = "Only map_values_async awaits its function: let it fetch what later steps need."
 
 
 class UserFunction(NamedTuple):
@@ -21,4 +24,22 @@ class UserFunction(NamedTuple):
     def negated(self) -> "UserFunction":
         """Return the opposite predicate."""
         call = self.call
-        return self._replace(call=lambda *arguments: not call(*arguments))
+        return self._replace(call=lambda *arguments: not holds(call(*arguments)))
+
+
+def holds(result: object) -> bool:
+    """Return whether the result of a predicate is true. Raises TypeError like `check_has_run`."""
+    if result is True or result is False:
+        return result
+    check_has_run(result)
+    return bool(result)
+
+
+def check_has_run(result: object) -> None:
+    """Raise TypeError if a function has only returned the promise of its work, as `lambda: check()` can."""
+    if isgenerator(result):
+        raise TypeError("A function has returned a generator, which this step does not run. Remove `yield`.")
+    if isawaitable(result) or isasyncgen(result):
+        if iscoroutine(result):
+            result.close()  # prevents Python's own warning
+        raise TypeError(f"A function has returned something that must be awaited. {ONLY_AWAITED_BY}")

@@ -24,9 +24,11 @@ class KeyAccess:
         keyed._takes_key = True  # noqa: SLF001  # an object of this class
         return keyed
 
-    def _function(self, function: Callable[..., Any], *values: str) -> UserFunction:
+    def _function(
+        self, function: Callable[..., Any], *values: str, may_be_async: bool = False
+    ) -> UserFunction:
         """Return a function for the next step. Raises TypeError if it can't take the step's arguments."""
-        check_takes(function, *self._arguments(*values))
+        check_takes(function, *self._arguments(*values), may_be_async=may_be_async)
         return UserFunction(function, self._takes_key)
 
     def _arguments(self, *values: str) -> tuple[str, ...]:

@@ -191,7 +191,8 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         if isinstance(other, dsl.GlobalTable):
             on = self._function(options.on, "value")
             start = joining.join_global(other.values, on, joiner, is_left=options.keeps_left)
-            step = self.step.then("KSTREAM-LEFTJOIN-", start)
+            name = self.step.topology.new_name("KSTREAM-LEFTJOIN-")
+            step = self.step.then_named(name, start, uses_null_keys=options.keeps_left)
         elif isinstance(other, dsl.Table):
             step = self._join_table(other, joiner, options)
         else:

@@ -80,7 +80,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         """
         if not isinstance(concurrency, int) or concurrency < 1:
             raise ValueError(f"concurrency is {concurrency!r}, but must be an int of at least 1.")
-        start = stateless.map_values_async(self._function(function, "value"))
+        start = stateless.map_values_async(self._function(function, "value", may_be_async=True))
         step = self.step.then("KSTREAM-MAPVALUES-", start)
         step.topology.async_steps[step.name] = concurrency
         return dsl.Stream(replace(step, value=format_of(function, value, step.name, "value")))

@@ -15,7 +15,7 @@ from ottla.streams.processors import suppressing, tables
 from ottla.streams.steps import Step
 from ottla.streams.table_values import StoredValues, Values
 from ottla.streams.types import Type, WritableTopic, format_of
-from ottla.streams.user_function import UserFunction
+from ottla.streams.user_function import UserFunction, holds
 
 
 class Table(TableJoins[K, V, *Key]):
@@ -56,7 +56,7 @@ class Table(TableJoins[K, V, *Key]):
         call, takes_key = predicate
 
         def keep(key: Any, value: Any) -> Any:
-            is_kept = call(key, value) if takes_key else call(value)
+            is_kept = holds(call(key, value) if takes_key else call(value))
             return value if is_kept else None
 
         step, values, function = self.step, self.values, UserFunction(keep, takes_key=True)

@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any
 
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
-from ottla.streams.user_function import UserFunction
+from ottla.streams.user_function import UserFunction, check_has_run, holds
 
 
 def filter_records(predicate: UserFunction) -> ProcessorFactory:
@@ -15,7 +15,7 @@ def filter_records(predicate: UserFunction) -> ProcessorFactory:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            if call(key, value) if takes_key else call(value):
+            if holds(call(key, value) if takes_key else call(value)):
                 forward(key, value, timestamp)
 
         return process
@@ -114,7 +114,8 @@ def peek(function: Callable[[Any, Any], object]) -> ProcessorFactory:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            function(key, value)
+            if (result := function(key, value)) is not None:
+                check_has_run(result)
             forward(key, value, timestamp)
 
         return process
@@ -152,7 +153,7 @@ def split(predicates: Sequence[UserFunction], children: Sequence[str]) -> Proces
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             for (call, takes_key), forward in branches:
-                if call(key, value) if takes_key else call(value):
+                if holds(call(key, value) if takes_key else call(value)):
                     forward(key, value, timestamp)
                     return
             others(key, value, timestamp)

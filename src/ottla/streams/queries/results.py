@@ -1,11 +1,13 @@
 """Results in HTTP responses: MessagePack for Ottla's own queries, and JSON for all other clients."""
 
+from functools import partial
 from typing import Any, Final
 
-from msgspec import json, msgpack
+from msgspec import Raw, json, msgpack
 
+from ottla.client.json_serdes import has_pydantic_model
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.client.serde import Serde
+from ottla.client.serde import Serde, format_name
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.positions import write_position
 from ottla.streams.state.versions import Version
@@ -41,18 +43,30 @@ def decode_result(query: KeyQuery, data: bytes, format_: Serde[Any]) -> Result:
     return Result(found, [RecordMetadata(*record) for record in position])
 
 
-def result_as_json(query: KeyQuery, result: Result, *, with_position: bool) -> bytes:
-    found = result.value
-    if query.kind == "windows":
-        found = [{"start_ms": start, "end_ms": end, "value": value} for (_, start, end), value in found]
-    elif query.kind == "versions":
-        found = [version._asdict() for version in found]
+def result_as_json(query: KeyQuery, result: Result, format_: Serde[Any], *, with_position: bool) -> bytes:
+    """Return the body of a response. `format_` is the serde of the values."""
+    found, as_json = result.value, partial(_as_json, format_)
+    match query.kind:
+        case "value":
+            found = None if found is None else as_json(found)
+        case "windows":
+            found = [
+                {"start_ms": start, "end_ms": end, "value": as_json(each)} for (_, start, end), each in found
+            ]
+        case "versions":
+            found = [version._asdict() | {"value": as_json(version.value)} for version in found]
     if with_position:
         found = {"value": found, "position": write_position(result.position)}
-    return json.encode(found, enc_hook=_as_json_type) + b"\n"
+    return json.encode(found) + b"\n"
 
 
-def _as_json_type(value: object) -> object:
+def _as_json(format_: Serde[Any], value: Any) -> Raw:
+    """Return a value as it is stored, if that is JSON. One that JSON can't express is its bytes in Base64."""
     if isinstance(value, float):  # the result of `mean` has a subclass
-        return float(value)
-    raise TypeError(f"JSON has no type for {type(value).__name__}")
+        return Raw(json.encode(float(value)))
+    if format_name(format_) == "JSON":
+        return Raw(format_.serialize(value) or b"null")
+    try:
+        return Raw(value.model_dump_json() if has_pydantic_model(type(value)) else json.encode(value))
+    except TypeError:
+        return Raw(json.encode(format_.serialize(value)))

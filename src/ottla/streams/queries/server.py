@@ -101,5 +101,5 @@ class QueryServer:
         if result.value is None and not with_position:
             raise web.HTTPNotFound(text="null\n", content_type=JSON)
         return web.Response(
-            body=result_as_json(query, result, with_position=with_position), content_type=JSON
+            body=result_as_json(query, result, value_format, with_position=with_position), content_type=JSON
         )

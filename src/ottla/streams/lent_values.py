@@ -1,0 +1,69 @@
+"""Saves the changes that a processor makes to the objects of its stores, as in `store[key].append(x)`.
+
+A store has bytes, and decodes a new object for each read. So each object that a processor gets or sets is
+remembered until the end of its call, and is written again if it has changed.
+"""
+
+from collections.abc import Callable, Hashable
+from contextlib import suppress
+from sys import getrefcount
+from typing import Any, Final, NamedTuple
+
+from ottla.client.serde import Serde
+
+IMMUTABLE: Final = frozenset({type(None), bool, int, float, str, bytes})
+_LOANS_MIN: Final = 1_000
+"""With more, objects are forgotten if the processor no longer has them. A scan then needs little memory."""
+_OWN_REFERENCES: Final = 2
+"""That of the loan, and the argument of `getrefcount`."""
+
+
+class Loan(NamedTuple):
+    """An object that the processor has, a copy of what is stored, and how to read and write its key."""
+
+    value: Any
+    stored: Any
+    format: Serde[Any]
+    read: Callable[[], Any]
+    write: Callable[[Any], None]
+
+
+class LentValues(dict[Hashable, Loan]):
+    """The loans of one call of a processor, by store and key."""
+
+    def __init__(self) -> None:
+        self._loans_max = _LOANS_MIN
+
+    def find(self, place: Hashable, stored: Any) -> Loan | None:
+        """Return the loan of a key whose value is `stored`, unless another step has replaced that value."""
+        loan = self.get(place)
+        return loan if loan is not None and _is_equal(loan.stored, stored, loan.format) else None
+
+    def add(self, place: Hashable, loan: Loan) -> None:
+        """Remember a loan, unless its store has ignored the value, as it does in a closed window."""
+        self.pop(place, None)
+        if len(self) >= self._loans_max:
+            self._forget_unused()
+        if _is_equal(loan.value, loan.stored, loan.format):
+            self[place] = loan
+
+    def save(self) -> None:
+        """Write the objects that have changed. Raises the errors of their serdes."""
+        for place, loan in list(self.items()):
+            if not _is_equal(loan.value, loan.stored, loan.format):
+                loan.write(loan.value)
+                self.add(place, loan._replace(stored=loan.read()))
+
+    def _forget_unused(self) -> None:
+        self._loans_max *= 2  # so that `save` does not come back here
+        self.save()
+        for place in [place for place, loan in self.items() if getrefcount(loan.value) <= _OWN_REFERENCES]:
+            del self[place]
+        self._loans_max = max(_LOANS_MIN, 2 * len(self))
+
+
+def _is_equal(first: Any, second: Any, format_: Serde[Any]) -> bool:
+    with suppress(ValueError):  # arrays of NumPy have no truth value
+        if first == second:
+            return True
+    return second is not None and format_.serialize(first) == format_.serialize(second)  # without `__eq__`

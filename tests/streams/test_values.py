@@ -1,0 +1,316 @@
+"""State reads back equal, or its record fails. Functions that would have to be awaited are refused."""
+
+import asyncio
+import math
+from collections.abc import Callable, Iterator, MutableMapping
+from dataclasses import dataclass, field
+from datetime import timedelta
+from functools import partial
+from typing import Any
+from uuid import uuid4
+
+import pytest
+from pydantic import BaseModel, Field
+
+from ottla.client import Admin, Double, Integer, Producer, nullable
+from ottla.streams import (
+    App,
+    Context,
+    Failure,
+    SessionStateStore,
+    StateStore,
+    TimeWindows,
+    Topic,
+    TopologyError,
+    TopologyTestDriver,
+    VersionedStateStore,
+    Windowed,
+    WindowStateStore,
+    log_and_continue,
+)
+from tests.client.running import run
+from tests.streams.test_queries import get
+from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until_async
+
+PULSES = Topic("pulses", key=nullable(str), value=int)
+OUT = Topic("out", key=nullable(str), value=str)
+MINUTE = timedelta(minutes=1)
+LISTS = StateStore("lists", key=str, value=list[int])
+
+
+@pytest.mark.parametrize(
+    ("type_", "good", "bad"),
+    [(float, 1.5, math.nan), (float, 1.5, math.inf), (dict, {"70": 1}, {70: 3}), (list, [1], [(1, 2)])],
+)
+def test_an_aggregate_that_would_not_read_back_fails_only_its_record(type_: Any, good: Any, bad: Any) -> None:
+    failures: list[Failure] = []
+
+    def note(failure: Failure) -> Any:
+        failures.append(failure)
+        return "continue"
+
+    app = App("ward", error_handler=note)
+    grouped = app.stream(PULSES).group_by_key()
+    totals = grouped.aggregate("totals", type_, lambda _, pulse: good if pulse else bad, value=type_)
+    driver = TopologyTestDriver(app)
+    for pulse in (1, 0, 1):
+        driver.send(PULSES, pulse, key="ana")
+    assert [each.record.offset for each in failures] == [1]
+    assert driver.query(totals)["ana"] == good
+
+
+def test_a_dictionary_keeps_its_numbers_as_keys_if_its_type_says_so() -> None:
+    app = App("ward")
+    grouped = app.stream(PULSES).group_by_key()
+    counts = grouped.aggregate(
+        "n", dict[int, int], lambda n, pulse: n | {pulse: n.get(pulse, 0) + 1}, value=dict[int, int]
+    )
+    driver = TopologyTestDriver(app)
+    for _ in range(3):
+        driver.send(PULSES, 70, key="ana")
+    assert driver.query(counts)["ana"] == {70: 3}
+
+
+def test_the_numbers_of_java_have_its_bytes() -> None:
+    assert Integer().serialize(-2) == bytes.fromhex("fffffffe")
+    assert Double().serialize(36.5) == bytes.fromhex("4042400000000000")
+    assert Integer().deserialize(bytes.fromhex("00000048")) == 72
+    assert math.isnan(Double().deserialize(Double().serialize(math.nan)))
+
+
+@pytest.mark.parametrize(("serde", "number"), [(Integer(), 2**31), (Integer(), 1.0), (Double(), 2**53 + 1)])
+def test_a_number_that_a_format_of_java_would_change_is_refused(serde: Any, number: float) -> None:
+    with pytest.raises(TypeError):
+        serde.serialize(number)
+
+
+# --- the objects of stores -------------------------------------------------------------------------
+
+
+@dataclass
+class Calling:
+    """A processor that passes its context and each value to a function."""
+
+    function: Callable[[Context[Any, Any], int], object]
+    context: Context[Any, Any]
+
+    def process(self, key: object, pulse: int) -> object:
+        return self.function(self.context, pulse)
+
+
+def stored_after(store: Any, *functions: Callable[[Context[Any, Any], int], object]) -> list[Any]:
+    """Process the values 1 and 2 with a chain of processors that share `store`, and return its values."""
+    app, found = App("ward", error_handler=log_and_continue), list[Any]()
+    stream = app.stream(PULSES)
+    last = stream.filter(lambda pulse: pulse == 0)
+    last.process(partial(Calling, lambda context, _: found.extend(context.store(store).values())), store)
+    stream = stream.filter(bool)
+    for function in functions:
+        stream = stream.process(partial(Calling, function), store)
+    driver = TopologyTestDriver(app)
+    for pulse in (1, 2, 0):
+        driver.send(PULSES, pulse, key="ana")
+    return found
+
+
+def _set_then_append(store: MutableMapping[Any, list[int]], key: Any, pulse: int) -> None:
+    pulses = store[key] = store.get(key, [])
+    pulses.append(pulse)
+
+
+def _append_to_all(store: MutableMapping[Any, list[int]], key: Any, pulse: int) -> None:
+    store.setdefault(key, [])
+    for pulses in store.values():
+        pulses.append(pulse)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [lambda store, key, pulse: store.setdefault(key, []).append(pulse), _set_then_append, _append_to_all],
+)
+@pytest.mark.parametrize(
+    ("store", "key"),
+    [
+        (LISTS, "ana"),
+        (StateStore("lists", key=list[str], value=list[int], ttl=MINUTE), ["ana"]),
+        (VersionedStateStore("lists", key=str, value=list[int], history=MINUTE), "ana"),
+        (
+            WindowStateStore("lists", key=str, value=list[int], size=MINUTE, retention=MINUTE),
+            Windowed("ana", 0, 60_000),
+        ),
+        (SessionStateStore("lists", key=str, value=list[int], retention=MINUTE), Windowed("ana", 0, 5)),
+    ],
+)
+def test_a_change_to_a_value_of_a_store_is_saved(store: Any, key: Any, change: Any) -> None:
+    assert stored_after(store, lambda context, pulse: change(context.store(store), key, pulse)) == [[1, 2]]
+
+
+def test_the_changes_of_a_record_that_fails_are_not_saved() -> None:
+    def append(context: Context[Any, Any], pulse: int) -> None:
+        context.store(LISTS).setdefault("ana", []).append(pulse)
+        assert pulse == 2
+
+    assert stored_after(LISTS, append) == [[2]]
+
+
+def test_a_changed_value_that_is_deleted_stays_deleted() -> None:
+    def append_and_delete(context: Context[Any, Any], pulse: int) -> None:
+        context.store(LISTS).setdefault("ana", []).append(pulse)
+        context.store(LISTS).pop("ana").append(pulse)
+
+    assert stored_after(LISTS, append_and_delete) == []
+
+
+def test_processors_that_share_a_store_see_the_changes_of_each_other() -> None:
+    def first(context: Context[Any, Any], pulse: int) -> None:
+        context.store(LISTS).setdefault("ana", []).append(pulse)
+        context.forward("ana", pulse)
+        context.store(LISTS)["ana"].append(100 * pulse)
+
+    def second(context: Context[Any, Any], pulse: int) -> None:
+        context.store(LISTS)["ana"].append(10 * pulse)
+
+    assert stored_after(LISTS, first, second) == [[1, 10, 100, 2, 20, 200]]
+
+
+def test_a_scan_remembers_only_the_values_that_the_processor_keeps() -> None:
+    remembered = []
+
+    def fill_or_change(context: Context[Any, Any], pulse: int) -> None:
+        store = context.store(LISTS)
+        if pulse == 1:
+            store.update((str(number), [number]) for number in range(2_500))
+            return
+        kept = [each for each in store.values() if each[0] < 10]
+        remembered.append(len(context.lent_values))
+        for each in kept:
+            each.append(0)
+
+    assert sum(len(each) == 2 for each in stored_after(LISTS, fill_or_change)) == 10
+    assert remembered[0] <= 1_000
+
+
+# --- functions of the wrong kind -------------------------------------------------------------------
+
+
+async def is_high(*_: object) -> bool:
+    return False
+
+
+def yields(*_: object) -> Iterator[bool]:
+    yield False
+
+
+STEPS: dict[str, Callable[[Any, Any], object]] = {
+    "filter": lambda app, function: app.stream(PULSES).filter(function),
+    "filter_not": lambda app, function: app.stream(PULSES).filter_not(function),
+    "split": lambda app, function: app.stream(PULSES).split(function),
+    "peek": lambda app, function: app.stream(PULSES).peek(function),
+    "foreach": lambda app, function: app.stream(PULSES).foreach(function),
+    "filter of a table": lambda app, function: app.table(PULSES).filter(function).to_stream().foreach(print),
+}
+OTHER_STEPS: dict[str, Callable[[Any, Any], object]] = {
+    "map_values": lambda app, function: app.stream(PULSES).map_values(function),
+    "map": lambda app, function: app.stream(PULSES).map(function),
+    "reduce": lambda app, function: app.stream(PULSES).group_by_key().reduce("r", function),
+    "join": lambda app, function: app.stream(PULSES).join(app.table(OUT), function),
+    "timestamp": lambda app, function: app.stream(PULSES, timestamp=function),
+}
+
+
+@pytest.mark.parametrize("function", [is_high, partial(is_high, 1)])
+@pytest.mark.parametrize("step", STEPS | OTHER_STEPS)
+def test_an_async_def_is_refused_when_the_step_is_added(step: str, function: Any) -> None:
+    with pytest.raises(TypeError, match="Only map_values_async awaits"):
+        (STEPS | OTHER_STEPS)[step](App("ward"), function)
+
+
+@pytest.mark.parametrize("function", [is_high, yields])
+@pytest.mark.parametrize("step", [*STEPS, "process"])
+def test_a_function_that_only_promises_its_work_fails_the_record(step: str, function: Any) -> None:
+    app = App("ward")
+    if step == "process":
+        app.stream(PULSES).process(partial(Calling, function))
+    else:
+        STEPS[step](app, lambda *_: function())
+    with pytest.raises(TypeError, match="A function has returned"):
+        TopologyTestDriver(app).send(PULSES, 72, key="ana")
+
+
+def test_a_null_key_passes_a_repartition_for_a_left_join_with_a_global_table() -> None:
+    app, beds = App("ward"), Topic("beds", key=int, value=str)
+    pulses = app.stream(PULSES).repartition("again")
+    pulses.left_join(app.global_table(beds), lambda pulse, bed: f"{pulse} {bed}", on=int).to(OUT)
+    driver = TopologyTestDriver(app)
+    driver.send(PULSES, 72)
+    assert driver.read(OUT) == [(None, "72 None")]
+
+
+# --- with a broker ---------------------------------------------------------------------------------
+
+
+@dataclass
+class Seen:
+    pulse: int = 0
+
+
+@dataclass
+class SeenWithWard:
+    ward: str
+    pulse: int = 0
+
+
+@dataclass
+class SeenWithNotes:
+    pulse: int = 0
+    notes: list[str] = field(default_factory=list)
+
+
+class Reading(BaseModel):
+    pulse: int = Field(alias="bpm")
+
+
+async def _write_pulse(bootstrap: str) -> Topic[str, int]:
+    pulses = Topic(f"pulses-{uuid4().hex}", key=str, value=int)
+    async with Admin(bootstrap_servers=bootstrap) as admin, Producer(bootstrap_servers=bootstrap) as producer:
+        await admin.create_topic(pulses, 1)
+        await producer.send(pulses, 72, key="ana")
+    return pulses
+
+
+def test_a_new_field_of_stored_values_needs_a_default(ottla_servers: str) -> None:
+    async def work() -> None:
+        pulses = await _write_pulse(ottla_servers)
+
+        def version(initial: Any) -> tuple[App, Any]:
+            app = App(pulses.name, bootstrap_servers=ottla_servers, error_handler=log_and_continue)
+            windows = app.stream(pulses).group_by_key().windowed_by(TimeWindows(MINUTE))
+            return app, windows.aggregate("seen", lambda: initial, lambda old, _: old, value=type(initial))
+
+        async def run_until_stored(initial: Any) -> None:
+            app, seen = version(initial)
+            async with app:
+                await wait_until_async(lambda: list(app.query(seen).values()), equals=[initial], timeout_s=20)
+
+        await run_until_stored(Seen())
+        with pytest.raises(TopologyError, match=r"seen can't read its stored state: .* `ward`"):
+            async with version(SeenWithWard("A"))[0]:
+                await asyncio.Event().wait()
+        await run_until_stored(SeenWithNotes())
+
+    run(work)
+
+
+def test_a_table_of_pydantic_values_is_queried_over_http(ottla_servers: str) -> None:
+    async def work() -> None:
+        pulses, (port,) = await _write_pulse(ottla_servers), free_ports(1)
+        app = App(pulses.name, bootstrap_servers=ottla_servers, application_server=f"127.0.0.1:{port}")
+        readings = (
+            app.stream(pulses).map_values(lambda pulse: Reading(bpm=pulse), value=Reading).to_table("last")
+        )
+        async with app:
+            await wait_until_async(lambda: "ana" in app.query(readings))
+            assert await asyncio.to_thread(get, port, "last/ana") == '{"bpm":72}\n'
+
+    run(work)
