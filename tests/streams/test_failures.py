@@ -32,8 +32,8 @@ def text_of(length: int) -> str:
     return "x" * length
 
 
-def test_a_table_has_the_decodable_records_of_its_topic_before_and_after_restarts() -> None:
-    app = app_with_dead_letters(state_store="memory")
+def test_a_copy_of_a_topic_has_its_decodable_records_before_and_after_restarts() -> None:
+    app = app_with_dead_letters(state_store="memory", topology_optimization="reuse.ktable.source.topics")
     table = app.table(NUMBERS, name="latest")
     table.map_values(text_of).to(TEXTS)
     with SimulatedTestDriver(app) as simulated:

@@ -26,7 +26,7 @@ def by_value(optimization: Optimization) -> App:
 
 
 def test_steps_of_one_stream_share_the_repartition_topic_of_the_first() -> None:
-    optimized, plain = by_value("all"), TopologyTestDriver(by_value("reuse.ktable.source.topics"))
+    optimized, plain = by_value("all"), TopologyTestDriver(by_value("none"))
     assert list(optimized.topology.repartition_topics) == ["counts-repartition"]
     with SimulatedTestDriver(optimized) as simulated:
         for driver in (simulated, plain):

@@ -85,14 +85,22 @@ def test_joins_encode_values_that_no_topic_has() -> None:
     assert driver.read(OUT) == [("ana", 90)]
 
 
-def test_a_restored_table_finds_keys_that_were_written_with_another_schema(ottla_servers: str) -> None:
+@pytest.mark.parametrize("optimization", ["none", "all"])
+def test_a_restored_table_finds_keys_that_were_written_with_another_schema(
+    ottla_servers: str, optimization: Any
+) -> None:
     async def work() -> None:
         name = f"limits-{uuid4().hex}"
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             newer = Topic(name, key=avro("mock://", "age"), value=avro("mock://", "age"))
             written = await producer.send(newer, Vital(90), key=Vital(72))
         for _ in ("processed", "restored"):
-            app = App(name, bootstrap_servers=ottla_servers, state_store="memory")
+            app = App(
+                name,
+                bootstrap_servers=ottla_servers,
+                state_store="memory",
+                topology_optimization=optimization,
+            )
             limits = app.table(Topic(name, key=avro("mock://"), value=avro("mock://")), name="limits")
             async with app:
                 assert (await app.query_after(limits, written))[Vital(72)] == Vital(90)

@@ -110,7 +110,7 @@ def test_a_table_is_read_again_after_its_offsets_were_deleted(ottla_servers: str
         words = WordCount(ottla_servers)
         await words.create_input(partitions=1)
         beds = Topic(words.lines.name, key=str, value=int)
-        app = App(words.id, bootstrap_servers=ottla_servers)
+        app = App(words.id, bootstrap_servers=ottla_servers, topology_optimization="all")
         app.table(beds, name="beds").to(words.totals)
         async with Producer(bootstrap_servers=ottla_servers) as producer, app:
             await producer.send(beds, 12, key="ana")
@@ -150,7 +150,12 @@ def test_a_restored_table_is_resumed_although_its_topic_ends_with_a_marker(
         async with producer, producer.transaction():
             await producer.send(beds, 12, key="ana")
         for start in range(3):
-            app = App(words.id, bootstrap_servers=ottla_servers, state_store="lmdb" if start else "memory")
+            app = App(
+                words.id,
+                bootstrap_servers=ottla_servers,
+                state_store="lmdb" if start else "memory",
+                topology_optimization="all",
+            )
             app.table(beds, name="beds").to(words.totals)
             async with app:
                 await words.results(1)

@@ -45,10 +45,10 @@ def test_the_names_of_formats_never_change() -> None:
         "joined-outer-other-join-store": "WindowStore of text, integer",
         "joined-this-join-store": "WindowStore of text, integer",
         "minutes": "TimeWindows of 60000 ms of text, integer",
-        "patients-STATE-STORE-0000000012": "copy of the topic patients",
+        "patients-STATE-STORE": "KeyValueStore of text, bytes",
         "sessions": "SessionWindows of text, integer",
         "sliding": "SlidingWindows of 60000 ms of text, integer",
-        "wards": "copy of the topic wards",
+        "wards": "KeyValueStore of text, JSON",
     }
 
 

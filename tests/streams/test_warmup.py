@@ -30,7 +30,7 @@ def test_a_task_moves_with_its_state_restored(
     }
 
     def create() -> tuple[App, Table[str, int]]:
-        app = App(id_, bootstrap_servers=ottla_servers)
+        app = App(id_, bootstrap_servers=ottla_servers, topology_optimization="reuse.ktable.source.topics")
         if source == "input":
             return app, app.table(pulses, name="last")
         return app, app.stream(pulses).group_by_key().count("beats")

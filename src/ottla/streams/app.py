@@ -60,6 +60,7 @@ class App:
             application_id,
             can_skip_records=settings.can_skip_records,
             has_dead_letter_topic=settings.errors_dead_letter_queue_topic_name is not None,
+            reuses_source_topics=settings.topology_optimization != "none",
             is_optimized=settings.topology_optimization == "all",
         )
         self.settings = settings

@@ -13,7 +13,7 @@ ProcessingGuarantee = Literal["exactly_once_v2", "at_least_once"]
 
 StateDatabase = Literal["lmdb", "rocksdb", "memory"]
 
-Optimization = Literal["reuse.ktable.source.topics", "all"]
+Optimization = Literal["none", "reuse.ktable.source.topics", "all"]
 
 
 class UnusableSetting(ValueError):
@@ -32,8 +32,11 @@ class StreamsSettings(ClientSettings):
     """Topic for records that can't be decoded or processed, or whose results can't be written."""
     error_handler: ErrorHandler | None = None
     """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
-    topology_optimization: Optimization = "reuse.ktable.source.topics"
-    """With `all`, steps of one stream share a repartition topic, and an inner self-join has one store."""
+    topology_optimization: Optimization = "none"
+    """With `reuse.ktable.source.topics`, `app.table` writes no changelog, so its topic must keep all keys.
+
+    With `all`, steps of one stream also share a repartition topic, and an inner self-join has one store.
+    """
     state_store: StateDatabase = "lmdb"
     """Where the state of tables is. RocksDB allows long keys. State in memory is restored at each start."""
     state_dir: str | None = None

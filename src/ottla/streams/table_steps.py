@@ -41,11 +41,15 @@ def read_table(
         raise TopologyError(
             f"The table of {topic.name} has a ttl or a history, so it needs a name. Pass one to this step."
         )
-    store_name = name or topology.new_name(f"{topic.name}-STATE-STORE-")
+    source_topic = topic.name if is_global or topology.reuses_source_topics else None
+    # The number in a generated name changes when steps are added. The table would then lose its changelog.
+    prefix = f"{topic.name}-STATE-STORE"
+    store_name = name or topology.new_name(f"{prefix}-", None if source_topic else prefix)
+    topology.table_topics.add(topic.name)
     source = topology.new_name("KSTREAM-SOURCE-")
     topology.add_source(Source(source, (topic.name,), nullable(topic.key), nullable(topic.value), timestamp))
     store = replace(
-        table_store(store_name, topic.key, topic.value, topic.name, ttl, history), is_global=is_global
+        table_store(store_name, topic.key, topic.value, source_topic, ttl, history), is_global=is_global
     )
     step = Step(topology, source, topic.key, topic.value)
     is_stored = name is not None or is_global
@@ -161,7 +165,7 @@ def table_store(
 ) -> Store:
     """Return the store of a table, for the latest values, or also for earlier ones if there is a `history`.
 
-    A table that is read from `source_topic` has no other changelog. With a `ttl` it needs one, because the
+    A table with a `source_topic` is restored from this topic. With a `ttl` it needs a changelog, because the
     topic still has the keys that have expired.
     """
     if history is None:

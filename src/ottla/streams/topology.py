@@ -212,6 +212,10 @@ class Topology:
     can_skip_records: bool = False
     """Whether failed records can be skipped. A restoration must then expect undecodable input records."""
     has_dead_letter_topic: bool = False
+    reuses_source_topics: bool = False
+    """Whether tables are restored from the topics that they read, instead of changelogs."""
+    table_topics: set[str] = field(default_factory=set)
+    """The topics that are read as tables."""
     is_optimized: bool = False
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)

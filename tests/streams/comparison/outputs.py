@@ -50,7 +50,7 @@ def output_of(
 
     Without a `timing`, each record is processed at once, and the wall clock advances after it.
     """
-    app = App("app", **settings)
+    app = App("app", **{"topology_optimization": "reuse.ktable.source.topics", **settings})
     TOPOLOGIES[name](app)
     topics = {topic.name: topic for topic in (LEFT, RIGHT)}
     description = app.topology.describe()
