@@ -46,13 +46,14 @@ class Suite(Enum):
 
 @pytest.fixture(scope="session", autouse=True)
 def _own_temporary_directory(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Keep files of tests, such as the default state of applications, out of the system's directory."""
+    """Keep files of tests out of the system's temporary directory, and their state out of the home."""
     tmp_path_factory.getbasetemp()  # pytest's own directory stays where it is
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as path,
         pytest.MonkeyPatch.context() as patch,
     ):
         patch.setenv("TMPDIR", path)
+        patch.setenv("OTTLA_STATE_DIR", f"{path}/ottla-state")
         patch.setattr(tempfile, "tempdir", path)
         yield
 

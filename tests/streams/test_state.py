@@ -4,9 +4,10 @@ import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ottla.protocol.ids import TopicPartition
@@ -111,13 +112,21 @@ def test_state_of_other_stores_is_deleted(open_state: OpenState) -> None:
     assert open_state({"renamed": "integers"}).offsets == {}
 
 
-def test_a_long_key_in_lmdb_is_an_error_that_names_the_limit(tmp_path: Path) -> None:
-    state = DiskState(tmp_path / "0_0", COUNTS)
-    counts = state.storage("counts")
-    counts.put(b"k" * 510, b"1")
-    with pytest.raises(ValueError, match="511 bytes, but LMDB allows 510"):
-        counts.put(b"k" * 511, b"1")
-    state.close()
+_LONG_KEYS = st.builds(
+    lambda size, end: b"k" * size + end, st.sampled_from([0, 478, 479, 480, 600]), st.binary(max_size=2)
+)
+
+
+@settings(max_examples=50)
+@given(st.lists(st.tuples(_LONG_KEYS, st.none() | _KEYS), max_size=40), _LONG_KEYS, st.none() | _LONG_KEYS)
+def test_lmdb_is_a_sorted_map_for_keys_of_any_length(
+    changes: list[tuple[bytes, bytes | None]], start: bytes, end: bytes | None
+) -> None:
+    with TemporaryDirectory() as folder, closing(DiskState(Path(folder, "0_0"), COUNTS)) as state:
+        stored = state.storage("counts")
+        check(changes, start, end, stored)
+        assert list(stored.reverse_range(start, end)) == list(stored.range(start, end))[::-1]
+        assert all(stored.get(key) == value for key, value in dict(changes).items())
 
 
 def test_state_in_lmdb_from_before_a_boot_is_deleted(tmp_path: Path) -> None:

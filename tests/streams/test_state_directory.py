@@ -2,6 +2,9 @@
 
 import asyncio
 import os
+import shutil
+import subprocess
+import sys
 import tempfile
 from contextlib import closing
 from pathlib import Path
@@ -18,6 +21,7 @@ from ottla.streams.state.disk import DiskState
 from ottla.streams.state_directory import locked_state_directory
 from tests.client.running import run
 from tests.streams.test_running import WordCount
+from tests.support.paths import ROOT
 from tests.support.waiting import wait_until_async
 
 
@@ -32,15 +36,78 @@ def test_programs_without_a_state_dir_get_different_folders_and_find_them_again(
         assert again == first
 
 
-def test_a_default_folder_that_others_can_read_is_refused(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.fixture
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """The home directory of a program outside of pytest. It does not exist yet."""
+    monkeypatch.delenv("OTTLA_STATE_DIR")
+    monkeypatch.delenv("XDG_STATE_HOME", raising=False)
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    root = tmp_path / f"ottla-streams-{os.getuid()}"
+    return tmp_path / "home"
+
+
+def default_folder() -> Path:
+    with locked_state_directory(StreamsSettings(), "ward") as directory:
+        assert directory.path is not None
+        return directory.path
+
+
+def test_state_is_in_a_private_folder_of_the_home_directory_by_default(home: Path) -> None:
+    assert default_folder() == home / ".local/state/ottla/streams/1/ward"
+    assert default_folder().stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.integration
+def test_the_state_of_a_users_test_is_not_in_the_home_directory(home: Path) -> None:
+    test = home.parent / "test_ward.py"
+    test.write_text(f"from {__name__} import default_folder\ndef test(): default_folder()")
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        "-p",
+        "ottla.testing.plugin",
+        "--basetemp",
+        "temporary",
+        test.name,
+    ]
+    environment = {**os.environ, "PYTHONPATH": f"{ROOT}:{ROOT}/src", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    subprocess.run(command, cwd=home.parent, env=environment, capture_output=True, check=True)
+    assert (home.parent / "temporary/ottla-state/1/ward").exists()
+    assert not home.exists()
+
+
+def test_without_a_writable_home_the_state_is_temporary_and_the_log_says_so(
+    home: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    home.touch()
+    assert default_folder() == home.parent / f"ottla-streams-{os.getuid()}/1/ward"
+    assert "Set state_dir to a durable folder" in caplog.text
+
+
+def test_without_any_writable_folder_the_error_names_the_settings(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    home.touch()
+    monkeypatch.setattr(tempfile, "tempdir", str(home))
+    with pytest.raises(UnusableSetting, match="Set state_dir to a writable folder, or state_store"):
+        App("ward").run()
+
+
+def test_a_temporary_folder_that_others_can_read_is_refused(home: Path) -> None:
+    home.touch()
+    root = home.parent / f"ottla-streams-{os.getuid()}"
     root.mkdir()
     root.chmod(0o755)
     with pytest.raises(UnusableSetting, match="Other users"):
         App("ward").run()
+
+
+def test_a_copy_of_a_state_directory_has_another_id(tmp_path: Path) -> None:
+    with locked_state_directory(StreamsSettings(state_dir=str(tmp_path / "original")), "ward") as original:
+        shutil.copytree(tmp_path / "original", tmp_path / "copy")
+    with locked_state_directory(StreamsSettings(state_dir=str(tmp_path / "copy")), "ward") as copy:
+        assert copy.process_id != original.process_id
 
 
 @pytest.mark.parametrize(("unused_ms", "kept"), [(3_600_000, ["0_0", "0_1"]), (0, ["0_1"])])

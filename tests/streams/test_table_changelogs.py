@@ -34,3 +34,17 @@ def test_a_table_without_a_name_keeps_its_changelog_when_steps_are_added_before_
         return [app.topology.changelog(name) for name in app.topology.stores]
 
     assert changelogs(has_filter=True) == changelogs(has_filter=False) == ["ward-beds-STATE-STORE-changelog"]
+
+
+def test_a_table_accepts_a_key_of_600_bytes(ottla_servers: str) -> None:
+    async def work() -> None:
+        words, key = WordCount(ottla_servers), "k" * 600
+        topic = Topic(words.lines.name, key=str, value=int)
+        app = App(words.id, bootstrap_servers=ottla_servers)
+        beds = app.table(topic, name="beds")
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            written = await producer.send(topic, 12, key=key)
+        async with app:
+            assert await app.query_after(beds, written) == {key: 12}
+
+    run(work)

@@ -13,9 +13,10 @@ from ottla.streams.failures import BufferFull, WrongResult
 from ottla.streams.pool import WorkerFailed
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.settings import UnusableSetting
+from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology import TopologyError
 
-_EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull)
+_EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull, StateFailed)
 _EXTRAS = {"aiohttp": "streams", "rocksdict": "rocksdb"}
 """What to install for each missing package."""
 _HOW_TO_SKIP = "To skip such records, set errors_dead_letter_queue_topic_name."

@@ -38,9 +38,9 @@ class StreamsSettings(ClientSettings):
     With `all`, steps of one stream also share a repartition topic, and an inner self-join has one store.
     """
     state_store: StateDatabase = "lmdb"
-    """Where the state of tables is. RocksDB allows long keys. State in memory is restored at each start."""
+    """Where the state of tables is. State in memory is restored at each start."""
     state_dir: str | None = None
-    """Folder for state on disk. By default, each program gets a private one in the temporary directory."""
+    """Folder for state on disk, which is not encrypted. Default: one in `~/.local/state/ottla/streams`."""
     state_cleanup_delay_ms: int = 600_000
     """How long the state of a task stays on disk after the task has moved to another program."""
     state_cleanup_dir_max_age_ms: int | None = None

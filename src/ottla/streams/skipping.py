@@ -17,13 +17,14 @@ from ottla.streams.failures import (
 )
 from ottla.streams.results import Change, Output
 from ottla.streams.settings import StreamsSettings
+from ottla.streams.state.task_state import StateFailed
 from ottla.streams.stored_types import UnreadableState
 from ottla.streams.topic_limits import Limits
 from ottla.streams.topology import Topology, TopologyError
 
 _DETAIL_CHARACTERS_MAX: Final = 20_000
 """Per header of a dead letter. The message of an error can contain a whole value."""
-_NOT_SKIPPED: Final = (BufferFull, RegistryError, UnreadableState)
+_NOT_SKIPPED: Final = (BufferFull, RegistryError, UnreadableState, StateFailed)
 """Errors that are never skipped, because the record has not caused them."""
 _DEFAULT_LIMITS: Final = Limits()
 _log = logging.getLogger("ottla.streams")

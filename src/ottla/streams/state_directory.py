@@ -1,18 +1,22 @@
 """The folder with the state of an application, which only one program uses at a time."""
 
+import logging
 import os
+import socket
 import stat
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 from tempfile import gettempdir
-from typing import NamedTuple, TextIO
+from typing import BinaryIO, NamedTuple
 
 from ottla.client.ports import current_ports
 from ottla.protocol.uuid import uuid_text
 from ottla.streams.settings import StreamsSettings, UnusableSetting
-from ottla.streams.state.state_folder import try_lock
+from ottla.streams.state.state_folder import boot_id, try_lock
+
+_log = logging.getLogger("ottla.streams")
 
 
 class StateDirectory(NamedTuple):
@@ -26,7 +30,7 @@ class StateDirectory(NamedTuple):
 
 @contextmanager
 def locked_state_directory(settings: StreamsSettings, application_id: str) -> Iterator[StateDirectory]:
-    """Lock the application's folder in `state_dir`. By default, use the first free temporary folder.
+    """Lock the application's folder in `state_dir`. By default, use the first free numbered folder.
 
     Raises UnusableSetting, for example if another program uses the same `state_dir`.
     """
@@ -34,16 +38,12 @@ def locked_state_directory(settings: StreamsSettings, application_id: str) -> It
     if settings.state_store == "memory":
         yield StateDirectory(None, new_id)
         return
+    root = Path(settings.state_dir or _default_root())
     for number in count(1):
-        path = Path(settings.state_dir or _default_root() / str(number)) / application_id
+        path = (root if settings.state_dir else root / str(number)) / application_id
         with _open_id_file(path) as file:
             if try_lock(file):
-                file.seek(0)
-                known_id = file.read()
-                if not known_id:
-                    file.write(new_id)
-                    file.flush()
-                yield StateDirectory(path, known_id or new_id)
+                yield StateDirectory(path, _own_id(file, path, new_id))
                 return
         if settings.state_dir:
             raise UnusableSetting(
@@ -60,24 +60,72 @@ def existing_state_directories(settings: StreamsSettings, application_id: str) -
     return [parent / application_id for parent in parents if (parent / application_id).exists()]
 
 
+def _own_id(file: BinaryIO, directory: Path, new_id: str) -> str:
+    """Return the stored id, or store `new_id`. Raises UnusableSetting.
+
+    Two programs must not have the same id. So an id is only valid in the file and on the running machine
+    where it was stored, and not in a copy of the folder or a clone of the machine.
+    """
+    place = f"{socket.gethostname()} {boot_id()} {os.fstat(file.fileno()).st_ino}"
+    try:
+        file.seek(0)
+        known_id, _, known_place = file.read().decode(errors="replace").partition("\n")
+        if known_place == place:
+            return known_id
+        file.truncate(0)
+        file.write(f"{new_id}\n{place}".encode())
+    except OSError as error:
+        raise _unwritable(directory, error) from None
+    return new_id
+
+
 def _default_root() -> Path:
+    """Return the folder for the state of this user's applications. Raises UnusableSetting."""
+    if chosen := os.environ.get("OTTLA_STATE_DIR"):
+        try:
+            Path(chosen).mkdir(mode=0o700, parents=True, exist_ok=True)
+        except OSError as error:
+            raise _unwritable(Path(chosen), error) from None
+        return Path(chosen)
+    with suppress(OSError, RuntimeError):  # in a container, the user may have no home, or a read-only one
+        root = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local/state", "ottla/streams")
+        root.mkdir(mode=0o700, parents=True, exist_ok=True)
+        if os.access(root, os.W_OK):
+            return root
+    root = _temporary_root()
+    _log.warning(
+        "The home directory can't be written, so the state is in %s. If this folder is lost, the next start "
+        "takes longer. Set state_dir to a durable folder.",
+        root,
+    )
+    return root
+
+
+def _temporary_root() -> Path:
     """Return a folder in the temporary directory that only this user can access. Raises UnusableSetting."""
     try:
         root = Path(gettempdir()) / f"ottla-streams-{os.getuid()}"
         root.mkdir(mode=0o700, exist_ok=True)
-    except OSError as error:
-        raise UnusableSetting(f"There is no folder for the state: {error}. Set state_dir.") from None
+    except OSError:
+        raise UnusableSetting(
+            "There is no folder for the state, because neither the home directory nor a temporary directory "
+            "can be written. Set state_dir to a writable folder, or state_store to 'memory'."
+        ) from None
     found = root.lstat()
     if found.st_uid != os.getuid() or found.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
         raise UnusableSetting(f"Other users can access {root}. Delete it, or set state_dir.")
     return root
 
 
-def _open_id_file(directory: Path) -> TextIO:
+def _open_id_file(directory: Path) -> BinaryIO:
     try:
-        directory.mkdir(parents=True, exist_ok=True)
-        return (directory / "process-id").open("a+")
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        return (directory / "process-id").open("a+b", buffering=0)
     except OSError as error:
-        raise UnusableSetting(
-            f"The state directory {directory} can't be written: {error.strerror}. Choose another state_dir."
-        ) from None
+        raise _unwritable(directory, error) from None
+
+
+def _unwritable(directory: Path, error: OSError) -> UnusableSetting:
+    return UnusableSetting(
+        f"The state directory {directory} can't be written: {error.strerror}. Choose another state_dir."
+    )

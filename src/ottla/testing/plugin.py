@@ -32,6 +32,14 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("streams_driver", [None, *seeds], ids=ids, indirect=True)
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _ottla_state_dir(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Keep the state of applications under test out of the home directory, also in child processes."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("OTTLA_STATE_DIR", str(tmp_path_factory.getbasetemp() / "ottla-state"))
+        yield
+
+
 @pytest.fixture(scope="session")
 def kafka() -> "Iterator[Kafka]":
     """A running broker on a free port."""

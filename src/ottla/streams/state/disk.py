@@ -4,16 +4,15 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
+import lmdb
+
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.state import long_keys
 from ottla.streams.state.scans import scan_in_blocks
-from ottla.streams.state.state_folder import StateFolder, decode_offset, encode_offset
+from ottla.streams.state.state_folder import StateFolder, boot_id, decode_offset, encode_offset
 
 _SIZE_MAX: Final = 2**36
 """Address space that is reserved for each task. Files only take the space that they need."""
-_PREFIX = b"\0"
-"""Before each key, because LMDB has no empty ones."""
-_KEY_MAX: Final = 510
-_BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
 class DiskState:
@@ -26,55 +25,67 @@ class DiskState:
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
         """`stores` has the format of each store, by name."""
-        boot_id = _BOOT_ID.read_text().strip() if _BOOT_ID.exists() else ""
-        self._stores, self._syncs = len(stores), not boot_id
-        self._folder = StateFolder(directory, {"boot": boot_id, "stores": stores})
-        self._open()
-
-    def _open(self) -> None:
-        import lmdb
-
-        self._environment: Any = lmdb.open(
-            str(self._folder.path),
-            map_size=_SIZE_MAX,
-            max_dbs=self._stores + 1,
-            sync=self._syncs,
-            metasync=self._syncs,
-        )
-        self._storages: dict[str, DiskStorage] = {}
+        self._stores, self._syncs = stores, not boot_id()
+        self._environment: Any = None
         self._changes: Any = None
         """The LMDB transaction with the changes since the last commit, if there are any."""
+        self._folder = StateFolder(directory, {"boot": boot_id(), "stores": stores})
+        self._folder.open(self._open, self._close_database)
+
+    def _open(self) -> None:
+        self._environment = lmdb.open(
+            str(self._folder.path),
+            map_size=_SIZE_MAX,
+            max_dbs=len(self._stores) + 1,
+            sync=self._syncs,
+            metasync=self._syncs,
+            lock=False,  # the folder has a lock. LMDB maps its own into memory: SIGBUS if the disk is full
+        )
+        self._storages = {
+            name: DiskStorage(self, self._environment.open_db(b"store " + name.encode()), self._folder)
+            for name in self._stores
+        }
         self._offsets = self._environment.open_db(b"offsets")
         with self._environment.begin(db=self._offsets) as reading:
             self.offsets = dict(decode_offset(*item) for item in reading.cursor())
             """The next offset to restore, for each changelog."""
+        self._record_size()
 
     @property
     def changelog_ids(self) -> str:
         return self._folder.changelog_ids
 
     def clear(self, changelog_ids: str) -> None:
-        self._close_database()
-        self._folder.clear(changelog_ids)
-        self._open()
+        with self._folder.reporting_failures():
+            self._close_database()
+            self._folder.clear(changelog_ids)
+            self._open()
 
     def storage(self, store: str) -> "DiskStorage":
-        if store not in self._storages:
-            self._storages[store] = DiskStorage(self, self._environment.open_db(b"store " + store.encode()))
         return self._storages[store]
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Make all changes durable, together with these new offsets."""
-        for storage in self._storages.values():
-            storage.flush()
-        if not offsets and self._changes is None:
-            return
-        changes = self.changes()
-        for changelog, offset in offsets.items():
-            changes.put(*encode_offset(changelog, offset), db=self._offsets)
-        changes.commit()
-        self._changes = None
+        with self._folder.reporting_failures():
+            for storage in self._storages.values():
+                storage.flush()
+            if not offsets and self._changes is None:
+                return
+            changes = self.changes()
+            for changelog, offset in offsets.items():
+                changes.put(*encode_offset(changelog, offset), db=self._offsets)
+            changes.commit()
+            self._changes = None
+            if self._environment.info()["last_pgno"] != self._last_page:
+                self._record_size()
+            if not offsets.items() <= self.offsets.items():
+                self._folder.forget_crashes()
         self.offsets.update(offsets)
+
+    def _record_size(self) -> None:
+        """LMDB does not check the size of its file. Reading a page after its end would cause SIGBUS."""
+        self._last_page = self._environment.info()["last_pgno"]
+        self._folder.record_sizes([self._folder.path / "data.mdb"])
 
     def changes(self) -> Any:
         """Return the open LMDB transaction, or begin one."""
@@ -88,72 +99,83 @@ class DiskState:
 
     def close(self) -> None:
         """Discard changes that were not committed."""
-        self._close_database()
-        self._folder.close()
+        self._folder.close(self._close_database)
 
     def _close_database(self) -> None:
         if self._changes is not None:
             self._changes.abort()
-        self._environment.close()
+            self._changes = None
+        if self._environment is not None:
+            self._environment.close()
 
 
 class DiskStorage:
     """One store. A change is visible at once, and durable after `DiskState.commit`."""
 
-    def __init__(self, state: DiskState, database: Any) -> None:
-        self._state, self._database = state, database
+    def __init__(self, state: DiskState, database: Any, folder: StateFolder) -> None:
+        self._state, self._database, self._folder = state, database, folder
         self._buffer: dict[bytes, bytes] = {}
         """New values that LMDB does not have yet. A key that changes often is written only once."""
 
     def get(self, key: bytes) -> bytes | None:
-        found: bytes | None = self._buffer.get(key)
-        if found is None:
-            found = self._state.reading().get(_PREFIX + key, db=self._database)
-        return found
+        found = self._buffer.get(key)
+        if found is not None:
+            return found
+        try:
+            found = self._state.reading().get(long_keys.stored_key(key), db=self._database)
+        except lmdb.Error as error:
+            raise self._folder.failure(error) from error
+        return None if found is None else long_keys.original_value(key, found)
 
     def put(self, key: bytes, value: bytes) -> None:
-        if len(key) > _KEY_MAX:
-            raise ValueError(
-                f"A key has {len(key)} bytes, but LMDB allows {_KEY_MAX}. Set state_store to 'rocksdb' or "
-                "'memory'."
-            )
         self._buffer[key] = value
 
     def delete(self, key: bytes) -> None:
         self._buffer.pop(key, None)
-        self._state.changes().delete(_PREFIX + key, db=self._database)
+        try:
+            self._state.changes().delete(long_keys.stored_key(key), db=self._database)
+        except lmdb.Error as error:
+            raise self._folder.failure(error) from error
 
     def flush(self) -> None:
-        """Move the buffered values into the open LMDB transaction."""
+        """Move the buffered values into the open LMDB transaction. Raises lmdb.Error."""
         for key, value in self._buffer.items():
-            self._state.changes().put(_PREFIX + key, value, db=self._database)
+            stored_key, stored_value = long_keys.stored_entry(key, value)
+            self._state.changes().put(stored_key, stored_value, db=self._database)
         self._buffer.clear()
 
     def last_key(self) -> bytes | None:
-        self.flush()
-        cursor = self._state.reading().cursor(db=self._database)
-        return cursor.key()[1:] if cursor.last() else None
+        return next((key for key, _ in self._reverse_range(b"", None)), None)
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
         return scan_in_blocks(self._range, start, end)
 
     def _range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
-        self.flush()
-        cursor = self._state.reading().cursor(db=self._database)
-        if cursor.set_range(_PREFIX + start):
-            for key_bytes, value in cursor:
-                if end is not None and key_bytes[1:] >= end:
-                    return
-                yield key_bytes[1:], value
+        try:
+            self.flush()
+            cursor = self._state.reading().cursor(db=self._database)
+            if cursor.set_range(long_keys.lower_bound(start)):
+                for entry in long_keys.original_entries(cursor):
+                    if end is not None and entry[0] >= end:
+                        return
+                    if entry[0] >= start:
+                        yield entry
+        except lmdb.Error as error:
+            raise self._folder.failure(error) from error
 
     def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
         return scan_in_blocks(self._reverse_range, start, end, descending=True)
 
     def _reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
-        self.flush()
-        cursor = self._state.reading().cursor(db=self._database)
-        if cursor.prev() if end is not None and cursor.set_range(_PREFIX + end) else cursor.last():
-            for key_bytes, value in cursor.iterprev():
-                if key_bytes[1:] < start:
-                    return
-                yield key_bytes[1:], value
+        try:
+            self.flush()
+            cursor = self._state.reading().cursor(db=self._database)
+            has_later_keys = end is not None and cursor.set_range(long_keys.upper_bound(end))
+            if cursor.prev() if has_later_keys else cursor.last():
+                for entry in long_keys.original_entries(cursor.iterprev(), descending=True):
+                    if entry[0] < start:
+                        return
+                    if end is None or entry[0] < end:
+                        yield entry
+        except lmdb.Error as error:
+            raise self._folder.failure(error) from error

@@ -1,7 +1,8 @@
-"""State on disk, in RocksDB, like that of Kafka Streams in Java. Its keys can be long."""
+"""State on disk, in RocksDB, like that of Kafka Streams in Java."""
 
 from collections.abc import Iterator, Mapping
 from heapq import merge
+from importlib import import_module
 from itertools import islice, takewhile
 from pathlib import Path
 from typing import Any, Final
@@ -28,8 +29,11 @@ class RocksState:
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
         """`stores` has the format of each store, by name. Raises ModuleNotFoundError without `rocksdict`."""
+        import_module("rocksdict")  # here, because a failure to open the database counts as damage
+        self._database: Any = None
+        self._storages: dict[str, RocksStorage] = {}
         self._folder, self._stores = StateFolder(directory, {"rocksdb": stores}), stores
-        self._open()
+        self._folder.open(self._open, self._close_database)
 
     def _open(self) -> None:
         from rocksdict import Options, Rdict
@@ -39,9 +43,12 @@ class RocksState:
         options.create_if_missing(True)
         options.create_missing_column_families(True)
         options.set_write_buffer_size(_WRITE_BUFFER_BYTES)
-        self._database: Any = Rdict(str(directory / "rocksdb"), options, dict.fromkeys(stores, options))
-        self._storages = {name: RocksStorage(self._database.get_column_family(name)) for name in stores}
-        self.offsets = dict(decode_offset(*item) for item in self._database.items())
+        self._folder.record_sizes([])  # while it is open, RocksDB deletes files
+        self._database = Rdict(str(directory / "rocksdb"), options, dict.fromkeys(stores, options))
+        self._storages = {
+            name: RocksStorage(self._database.get_column_family(name), self._folder) for name in stores
+        }
+        self.offsets = dict(decode_offset(*item) for item in _entries(self._database, b""))
         """The next offset to restore, for each changelog."""
 
     @property
@@ -49,15 +56,26 @@ class RocksState:
         return self._folder.changelog_ids
 
     def clear(self, changelog_ids: str) -> None:
-        self._close_database()
-        self._folder.clear(changelog_ids)
-        self._open()
+        with self._folder.reporting_failures():
+            self._close_database()
+            self._folder.clear(changelog_ids)
+            self._open()
 
     def storage(self, store: str) -> "RocksStorage":
         return self._storages[store]
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Make all changes durable, together with these new offsets."""
+        batch = self._batch(offsets)
+        with self._folder.reporting_failures():
+            self._database.write(batch)
+            if not offsets.items() <= self.offsets.items():
+                self._folder.forget_crashes()
+        for storage in self._storages.values():
+            storage.changes = MemoryStorage()
+        self.offsets.update(offsets)
+
+    def _batch(self, offsets: Mapping[TopicPartition, int]) -> Any:
         from rocksdict import WriteBatch
 
         batch: Any = WriteBatch(raw_mode=True)
@@ -70,34 +88,39 @@ class RocksState:
                     batch.put(key, change[1:], family)
         for changelog, offset in offsets.items():
             batch.put(*encode_offset(changelog, offset))
-        self._database.write(batch)
-        for storage in self._storages.values():
-            storage.changes = MemoryStorage()
-        self.offsets.update(offsets)
+        return batch
 
     def close(self) -> None:
         """Discard changes that were not committed."""
-        self._close_database()
-        self._folder.close()
+        self._folder.close(self._close_database)
 
     def _close_database(self) -> None:
-        for storage in self._storages.values():
-            storage.close()
-        self._database.close()
+        if self._database is None:
+            return
+        # If its last flush fails, the database only releases its lock when nothing refers to it any more.
+        errors = [storage.close() for storage in self._storages.values()] + [_close(self._database)]
+        self._database = None
+        for error in filter(None, errors):
+            raise OSError(error)
+        # With a truncated manifest, RocksDB would silently use older data for some of the stores.
+        self._folder.record_sizes((self._folder.path / "rocksdb").iterdir())
 
 
 class RocksStorage:
     """One store. A change is visible at once, and durable after `RocksState.commit`."""
 
-    def __init__(self, committed: Any) -> None:
-        self._committed = committed
+    def __init__(self, committed: Any, folder: StateFolder) -> None:
+        self._committed, self._folder = committed, folder
         self.changes = MemoryStorage()
         """By key, since the last commit: `_DELETED`, or `_CHANGED` and the new value."""
 
     def get(self, key: bytes) -> bytes | None:
         change = self.changes.get(key)
         if change is None:
-            found: bytes | None = self._committed.get(key)
+            try:
+                found: bytes | None = self._committed.get(key)
+            except Exception as error:
+                raise self._folder.failure(error) from error
             return found
         return None if change == _DELETED else change[1:]
 
@@ -108,7 +131,7 @@ class RocksStorage:
         self.changes.put(key, _DELETED)
 
     def last_key(self) -> bytes | None:
-        committed = (key for key in self._committed.keys(backwards=True) if self.get(key) is not None)
+        committed = (key for key, _ in self._scan(None, backwards=True) if self.get(key) is not None)
         changed = [key for key, change in self.changes.range() if change != _DELETED]
         return max([*changed[-1:], *islice(committed, 1)], default=None)
 
@@ -116,9 +139,7 @@ class RocksStorage:
         return scan_in_blocks(self._range, start, end)
 
     def _range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
-        committed = takewhile(
-            lambda item: end is None or item[0] < end, self._committed.items(from_key=start)
-        )
+        committed = takewhile(lambda item: end is None or item[0] < end, self._scan(start))
         unchanged = (item for item in committed if self.changes.get(item[0]) is None)
         changed = ((key, change[1:]) for key, change in self.changes.range(start, end) if change != _DELETED)
         return iter(merge(unchanged, changed))
@@ -127,13 +148,45 @@ class RocksStorage:
         return scan_in_blocks(self._reverse_range, start, end, descending=True)
 
     def _reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
-        committed = takewhile(
-            lambda item: item[0] >= start, self._committed.items(backwards=True, from_key=end)
-        )
+        committed = takewhile(lambda item: item[0] >= start, self._scan(end, backwards=True))
         unchanged = (item for item in committed if item[0] != end and self.changes.get(item[0]) is None)
         changes = self.changes.reverse_range(start, end)
         changed = ((key, change[1:]) for key, change in changes if change != _DELETED)
         return iter(merge(unchanged, changed, reverse=True))
 
-    def close(self) -> None:
-        self._committed.close()
+    def _scan(self, first: bytes | None, *, backwards: bool = False) -> Iterator[tuple[bytes, bytes]]:
+        try:
+            yield from _entries(self._committed, first, backwards=backwards)
+        except Exception as error:
+            raise self._folder.failure(error) from error
+
+    def close(self) -> str | None:
+        """Close the column family. Returns the text of its error, if any."""
+        committed, self._committed = self._committed, None
+        return _close(committed)
+
+
+def _close(family: Any) -> str | None:
+    try:
+        family.close()
+    except Exception as error:  # noqa: BLE001  # RocksDB has no classes of errors
+        return str(error)
+    return None
+
+
+def _entries(family: Any, first: bytes | None, *, backwards: bool = False) -> Iterator[tuple[bytes, bytes]]:
+    """Iterate from the key `first`, or from the last key. `family.items` would end silently at an error."""
+    cursor = family.iter()
+    try:
+        if first is None:
+            cursor.seek_to_last()
+        elif backwards:
+            cursor.seek_for_prev(first)
+        else:
+            cursor.seek(first)
+        while cursor.valid():
+            yield cursor.key(), cursor.value()
+            cursor.prev() if backwards else cursor.next()
+        cursor.status()
+    finally:
+        del cursor  # in a traceback, it would keep the database open

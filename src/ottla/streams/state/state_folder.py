@@ -2,39 +2,101 @@
 
 import fcntl
 import json
+import logging
 import os
 import shutil
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
-from typing import IO, Any, BinaryIO
+from typing import IO, Any, BinaryIO, Final
 
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.state.task_state import StateFailed
+
+_BOOT_ID: Final = Path("/proc/sys/kernel/random/boot_id")
+_CRASHES_MAX: Final = 3
+"""A database can end the process when it reads damaged data. So repeated crashes count as damage."""
+_log = logging.getLogger("ottla.streams")
 
 
 class StateFolder:
-    """The folder of one task. It is locked until `close`, so that no other process uses or deletes it."""
+    """The folder of one task. It is locked until `close`, so that no other process uses or deletes it.
 
-    def __init__(self, path: Path, valid_for: object) -> None:
-        """Create the folder. If it exists, but was created with another `valid_for`, delete its content.
+    The changelogs have all of its data. So a folder is emptied whenever there is a doubt about its content.
+    """
+
+    def __init__(self, path: Path, valid_for: dict[str, object]) -> None:
+        """Lock the folder. Its content is only used if it was created with the same `valid_for`.
 
         A stuck process of the same pool can still hold `path`. Then use a folder beside it, such as `0_3.1`.
         """
-        self._valid_for = json.dumps(valid_for)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        for number in count():
-            self.path = path.with_suffix(f".{number}") if number else path
-            self._lock = _open_lock(self.path)
-            if try_lock(self._lock):
-                break
-            self._lock.close()
+        self.path = path
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            for number in count():
+                self.path = path.with_suffix(f".{number}") if number else path
+                self._lock = _open_lock(self.path)
+                if try_lock(self._lock):
+                    break
+                self._lock.close()
+        except OSError as error:
+            raise StateFailed(self._failure_text(error)) from error
         os.utime(self._lock.fileno())
-        if self._read("valid-for") != self._valid_for:
-            self.clear("")
+        # A copy has another inode. If the original was in use, the copy has parts of different commits.
+        self._valid_for = json.dumps(valid_for | {"inode": os.fstat(self._lock.fileno()).st_ino})
+        self._counts_as_crash = False
+        """Whether the end of the process would now be counted in the file `crashes`."""
+
+    def open(self, open_database: Callable[[], None], close_database: Callable[[], None]) -> None:
+        """Open the database. If it is outdated or damaged, open an empty one. Raises StateFailed."""
+        try:
+            with self.reporting_failures():
+                if self._read("valid-for") == self._valid_for:
+                    damage = self._try_open(open_database)
+                    if damage is None:
+                        return
+                    _log.warning("The state in %s is damaged, so it is restored again: %s", self.path, damage)
+                    close_database()
+                self.clear("")
+                open_database()
+        except StateFailed:
+            self.close(close_database)
+            raise
+
+    def _try_open(self, open_database: Callable[[], None]) -> str | None:
+        """Check the files and open the database. Returns the damage, or None."""
+        try:
+            crashes = len(self._read("crashes"))
+            if crashes >= _CRASHES_MAX:
+                return f"{crashes} processes have crashed without changing it"
+            for name, size in json.loads(self._read("sizes") or "{}").items():
+                if (self.path / name).stat().st_size < size:
+                    return f"{name} is truncated"
+            (self.path / "crashes").write_text("x" * (crashes + 1))
+            self._counts_as_crash = True
+            open_database()
+        except Exception as error:  # noqa: BLE001  # RocksDB has no classes of errors
+            return str(error)
+        return None
+
+    def record_sizes(self, files: Iterable[Path]) -> None:
+        """Let the next `open` check that these files have not become smaller."""
+        sizes = {str(file.relative_to(self.path)): file.stat().st_size for file in files}
+        (self.path / "sizes.new").write_text(json.dumps(sizes))
+        (self.path / "sizes.new").replace(self.path / "sizes")
+
+    def forget_crashes(self) -> None:
+        """Called when the database has worked."""
+        if self._counts_as_crash:
+            (self.path / "crashes").unlink(missing_ok=True)
+            self._counts_as_crash = False
 
     @property
     def changelog_ids(self) -> str:
         """The text that was last passed to `clear`."""
-        return self._read("changelog-ids")
+        with self.reporting_failures():
+            return self._read("changelog-ids")
 
     def clear(self, changelog_ids: str) -> None:
         """Delete the content. The database must be closed."""
@@ -43,13 +105,46 @@ class StateFolder:
         (self.path / "changelog-ids").write_text(changelog_ids)
         (self.path / "valid-for").write_text(self._valid_for)
 
-    def close(self) -> None:
-        os.utime(self._lock.fileno())
-        self._lock.close()
+    @contextmanager
+    def reporting_failures(self) -> Iterator[None]:
+        """Raise StateFailed in place of the errors of the database or the disk."""
+        try:
+            yield
+        except Exception as error:
+            raise self.failure(error) from error
+
+    def failure(self, error: Exception) -> StateFailed:
+        """Mark the content as invalid, and return the error to raise."""
+        with suppress(OSError):  # a disk that refuses this also fails at the next start
+            (self.path / "valid-for").unlink()
+        return StateFailed(self._failure_text(error))
+
+    def close(self, close_database: Callable[[], None]) -> None:
+        """Close the database and unlock the folder. A failure is only logged, because it loses no data."""
+        try:
+            with self._lock, self.reporting_failures():
+                close_database()
+                self.forget_crashes()
+                os.utime(self._lock.fileno())
+        except StateFailed as error:
+            _log.warning("%s", error)
+
+    def _failure_text(self, error: Exception) -> str:
+        disk = next(folder for folder in self.path.absolute().parents if os.access(folder, os.F_OK))
+        return (
+            f"The state in {self.path} can't be used: {error}. On its disk, "
+            f"{shutil.disk_usage(disk).free // 10**6} MB are free. If the disk is full or broken, free some "
+            "space or choose another state_dir. The next start restores the state from its changelogs."
+        )
 
     def _read(self, name: str) -> str:
         file = self.path / name
-        return file.read_text() if file.exists() else ""
+        return file.read_text(errors="replace") if file.exists() else ""
+
+
+def boot_id() -> str:
+    """Return a text that changes when the machine boots. It is empty if the system has none."""
+    return _BOOT_ID.read_text().strip() if _BOOT_ID.exists() else ""
 
 
 def delete_if_unused(path: Path, since_s: float) -> bool:

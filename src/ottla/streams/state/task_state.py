@@ -7,8 +7,12 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.storage import MemoryStorage, Storage
 
 
+class StateFailed(Exception):
+    """State on disk can't be read or written, for example because the disk is full."""
+
+
 class TaskState(Protocol):
-    """The bytes of all stores of one task."""
+    """The bytes of all stores of one task. Its methods and those of its storages can raise StateFailed."""
 
     @property
     def offsets(self) -> Mapping[TopicPartition, int]:
