@@ -48,7 +48,8 @@ def create_resources(port: int) -> None:
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WatchedNode]:
-    with watched_node(tmp_path_factory.mktemp("ottla")) as started:
+    as_in_kafka = {"transaction.max.timeout.ms": "900000"}
+    with watched_node(tmp_path_factory.mktemp("ottla"), changed=as_in_kafka) as started:
         create_resources(started.port)
         before = started.memory_mib()
         yield started

@@ -8,7 +8,7 @@ import asyncio
 import os
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -40,13 +40,16 @@ class WatchedNode(ObservedNode):
 
 
 @contextmanager
-def watched_node(directory: Path, planted: str = "") -> Iterator[WatchedNode]:
+def watched_node(
+    directory: Path, planted: str = "", *, changed: Mapping[str, str] | None = None
+) -> Iterator[WatchedNode]:
     """Start a node, optionally with a bug of `planted_bugs`, and kill it at the end."""
     ports = choose_ports()
     settings = {
         **listener_settings(ports, directory),
         **RESOURCE_SETTINGS,
         "metadata.max.idle.interval.ms": "0",
+        **(changed or {}),
     }
     overrides = [f"{name}={value}" for name, value in settings.items()]
     environment = {"PYTHONPATH": f"{ROOT / 'src'}:{ROOT}", "PLANTED_BUG": planted}
