@@ -20,7 +20,7 @@ from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.directory_moves import DirectoryMoves
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.partitions import Partitions
-from ottla.server.runtime.peers.controller_channel import ControllerChannel
+from ottla.server.runtime.peers.controller_channel import ControllerChannel, OnAbandon
 from ottla.server.runtime.peers.latest_offsets import LatestOffsets
 from ottla.server.runtime.peers.producer_ids import ProducerIds
 from ottla.server.runtime.peers.share_states import ShareStates
@@ -60,6 +60,6 @@ class Broker:
     def image(self) -> MetadataImage:
         return self.metadata.image
 
-    def forward(self, frame: bytes, session: Session) -> Deferred[Bytes | ApiError]:
+    def forward(self, frame: bytes, session: Session, on_abandon: "OnAbandon") -> Deferred[Bytes | ApiError]:
         """Return the response frame of the active controller, or an error."""
-        return self.forwarding.forward(frame, session, self.settings.controller_socket_timeout_s)
+        return self.forwarding.forward(frame, session, self.settings.controller_socket_timeout_s, on_abandon)

@@ -20,6 +20,7 @@ from ottla.server.core.state_machine.decision import Command
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.controller import Controller
+from ottla.server.requests.pause_reasons import PauseReason
 from ottla.server.requests.request_limits import check_forwarded_size
 from ottla.server.requests.request_metrics import RequestMetrics
 from ottla.server.requests.waiting_responses import ResponseFrame
@@ -49,8 +50,10 @@ def forward(frame: Bytes, context: RequestContext) -> Deferred[Any]:
     None if the client was disconnected. Raises ProtocolError.
     """
     check_forwarded_size(len(frame), context)
-    kept = bytes(frame)
-    return context.broker.forward(kept, context.session).and_then(partial(_response, kept, context))
+    kept, connection = bytes(frame), context.connection
+    connection.pause(PauseReason.FORWARDED)  # so the request counts for the client's memory
+    forwarded = context.broker.forward(kept, context.session, connection.on_abandon)
+    return forwarded.and_then(partial(_response, kept, context))
 
 
 def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
@@ -62,6 +65,7 @@ def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
 
 
 def _response(frame: bytes, context: RequestContext, found: Bytes | ApiError) -> Deferred[Any]:
+    context.connection.resume(PauseReason.FORWARDED)
     if not isinstance(found, ApiError):
         try:
             return settled(_read_response(context, found))

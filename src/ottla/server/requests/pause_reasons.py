@@ -13,10 +13,11 @@ class PauseReason(Enum):
     QUOTA = "the client has used up its quota (KIP-219)"
     WORKER = "a worker thread reads the records of the current request"
     LARGE_REQUEST = "a large request is not handled yet"
+    FORWARDED = "the current request waits for the active controller"
     ENDING = "the connection closes after its last response"
 
 
-WORKING: Final = frozenset({PauseReason.WORKER, PauseReason.LARGE_REQUEST})
+WORKING: Final = frozenset({PauseReason.WORKER, PauseReason.LARGE_REQUEST, PauseReason.FORWARDED})
 """Pauses during which the node works on the current request."""
 ENDING_WITHOUT_PEER: Final = WORKING | {PauseReason.QUOTA}
 """Pauses that end although the socket is closed."""

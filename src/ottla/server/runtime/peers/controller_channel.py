@@ -11,6 +11,7 @@ import asyncio
 import socket
 from collections.abc import Callable
 from typing import Any
+from weakref import WeakValueDictionary
 
 from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected
@@ -27,6 +28,8 @@ from ottla.server.runtime.loop.tasks import Tasks
 
 _BACKOFF = Backoff(initial_ms=2, max_ms=50)
 Address = tuple[str, int]
+OnAbandon = Callable[[Callable[[], None]], None]
+"""Takes a function, and calls it if the client disconnects before its response."""
 
 
 class ControllerUnreachable(Exception):
@@ -51,6 +54,10 @@ class ControllerChannel:
         self._entropy = entropy
         self._channel: Channel | None = None
         self._opening = asyncio.Lock()
+        self._turns = WeakValueDictionary[Session, asyncio.Lock]()
+        """A FIFO lock for each client with forwarded requests."""
+        self._unsent: set[Deferred[Bytes | ApiError]] = set()
+        """The results of the forwarded requests that wait for their turn."""
         self._last_failure = ""
         """Why the last attempt to reach the controller failed."""
         self.absent_s = 0.0
@@ -90,13 +97,24 @@ class ControllerChannel:
         _, body_at = read_response_header(enveloped.response_data, response_header_version(key, version))
         return response_class(key).read(Reader(enveloped.response_data, body_at), version)
 
-    def forward(self, frame: bytes, session: Session, timeout_s: float) -> Deferred[Bytes | ApiError]:
+    def forward(
+        self, frame: bytes, session: Session, timeout_s: float, on_abandon: OnAbandon
+    ) -> Deferred[Bytes | ApiError]:
         """Send a client's request frame in an Envelope (KIP-590).
+
+        The controller serves this connection in order. So each client has one request in it at a time, and
+        those that wait for their turn are dropped if the client leaves.
 
         Return the response frame, REQUEST_TIMED_OUT, or the error in the controller's EnvelopeResponse.
         """
         deferred: Deferred[Bytes | ApiError] = Deferred()
-        self._tasks.start_for_client(self._forward(frame, session, timeout_s, deferred), deferred.fail)
+        task = self._tasks.start_for_client(self._forward(frame, session, timeout_s, deferred), deferred.fail)
+
+        def drop() -> None:
+            if deferred in self._unsent:
+                task.cancel()
+
+        on_abandon(drop)
         return deferred
 
     def close(self) -> None:
@@ -106,11 +124,18 @@ class ControllerChannel:
     async def _forward(
         self, frame: bytes, session: Session, timeout_s: float, deferred: Deferred[Bytes | ApiError]
     ) -> None:
+        turn = self._turns.setdefault(session, asyncio.Lock())
+        self._unsent.add(deferred)
         try:
-            response = await self.request(_envelope(frame, session), timeout_s, is_from_client=True)
-        except ControllerUnreachable:
+            # The timeout of `request` closes the connection. Time spent waiting for a turn must not do that.
+            async with asyncio.timeout(timeout_s if turn.locked() else None), turn:
+                self._unsent.remove(deferred)
+                response = await self.request(_envelope(frame, session), timeout_s, is_from_client=True)
+        except (ControllerUnreachable, TimeoutError):
             deferred.settle(ApiError(ErrorCode.REQUEST_TIMED_OUT))
             return
+        finally:
+            self._unsent.discard(deferred)
         data = response.response_data
         if response.error_code or data is None:
             deferred.settle(ApiError(ErrorCode(response.error_code or ErrorCode.UNKNOWN_SERVER_ERROR)))
