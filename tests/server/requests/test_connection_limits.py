@@ -1,8 +1,10 @@
 """How many client connections may be open, and what happens to those above the maximum."""
 
+import time
+
 from ottla.server.requests.connection import Connection
 from ottla.server.requests.connection_limits import ConnectionLimits
-from tests.server.requests.test_connection import Script, a_connection
+from tests.server.requests.test_connection import Script, a_connection, resources_of
 
 
 def from_address(address: str) -> Connection:
@@ -84,3 +86,15 @@ def test_a_lower_maximum_pauses_no_open_connection() -> None:
     found.add(second)
     found.configure(1, 1, {})
     assert are_paused(first, second) == [False, False]
+
+
+def test_a_connection_that_closes_is_not_searched_among_all_paused_ones() -> None:
+    found = limits(all_max=0, per_address_max=10_000)
+    shared = resources_of(Script())
+    connections = [a_connection(Script(), shared=shared)[0] for _ in range(10_000)]
+    for connection in connections:
+        found.add(connection)
+    started_s = time.thread_time()
+    for connection in reversed(connections):
+        found.remove(connection)
+    assert time.thread_time() - started_s < 0.2

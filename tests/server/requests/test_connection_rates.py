@@ -21,7 +21,7 @@ def test_too_many_new_connections_have_to_wait() -> None:
 def test_an_address_that_opens_too_many_is_refused() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
-    rates.quotas = PersistentMap([((("ip", "10.0.0.1"),), quota)])
+    rates.use_quotas(PersistentMap([((("ip", "10.0.0.1"),), quota)]))
     delays = [rates.add("10.0.0.1", now_ms=0) for _ in range(11)]
     assert delays[9].ms == 0
     assert delays[10] == Delay(1_000, is_refused=True)
@@ -31,7 +31,14 @@ def test_an_address_that_opens_too_many_is_refused() -> None:
 def test_refused_connections_do_not_count() -> None:
     rates = new_rates()
     quota = PersistentMap([("connection_creation_rate", 1.0)])
-    rates.quotas = PersistentMap([((("ip", None),), quota)])
+    rates.use_quotas(PersistentMap([((("ip", None),), quota)]))
     for _ in range(100):
         rates.add("10.0.0.1", now_ms=0)
     assert rates.add("10.0.0.1", now_ms=11_000).ms == 0
+
+
+def test_the_quota_of_an_ipv6_address_applies_however_it_is_written() -> None:
+    rates = new_rates()
+    quota = PersistentMap([("connection_creation_rate", 1.0)])
+    rates.use_quotas(PersistentMap([((("ip", "2001:DB8::1"),), quota)]))
+    assert [rates.add("2001:db8:0:0:0:0:0:1", now_ms=0) for _ in range(11)][-1].is_refused

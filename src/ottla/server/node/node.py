@@ -143,7 +143,7 @@ class Node:
         if self.services.throttler.use_image(image):
             # The fast paths do not count what a client uses, so each request must be looked at again.
             self.acceptor.forget_repeated()
-            self.acceptor.rates.quotas = image.client_quotas
+            self.acceptor.rates.use_quotas(image.client_quotas)
 
     def _follow(self, values: BrokerValues) -> None:
         self.acceptor.rates.max_per_second = values.number("max.connection.creation.rate")

@@ -1,7 +1,7 @@
 """The maximum number of client connections, in all and from one address (Kafka's `ConnectionQuotas`)."""
 
 import logging
-from collections import Counter, deque
+from collections import Counter, OrderedDict
 from collections.abc import Mapping
 
 from ottla.protocol.now import Now
@@ -19,7 +19,7 @@ class ConnectionLimits:
         self.all_max = self.per_address_max = 2**31 - 1
         self.by_address_max: Mapping[str, int] = {}
         self._served: set[Connection] = set()
-        self._paused: deque[Connection] = deque()
+        self._paused: OrderedDict[Connection, None] = OrderedDict()
         self._count_by_address: Counter[str] = Counter()
         self._handshakes_by_address: Counter[str] = Counter()
         self._refusals = LimitedLog(_log, "Rejected %s more connections")
@@ -44,7 +44,7 @@ class ConnectionLimits:
             self._served.add(connection)
         else:
             connection.pause(PauseReason.CONNECTION_LIMIT)
-            self._paused.append(connection)
+            self._paused[connection] = None
         return None
 
     def start_handshake(self, address: str) -> int | None:
@@ -65,7 +65,7 @@ class ConnectionLimits:
         if connection in self._served:
             self._served.remove(connection)
         elif connection in self._paused:
-            self._paused.remove(connection)
+            del self._paused[connection]
         else:
             return
         address = connection.client_host
@@ -87,6 +87,6 @@ class ConnectionLimits:
 
     def _resume_paused(self) -> None:
         while self._paused and len(self._served) < self.all_max:
-            connection = self._paused.popleft()
+            connection, _ = self._paused.popitem(last=False)
             self._served.add(connection)
             connection.resume(PauseReason.CONNECTION_LIMIT)

@@ -4,8 +4,7 @@ from collections import OrderedDict
 from typing import Final, NamedTuple
 
 from ottla.server.core.metadata.client_quotas import ClientQuotasImage
-from ottla.server.core.metadata.image import EMPTY
-from ottla.server.core.quotas.quota import find_address_quota
+from ottla.server.core.quotas.quota import address_quotas
 from ottla.server.core.quotas.rate import Rate, Windows
 
 _ADDRESSES_MAX: Final = 10_000
@@ -28,12 +27,15 @@ class ConnectionRates:
         self._windows, self._all = windows, Rate(windows)
         self.max_per_second = 2**31 - 1
         """`max.connection.creation.rate`"""
-        self.quotas: ClientQuotasImage = EMPTY.client_quotas
+        self._limits: dict[str | None, float] = {}
         self._by_address: OrderedDict[str, Rate] = OrderedDict()
+
+    def use_quotas(self, quotas: ClientQuotasImage) -> None:
+        self._limits = address_quotas(quotas)
 
     def add(self, address: str, now_ms: int) -> Delay:
         """Count a new connection."""
-        limit = find_address_quota(self.quotas, address) if self.quotas else None
+        limit = self._limits.get(address, self._limits.get(None))
         if limit is not None:
             rate = self._rate(address)
             rate.record(1, now_ms)

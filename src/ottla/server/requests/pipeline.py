@@ -37,15 +37,13 @@ from ottla.server.requests.logins import Logins
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
 from ottla.server.requests.steps import Item, Result, Steps
-from ottla.server.requests.throttler import Used
+from ottla.server.requests.throttler import Used, is_charged
 from ottla.server.requests.turns import SLICE_S
 from ottla.server.requests.waiting_responses import ResponseFrame
 from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("ottla.server")
 _PRODUCE, _FETCH, _API_VERSIONS, _ENVELOPE = 0, 1, 18, 58
-_WITHOUT_QUOTA = frozenset({"FetchFollower", "WriteTxnMarkers", "Envelope"})
-"""Requests of brokers, which are never throttled."""
 _STEPS_AT_ONCE = range(100)
 """A handler with more steps may have a large response, even if the steps are quick."""
 _HEAD = Struct(">ii")
@@ -198,7 +196,7 @@ class RequestPipeline:
             counts = RequestCounts(self._clock)  # Like Apache Kafka, count only the request in the Envelope.
         if (
             self.services.throttler.is_used
-            and name not in _WITHOUT_QUOTA
+            and is_charged(name, context.connection)
             and (quotas := context.quotas) is not None
         ):
             used = Used(size if key == _PRODUCE else 0, self._clock.mono_s() - context.started_s)

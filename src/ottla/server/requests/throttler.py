@@ -16,9 +16,12 @@ from ottla.server.requests.connection import Connection
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
 from ottla.server.requests.pause_reasons import PauseReason
 from ottla.server.runtime.loop.clock import Clock
-from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
 _REQUEST_THROTTLE_MAX_MS: Final = 1_000
+_OF_BROKERS: Final = {"FetchFollower", "WriteTxnMarkers", "Envelope", "AlterPartition"}
+_OF_QUORUM: Final = {"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "FetchSnapshot", "UpdateRaftVoter"}
+_WITHOUT_QUOTA: Final = frozenset({*_OF_BROKERS, *_OF_QUORUM, "SaslHandshake", "SaslAuthenticate"})
 Response = Message | FileBackedResponse | None
 
 
@@ -30,6 +33,15 @@ class Used(NamedTuple):
     """Time of this node's processor."""
 
 
+def is_charged(request_name: str, connection: Connection) -> bool:
+    """Return whether a request counts for quotas.
+
+    Replication and elections never wait. Nor do logins, because all clients are the same user until then.
+    """
+    login = connection.login
+    return request_name not in _WITHOUT_QUOTA and (login is None or login.identity is not None)
+
+
 class Throttler:
     """The quotas of the clients of one node."""
 
@@ -37,7 +49,7 @@ class Throttler:
         self._manager, self._clock, self._deadlines = manager, clock, deadlines
         self.is_used = False
         """Whether any client has a quota."""
-        self._throttled_until_ms: dict[Connection, int] = {}
+        self._pause_ends: dict[Connection, Deadline] = {}
 
     def use_image(self, image: MetadataImage) -> bool:
         """Apply changed quotas. Return whether any has changed."""
@@ -104,15 +116,21 @@ class Throttler:
         return response
 
     def _pause(self, connection: Connection, until_ms: int) -> None:
-        if until_ms > self._throttled_until_ms.get(connection, 0):
-            self._throttled_until_ms[connection] = until_ms
+        if (end := self._pause_ends.get(connection)) is not None:
+            end.postpone(max(until_ms, end.at_ms))
+        elif not connection.has_ended:
+            self._pause_ends[connection] = self._deadlines.at(until_ms, partial(self._resume, connection))
             connection.pause(PauseReason.QUOTA)
-            self._deadlines.at(until_ms, partial(self._resume, connection, until_ms))
+            connection.on_disconnect(self._forget)
 
-    def _resume(self, connection: Connection, until_ms: int) -> None:
-        if self._throttled_until_ms.get(connection) == until_ms:
-            del self._throttled_until_ms[connection]
-            connection.resume(PauseReason.QUOTA)
+    def _resume(self, connection: Connection) -> None:
+        del self._pause_ends[connection]
+        connection.resume(PauseReason.QUOTA)
+
+    def _forget(self, connection: Connection) -> None:
+        """Free a connection that has ended. Its pause could last for weeks."""
+        if (end := self._pause_ends.pop(connection, None)) is not None:
+            end.cancel()
 
 
 class Mutations:

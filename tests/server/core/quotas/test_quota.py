@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.server.core.metadata.client_quotas import ClientQuotasImage, QuotaEntity
-from ottla.server.core.quotas.quota import PRODUCED_BYTES, Quota, find_address_quota, find_quota
+from ottla.server.core.quotas.quota import PRODUCED_BYTES, Quota, address_quotas, find_quota
 from ottla.server.core.state_machine.maps import PersistentMap
 
 LEVELS: list[tuple[QuotaEntity, str, str]] = [
@@ -53,4 +53,4 @@ def test_an_address_has_its_own_limit_or_the_default() -> None:
             ((("ip", None),), PersistentMap([("connection_creation_rate", 9.0)])),
         ]
     )
-    assert [find_address_quota(image, each) for each in ("10.0.0.1", "10.0.0.2")] == [5, 9]
+    assert address_quotas(image) == {"10.0.0.1": 5, None: 9}

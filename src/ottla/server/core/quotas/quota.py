@@ -2,7 +2,8 @@
 
 from typing import Final, NamedTuple
 
-from ottla.server.core.metadata.client_quotas import ClientQuotasImage, QuotaEntity
+from ottla.protocol.ip_addresses import java_text
+from ottla.server.core.metadata.client_quotas import ClientQuotasImage, QuotaEntity, entity_order
 
 PRODUCED_BYTES: Final = "producer_byte_rate"
 FETCHED_BYTES: Final = "consumer_byte_rate"
@@ -41,10 +42,18 @@ def find_quota(quotas: ClientQuotasImage, key: str, user: str, client_id: str) -
     return None
 
 
-def find_address_quota(quotas: ClientQuotasImage, address: str) -> float | None:
-    """Return how many connections per second an IP address may open, or None if there is no limit."""
-    for entity in ((("ip", address),), (("ip", None),)):
-        quota = quotas.get(entity)
-        if quota is not None and CONNECTIONS in quota:
-            return quota[CONNECTIONS]
-    return None
+def address_quotas(quotas: ClientQuotasImage) -> dict[str | None, float]:
+    """Return how many connections per second each IP address may open. The key None has the default."""
+    return {
+        name and _as_client_host(name): values[CONNECTIONS]
+        for entity, values in quotas.sorted_items(order=lambda item: entity_order(item[0]))
+        for type_, name in entity
+        if type_ == "ip" and CONNECTIONS in values
+    }
+
+
+def _as_client_host(name: str) -> str:
+    try:
+        return java_text(name.strip("[]"))
+    except ValueError:
+        return name  # written by a controller of Apache Kafka, and equal to no address
