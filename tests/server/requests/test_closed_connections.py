@@ -65,3 +65,15 @@ def test_a_connection_does_not_outlive_its_socket_for_other_requests() -> None:
     feed(connection, a_frame(b"worker, later"))
     _disconnect(connection, wire)
     assert script.closed == [connection]
+
+
+def test_a_throttled_connection_without_a_socket_ends_when_it_is_aborted() -> None:
+    """Idle connections are aborted. A quota may pause them for weeks."""
+    script = Script()
+    connection, wire = a_connection(script)
+    connection.pause(PauseReason.QUOTA)
+    feed(connection, a_frame(b"waits", PRODUCE))
+    _disconnect(connection, wire)
+    assert script.closed == []
+    connection.abort()
+    assert script.closed == [connection]

@@ -42,6 +42,9 @@ class Wire:
     def writelines(self, parts: list[bytes]) -> None:
         self.sent += b"".join(parts)
 
+    def abort(self) -> None:
+        self.closed = True
+
     def pause_reading(self) -> None:
         self.reading = False
 

@@ -198,7 +198,7 @@ class Acceptor:
             if connection.check_activity():
                 connection.last_active_ms = now_ms
             elif now_ms - connection.last_active_ms >= self._idle_max_ms:
-                connection.transport.abort()  # `close` would wait until the peer has read all responses
+                connection.abort()  # `close` would wait until the peer has read all responses
         self._sweep = self._deadlines.after(max(1_000, self._idle_max_ms // 4), self._close_idle)
 
 

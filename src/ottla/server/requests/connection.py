@@ -22,7 +22,7 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.connection_handlers import Pipeline, Repeated
 from ottla.server.requests.connection_resources import ConnectionResources
 from ottla.server.requests.pause_reasons import ENDING_WITHOUT_PEER, WORKING, PauseReason
-from ottla.server.requests.receive_buffers import SHARED_BYTES, SIZE_BYTES
+from ottla.server.requests.receive_buffers import SIZE_BYTES
 from ottla.server.requests.turns import SLICE_S
 from ottla.server.requests.waiting_requests import WaitingRequests, frame_size, is_produce
 from ottla.server.requests.waiting_responses import ResponseFrame, WaitingResponse, WaitingResponses
@@ -51,7 +51,7 @@ class Connection(asyncio.BufferedProtocol):
         on_open: "Callable[[Connection], None] | None" = None,
     ) -> None:
         self._pipeline, self._shared, self._batch = pipeline, shared, shared.batch
-        self._read_buffer = shared.buffers.shared
+        self._buffers = shared.buffers
         self.identity, self.frame_bytes_max = identity, frame_bytes_max
         self._on_open = on_open
         self._requests = WaitingRequests(shared.buffers, shared.request_memory)
@@ -100,15 +100,15 @@ class Connection(asyncio.BufferedProtocol):
     def get_buffer(self, sizehint: int) -> memoryview:
         if self.gathered is not None:
             self._batch.end()  # the request of an earlier read must start first
-        return self._read_buffer if self._requests.buffer is None else self._requests.free_space()
+        return self._buffers.readable if self._requests.buffer is None else self._requests.free_space()
 
     def buffer_updated(self, nbytes: int) -> None:
         batch, requests = self._batch, self._requests
         is_alone = batch.last_read is self and not batch.members
         # After a full buffer the event loop reads again at once, which must count for its budget.
-        batch.last_read = self if nbytes < SHARED_BYTES else None
+        batch.last_read = self if nbytes < len(self._buffers.readable) else None
         if requests.buffer is None:
-            data = self._read_buffer[:nbytes]
+            data = self._buffers.shared[:nbytes]
             if not is_alone and nbytes <= _GATHERED_BYTES_MAX and self._may_gather():
                 self.gathered = memoryview(bytearray(data))
                 return batch.add(self)
@@ -362,6 +362,8 @@ class Connection(asyncio.BufferedProtocol):
         """Close the socket without writing, and free the memory of the waiting requests at once."""
         self.transport.abort()
         self._requests.clear()
+        if self._is_draining:
+            self._end_if_drained()
 
     def close_after_responses(self) -> None:
         """Start no more requests, and close the connection when all pending responses are written."""

@@ -10,6 +10,8 @@ from typing import Final
 SHARED_BYTES: Final = 256 * 1024
 _POOLED_BYTES_MAX: Final = 4 * 1024 * 1024
 _FIRST_BYTES: Final = 16 * 1024
+_HELD_BYTES_MAX: Final = 128 * 1024 * 1024
+"""While the connections together hold more, each gets only the memory that its first request needs."""
 SIZE_BYTES: Final = 4
 """Size of the length at the beginning of each frame."""
 
@@ -19,25 +21,38 @@ class ReceiveBuffers:
 
     def __init__(self) -> None:
         self.shared = _pages(SHARED_BYTES)
+        self.readable = self.shared
+        """The beginning of `shared` that a read may fill. A connection must keep what it can't start."""
         self._spare: memoryview | None = None
+        self._held_bytes = 0
 
     def hold(self, data: memoryview, frame_bytes: int) -> memoryview:
         """Copy `data`, the beginning of a frame of `frame_bytes`, into a larger buffer and return that."""
         held = len(data)
-        spare = self._spare
+        spare = self._spare if self._held_bytes <= _HELD_BYTES_MAX else None
         if spare is not None and _FIRST_BYTES < max(frame_bytes, held) <= len(spare):
-            self._spare = None
-            spare[:held] = data
-            return spare
-        size = max(held, min(frame_bytes, max(2 * held, _FIRST_BYTES)))
-        buffer = memoryview(bytearray(size)) if size < SHARED_BYTES else _pages(size)
+            buffer, self._spare = spare, None
+        else:
+            size = max(held, min(frame_bytes, max(2 * held, _FIRST_BYTES)))
+            buffer = memoryview(bytearray(size)) if size < SHARED_BYTES else _pages(size)
         buffer[:held] = data
+        self._count(len(buffer))
         return buffer
+
+    def enlarge(self, buffer: memoryview, frame_bytes: int) -> memoryview:
+        """Return a larger buffer in place of a full one."""
+        self._count(-len(buffer))
+        return self.hold(buffer, frame_bytes)
 
     def give_back(self, buffer: memoryview) -> None:
         """Keep one large buffer for reuse, because allocating it costs more than filling it."""
+        self._count(-len(buffer))
         if SHARED_BYTES <= len(buffer) <= _POOLED_BYTES_MAX:
             self._spare = buffer
+
+    def _count(self, added_bytes: int) -> None:
+        self._held_bytes += added_bytes
+        self.readable = self.shared if self._held_bytes <= _HELD_BYTES_MAX else self.shared[:_FIRST_BYTES]
 
 
 def _pages(size: int) -> memoryview:

@@ -44,7 +44,7 @@ class WaitingRequests:
         buffer = self.buffer
         assert buffer is not None, "only used while bytes wait"
         if self.size == len(buffer):
-            buffer = self.buffer = self._buffers.hold(buffer, SIZE_BYTES + frame_size(buffer, 0))
+            buffer = self.buffer = self._buffers.enlarge(buffer, SIZE_BYTES + frame_size(buffer, 0))
         return buffer[self.size :]
 
     def release_if_complete(self, session: Session) -> None:
