@@ -7,7 +7,7 @@ from ottla.streams.offset_metadata import STREAM_TIME, OffsetMetadata, decode_me
 
 def test_times_and_formats_are_read_as_they_were_written() -> None:
     metadata = OffsetMetadata(
-        {"counts": "KeyValueStore of text, integer"}, {}, {STREAM_TIME: 9, "counts": -1}
+        {"counts": "KeyValueStore of text, integer"}, {}, {STREAM_TIME: 9, "counts": -1}, {"beds": -5}
     )
     assert decode_metadata([metadata.encode()]) == metadata
 

@@ -8,6 +8,7 @@ from ottla.streams import App, Topic
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.restoring import Restorer, StateCopy
+from ottla.streams.start_offsets import StartOffsets
 from ottla.streams.state.task_state import MemoryState
 from tests.client.running import run
 
@@ -22,13 +23,19 @@ def test_a_task_does_not_start_between_the_fetch_of_records_and_their_use(bootst
         changelog = app.topology.changelog("beats")
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.create_topic(changelog, 1)
+            await admin.create_topic(f"{id_}-in", 1)
         async with Producer(bootstrap_servers=bootstrap) as producer:
             for number in range(_RECORDS):
                 await producer.enqueue(changelog, number.to_bytes(8), key=str(number).encode())
         (subtopology,) = app.topology.subtopologies()
         copy = StateCopy(app.topology, subtopology, TaskId(0, 0), MemoryState())
         async with Consumer((), bootstrap_servers=bootstrap, isolation_level="read_committed") as consumer:
-            restorer = Restorer(consumer, consumer.cluster, id_, StreamsMetrics(app.topology))
+            restorer = Restorer(
+                consumer,
+                consumer.cluster,
+                StartOffsets(consumer.cluster, app.topology, "earliest"),
+                StreamsMetrics(app.topology),
+            )
             restoring = asyncio.create_task(restorer.run())
             restorer.add(copy, becomes_active=True)
             while not restorer.take_restored():

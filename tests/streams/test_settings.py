@@ -6,8 +6,10 @@ from typing import Any
 
 import pytest
 
+from ottla.sim.checkers.whole_node import partitions_of
 from ottla.streams import App, Topic
 from ottla.streams.settings import UnusableSetting
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 
 @pytest.mark.parametrize(
@@ -17,6 +19,8 @@ from ottla.streams.settings import UnusableSetting
         ({"max_poll_interval_ms": 100}, "must be longer than commit_interval_ms"),
         ({"application_server": "localhost"}, "not an address like 'localhost:8080'"),
         ({"application_server": "http://localhost:8080"}, "not an address like 'localhost:8080'"),
+        ({"auto_offset_reset": "none"}, "auto_offset_reset"),
+        ({"compression_type": "zip"}, "compression_type"),
         ({"commit_interval_ms": -1}, "must not be negative"),
         ({"replication_factor": 0}, "must be at least 1, or -1"),
         ({"bootstrap_servers": "localhost"}, "not an address like 'localhost:9092'"),
@@ -52,3 +56,19 @@ def test_an_address_that_another_process_uses_is_refused(ottla_servers: str) -> 
     app.stream(Topic("lines", value=str))
     with pytest.raises(UnusableSetting, match="Choose another application_server"):
         app.run()
+
+
+@pytest.mark.parametrize(("compression", "is_small"), [("none", False), ("zstd", True)])
+def test_results_are_compressed_as_the_application_says(compression: Any, *, is_small: bool) -> None:
+    async def check(node: SimulatedNode) -> None:
+        lines, copies = Topic("lines", key=str, value=str), Topic("copies", key=str, value=str)
+        app = App("copy", bootstrap_servers=SERVERS, compression_type=compression)
+        app.stream(lines).to(copies)
+        await node.create(lines.name)
+        await node.send(lines, ana="x" * 10_000)
+        await node.start(app)
+        written = partitions_of(node.world.machines["node"].running).find(copies.name, 0)
+        assert written is not None
+        assert (0 < written.log.size < 1_000) == is_small
+
+    with_a_node(check)

@@ -1,14 +1,22 @@
 """Keeps the global tables of a process up to date."""
 
-from typing import Any
+import logging
+from collections.abc import Mapping
+from typing import Any, Final
 
+from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
+from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.extents import POSITION_LOST, Extent, find_extents, warn_if_incomplete
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.skipping import Skipper
 from ottla.streams.task import Task
 from ottla.streams.task_manager import StateFactory
 from ottla.streams.topology import Subtopology, Topology, TopologyError
+
+_STALE: Final = "The global table of %s is read again, because its topic was deleted or truncated."
+_log = logging.getLogger("ottla.streams")
 
 
 class GlobalTables:
@@ -24,6 +32,10 @@ class GlobalTables:
         self.stores: dict[str, Any] = {}
         """The stores by name, after `restore`."""
         self._by_topic: dict[str, Task] = {}
+        self._topic_ids: dict[str, bytes] = {}
+        """The topics that the tables have their keys from."""
+        self._extents: Mapping[TopicPartition, Extent] = {}
+        """Of all partitions, at the last `_seek`."""
 
     async def restore(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         """Read the topics to their current end. Raises TopologyError if one does not exist."""
@@ -32,16 +44,11 @@ class GlobalTables:
         missing = sorted(topic for topic in by_topic if not view.partitions_of(topic))
         if missing:
             raise TopologyError(f"Topics that do not exist: [{', '.join(missing)}]. Create them first.")
-        partitions = [
-            TopicPartition(topic, index) for topic in by_topic for index in view.partitions_of(topic)
-        ]
-        consumer.assign(partitions)
         for topic, subtopology in by_topic.items():
-            task = self._by_topic[topic] = self._open(subtopology, view.topic_id(topic).hex())
-            for partition in task.offsets.keys() & partitions:
-                consumer.seek(partition, task.offsets[partition])
-        ends = await consumer.end_offsets(partitions)
-        while any((consumer.position(partition) or 0) < end for partition, end in ends.items()):
+            self._by_topic[topic] = self._open(subtopology, view.topic_id(topic))
+            self._topic_ids[topic] = view.topic_id(topic)
+        await self._seek(consumer)
+        while any((consumer.position(each) or 0) < extent.end for each, extent in self._extents.items()):
             await self._update(consumer, timeout_ms=20)
         self.stores |= {name: store for task in self.tasks for name, store in task.stores.items()}
 
@@ -55,11 +62,11 @@ class GlobalTables:
         while self.tasks:
             self.tasks.pop().state.close()
 
-    def _open(self, subtopology: Subtopology, topic_id: str) -> Task:
+    def _open(self, subtopology: Subtopology, topic_id: bytes) -> Task:
         """Add the task of one table. Its stored state is deleted if the id of the topic has changed."""
         state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
-        if state.changelog_ids != topic_id:
-            state.clear(topic_id)
+        if state.changelog_ids != topic_id.hex():
+            state.clear(topic_id.hex())
         task = Task(
             self._topology,
             subtopology,
@@ -73,11 +80,55 @@ class GlobalTables:
         self.tasks.append(task)
         return task
 
+    async def _seek(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
+        """Let the consumer continue at the offsets of the tables."""
+        consumer.assign([])
+        partitions = await self._wait_for_partitions(consumer.cluster)
+        self._extents = await find_extents(consumer.cluster, partitions, read_committed=True)
+        for partition, (topic_id, _, end) in self._extents.items():
+            task = self._by_topic[partition.topic]
+            if topic_id != self._topic_ids[partition.topic] or task.offsets.get(partition, 0) > end:
+                _log.warning(_STALE, partition.topic)
+                self._topic_ids[partition.topic] = topic_id
+                _delete_all_keys(task)
+        consumer.assign(partitions)
+        for partition, (topic_id, start, _) in self._extents.items():
+            offsets = self._by_topic[partition.topic].offsets
+            warn_if_incomplete(partition, offsets.get(partition, 0), start)
+            offsets[partition] = max(offsets.get(partition, 0), start)
+            seek_in_topic(consumer, partition, offsets[partition], topic_id)
+
+    async def _wait_for_partitions(self, cluster: Cluster) -> list[TopicPartition]:
+        """Return all partitions. A topic that was deleted may not have been created again yet."""
+        failures = 0
+        while True:
+            view = await cluster.refresh(self._by_topic)
+            if all(map(view.partitions_of, self._by_topic)):
+                return [
+                    TopicPartition(name, at) for name in self._by_topic for at in view.partitions_of(name)
+                ]
+            failures += 1
+            await cluster.back_off(failures)
+
     async def _update(self, consumer: Consumer[bytes | None, bytes | None], timeout_ms: int | None) -> None:
-        for record in await consumer.poll(timeout_ms=timeout_ms):
+        try:
+            records = await consumer.poll(timeout_ms=timeout_ms)
+        except POSITION_LOST:
+            await self._seek(consumer)
+            return
+        for record in records:
             task = self._by_topic[record.topic]
             task.process((record,), now_ms=0)  # global tables have no timers and write no records
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
         for task in self.tasks:
             if task.offsets != task.state.offsets:
                 task.state.commit(task.offsets)
+
+
+def _delete_all_keys(task: Task) -> None:
+    """Empty the store in place, because running tasks and views refer to it."""
+    for name in task.stores:
+        storage = task.state.storage(name)
+        for key, _ in storage.range():
+            storage.delete(key)
+    task.offsets.update(dict.fromkeys(task.offsets, 0))

@@ -1,4 +1,4 @@
-"""The metadata that a task commits with its offsets: saved times, and the formats of its stores.
+"""The metadata that a task commits with its offsets: saved times, formats of stores, and ids of topics.
 
 It has the format of Kafka Streams (`TopicPartitionMetadata`), so that an application can move between Java
 and Python. This is the Base64 text of a version, the stream time, and a map from names to numbers.
@@ -13,6 +13,7 @@ STREAM_TIME: Final = ""
 """The name under which a task saves its stream time, the latest timestamp of all its records."""
 _METADATA_MAX: Final = 4096
 """The default of `offset.metadata.max.bytes`."""
+_ID_SUFFIX: Final = "@id"
 _VERSION: Final = 2
 _HEADER: Final = Struct(">bq")
 _SIZE: Final = Struct(">i")
@@ -28,6 +29,8 @@ class OffsetMetadata(NamedTuple):
     """The formats of stores that only earlier versions of the application had."""
     times: Mapping[str, int] = {}
     """The values of its `SavedTime`s in milliseconds, by name."""
+    topic_ids: Mapping[str, int] = {}
+    """The `short_id`s of its inputs and changelogs, by name. A topic that is created again has a new one."""
 
     @property
     def all_formats(self) -> dict[str, str]:
@@ -36,30 +39,40 @@ class OffsetMetadata(NamedTuple):
     def with_formats(self, formats: Mapping[str, str]) -> "OffsetMetadata":
         """Return the metadata for a version of the application whose task has these stores."""
         former = {name: format_ for name, format_ in self.all_formats.items() if name not in formats}
-        return OffsetMetadata(formats, former, self.times)
+        return self._replace(formats=formats, former_formats=former)
 
     def encode(self) -> str:
-        """Return the text to commit. If it is too long for a broker, formats are left out."""
-        for formats in (self.all_formats, self.formats, {}):
+        """Return the text to commit. If it is too long for a broker, formats and ids are left out."""
+        ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
+        for formats, numbers in ((self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
-            text = _encode({**self.times, **{f"{store}={format_}": 0 for store, format_ in formats.items()}})
+            names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
+            text = _encode({**self.times, **names, **numbers})
             if len(text) <= _METADATA_MAX:
                 break
         return text
+
+
+def short_id(topic_id: bytes) -> int:
+    """Return the first half of a topic id, because the metadata only has numbers of 64 bits."""
+    return int(_NUMBER.unpack_from(topic_id)[0])
 
 
 def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
     """Combine the metadata of several offsets. Metadata of other programs is ignored."""
     formats: dict[str, str] = {}
     times: dict[str, int] = {}
+    topic_ids: dict[str, int] = {}
     for text in texts:
         for name, number in _decode(text).items():
             store, is_format, format_ = name.partition("=")
             if is_format:
                 formats[store] = format_
+            elif name.endswith(_ID_SUFFIX):
+                topic_ids[name.removesuffix(_ID_SUFFIX)] = number
             else:
                 times[name] = max(number, times.get(name, number))
-    return OffsetMetadata(formats, {}, times)
+    return OffsetMetadata(formats, {}, times, topic_ids)
 
 
 def _encode(numbers: dict[str, int]) -> str:

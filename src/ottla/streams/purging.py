@@ -14,6 +14,7 @@ from ottla.client.core.call import raise_error
 from ottla.client.offsets import delete_before
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.offset_metadata import decode_metadata, short_id
 from ottla.streams.task import Task
 from ottla.streams.topology import Topology
 
@@ -52,6 +53,13 @@ async def _delete_processed(cluster: Cluster, group_id: str, inputs: list[TopicP
     if not inputs:
         return
     committed = await cluster.call(fetch_offsets(group_id, inputs))
-    deleted = await delete_before(cluster, {partition: each.offset for partition, each in committed.items()})
+    view = await cluster.refresh({partition.topic for partition in committed})
+    offsets = {  # an offset of a deleted topic would delete unprocessed records of its successor
+        partition: each.offset
+        for partition, each in committed.items()
+        if decode_metadata([each.metadata]).topic_ids.get(partition.topic)
+        in (None, short_id(view.topic_id(partition.topic)))
+    }
+    deleted = await delete_before(cluster, offsets)
     for each in deleted.complete().values():
         raise_error(each.error)

@@ -4,7 +4,7 @@ import asyncio
 import logging
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import groupby
 from operator import attrgetter
 from sys import maxsize
@@ -13,17 +13,18 @@ from typing import Any, Final
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
+from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.consumer.settings import EARLIEST, LATEST
-from ottla.client.offsets import find_offsets
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.extents import POSITION_LOST, Extent, find_extents, warn_if_incomplete
 from ottla.streams.group.tasks import Progress, TaskId
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.sources import restore_if_decodable
+from ottla.streams.start_offsets import StartOffsets, TaskStart
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.stored_formats import check_formats
@@ -34,18 +35,14 @@ _POLL_MS: Final = 20
 _LIMITS_INTERVAL_S: Final = 1.0
 _NO_OFFSETS: Final = (
     "Task %s has state, but no committed offsets. It processes all records of its inputs again, and adds "
-    "them to this state. If the offsets of %s have expired, stop all its processes and run `reset`."
+    "them to this state. If the offsets of %s have expired, or its input was deleted, stop all its processes "
+    "and run `reset`."
 )
 _STALE: Final = (
     "The state of task %s does not fit its changelogs, so it is restored again. This happens if a topic was "
     "deleted, or offsets of the group were reset."
 )
 _log = logging.getLogger("ottla.streams")
-
-
-def changelog_ids(cluster: Cluster, changelogs: Iterable[TopicPartition]) -> str:
-    """Return the topic ids of changelogs, from cached metadata. A topic that is recreated has a new id."""
-    return " ".join(sorted({cluster.view.topic_id(partition.topic).hex() for partition in changelogs}))
 
 
 class StateCopy:
@@ -58,20 +55,18 @@ class StateCopy:
         self.stores = self._create_stores()
         """The stores by changelog partition."""
         self.decoded_tables = topology.decoded_tables(subtopology)
-        self.committed: Mapping[TopicPartition, int] = {}
-        """The committed offsets of the inputs, at which the task will continue."""
-        self.metadata = OffsetMetadata()
-        """The metadata that was committed with these offsets."""
+        self.start: TaskStart | None = None
+        """Set if the task can start here when all changelogs are read up to `limits`."""
+        self.lookup: asyncio.Task[None] | None = None
+        """Finds the offsets from which to read."""
         self.limits: dict[TopicPartition, int] = {}
         """Changelogs that are only read up to these offsets for now. Others are read to their end."""
         self.has_records = False
         """Whether a changelog that is not an input had records."""
         self.becomes_active = False
         """Whether the task starts in this process when its state is restored."""
-        self.has_final_limits = False
-        """Whether the task can start when all changelogs are read up to `limits`."""
         self.offsets_to_restore = 0
-        """How many offsets were missing when the final limits were set."""
+        """How many offsets were missing when `start` was set."""
         self.first_ends: Mapping[TopicPartition, int] | None = None
         """The ends of the changelogs when the copy began to read them."""
 
@@ -84,6 +79,11 @@ class StateCopy:
         if offset < self.first_ends[changelog]:
             return None
         return Replica(self.stores[changelog], self.id.partition, {changelog: offset})
+
+    def keeps_all_keys(self, changelog: TopicPartition) -> bool:
+        """Return whether a changelog must not lose records. Those of windows expire."""
+        names = (name for name in self._store_names if self.topology.changelog(name) == changelog.topic)
+        return self.topology.stores[next(names)].retention_ms is None
 
     def clear(self, changelog_ids: str) -> None:
         """Delete the state, to restore it from the topics with these ids."""
@@ -107,16 +107,16 @@ class Restorer:
         self,
         consumer: Consumer[bytes | None, bytes | None],
         cluster: Cluster,
-        group_id: str,
+        start_offsets: StartOffsets,
         metrics: StreamsMetrics,
         listener: Callable[[RestoreProgress], object] | None = None,
     ) -> None:
-        """`consumer` reads committed records, and has no group.
+        """`consumer` reads committed records, and has neither a group nor an `auto_offset_reset`.
 
         `cluster` finds offsets. On the consumer's connections, each such request would wait for a fetch.
         """
         self._cluster, self._metrics = cluster, metrics
-        self._consumer, self._group_id, self._listener = consumer, group_id, listener
+        self._consumer, self._start_offsets, self._listener = consumer, start_offsets, listener
         self.copies: dict[TaskId, StateCopy] = {}
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
         """The copies whose changelogs are read now."""
@@ -131,28 +131,31 @@ class Restorer:
         is_known = self.copies.get(copy.id) is copy
         if is_known and copy.becomes_active == becomes_active:
             return
-        self.copies[copy.id], copy.becomes_active, copy.has_final_limits = copy, becomes_active, False
-        self._background.start(self._start_reading(copy, becomes_active=becomes_active))
+        self.copies[copy.id], copy.becomes_active = copy, becomes_active
+        self._look_up(copy)
 
     def remove(self, id_: TaskId) -> StateCopy:
         """Stop reading the changelogs of a task, and return its state."""
         copy = self.copies.pop(id_)
+        if copy.lookup is not None:
+            copy.lookup.cancel()
+        self._unassign(copy)
+        return copy
+
+    def _unassign(self, copy: StateCopy) -> None:
         self._by_changelog = {
             partition: each for partition, each in self._by_changelog.items() if each is not copy
         }
         self._consumer.assign(self._by_changelog)
         self._update_progress()
-        return copy
 
     def take_restored(self) -> list[StateCopy]:
         """Remove and return the copies whose tasks can start."""
-        complete = [
-            copy for copy in self.copies.values() if copy.has_final_limits and self._is_restored(copy)
-        ]
+        complete = [copy for copy in self.copies.values() if copy.start and self._is_restored(copy)]
         for copy in complete:
             self._report_progress(copy)
-            if copy.has_records and not copy.committed:
-                _log.warning(_NO_OFFSETS, copy.id, self._group_id)
+            if copy.has_records and copy.start and not copy.start.committed:
+                _log.warning(_NO_OFFSETS, copy.id, copy.topology.application_id)
         return [self.remove(copy.id) for copy in complete]
 
     async def run(self) -> None:
@@ -172,48 +175,63 @@ class Restorer:
 
     # --- positions ---------------------------------------------------------------------------------
 
-    async def _start_reading(self, copy: StateCopy, *, becomes_active: bool) -> None:
-        """Find the offsets from which to read. For a task that starts here, also find the final limits.
+    def _look_up(self, copy: StateCopy) -> None:
+        if copy.lookup is not None:
+            copy.lookup.cancel()
+        copy.start = None
+        copy.lookup = self._background.start(self._start_reading(copy))
 
-        For such a task, first wait until all transactions of its previous owner have ended. Their changes
-        are then below the end of the changelogs, even if the consumer can't read them yet.
-        """
-        cluster, changelogs = self._cluster, list(copy.stores)
-        await self._update_limits([copy], require_stable=becomes_active)
-        firsts = (await find_offsets(cluster, dict.fromkeys(changelogs, EARLIEST))).complete()
-        ends = (await find_offsets(cluster, dict.fromkeys(changelogs, LATEST))).complete()
-        if self.copies.get(copy.id) is not copy or copy.becomes_active != becomes_active:
-            return  # the assignment has changed meanwhile
+    async def _start_reading(self, copy: StateCopy) -> None:
+        """Find the offsets from which to read. For a task that starts here, also find the final limits."""
+        if copy.becomes_active:
+            start = await self._start_offsets.find(copy.id, copy.inputs, list(copy.stores))
+            _set_limits(copy, start.committed, start.metadata)
+            extents = {partition: start.extents[partition] for partition in copy.stores}
+        else:
+            start = None
+            await self._update_limits([copy])
+            extents = await find_extents(self._cluster, copy.stores)
         limits = {
-            partition: min(end.offset, copy.limits.get(partition, end.offset))
-            for partition, end in ends.items()
+            partition: min(extent.end, copy.limits.get(partition, extent.end))
+            for partition, extent in extents.items()
         }
-        is_ahead = any(copy.state.offsets.get(partition, 0) > limit for partition, limit in limits.items())
-        ids = changelog_ids(cluster, changelogs)
-        if ids != copy.state.changelog_ids or (becomes_active and is_ahead):
-            if any(copy.state.offsets.values()):
-                _log.warning(_STALE, copy.id)
-            copy.clear(ids)
-            if copy in self._by_changelog.values():  # the consumer is still at the old offsets
-                self.add(self.remove(copy.id), becomes_active=becomes_active)
-                return
+        self._clear_if_stale(copy, extents, limits)
         copy.first_ends = copy.first_ends or limits
-        self._assign(copy, {partition: first.offset for partition, first in firsts.items()})
-        if becomes_active:
-            copy.limits, copy.has_final_limits = limits, True
+        self._assign(copy, extents, limits)
+        if start is not None:
+            copy.limits, copy.start = limits, start
             copy.offsets_to_restore = self._missing_offsets(copy)
             self._report_progress(copy)
         self._changed.set()
 
-    def _assign(self, copy: StateCopy, start_offsets: Mapping[TopicPartition, int]) -> None:
+    def _clear_if_stale(
+        self, copy: StateCopy, extents: Mapping[TopicPartition, Extent], limits: Mapping[TopicPartition, int]
+    ) -> None:
+        """Delete state that is from other topics, or has records that it must not have."""
+        ids = " ".join(sorted({extent.topic_id.hex() for extent in extents.values()}))
+        is_ahead = any(
+            copy.state.offsets.get(partition, 0) > (limits[partition] if copy.becomes_active else extent.end)
+            for partition, extent in extents.items()
+        )
+        if ids != copy.state.changelog_ids or is_ahead:
+            if any(copy.state.offsets.values()):
+                _log.warning(_STALE, copy.id)
+            copy.clear(ids)
+            self._unassign(copy)  # the consumer may still be at the old offsets
+
+    def _assign(
+        self, copy: StateCopy, extents: Mapping[TopicPartition, Extent], limits: Mapping[TopicPartition, int]
+    ) -> None:
         """Let the consumer read the changelogs of a copy, from the offsets that its state has reached."""
         new = [partition for partition in copy.stores if partition not in self._by_changelog]
         self._by_changelog |= dict.fromkeys(copy.stores, copy)
         self._consumer.assign(self._by_changelog)
         for partition in new:
-            known = copy.state.offsets.get(partition, 0)
+            known, (topic_id, start, _) = copy.state.offsets.get(partition, 0), extents[partition]
             copy.has_records |= known > 0 and partition not in copy.inputs
-            self._consumer.seek(partition, max(start_offsets[partition], known))
+            if copy.keeps_all_keys(partition):
+                warn_if_incomplete(partition, known, min(start, limits[partition]))
+            seek_in_topic(self._consumer, partition, max(start, known), topic_id)
         self._consumer.resume(copy.stores)
 
     def _missing_offsets(self, copy: StateCopy) -> int:
@@ -222,7 +240,7 @@ class Restorer:
     def _report_progress(self, copy: StateCopy) -> None:
         """Log the progress and call the listener, if the task waits for its state."""
         total = copy.offsets_to_restore
-        if copy.has_final_limits and total:
+        if copy.start and total:
             progress = RestoreProgress(copy.id, total - self._missing_offsets(copy), total)
             _log.info("%s", progress)
             self._metrics.set_progress(progress)
@@ -242,27 +260,18 @@ class Restorer:
             await self._update_limits([copy for copy in self.copies.values() if not copy.becomes_active])
             self._consumer.resume(self._consumer.paused())
 
-    async def _update_limits(self, copies: Sequence[StateCopy], *, require_stable: bool = False) -> None:
-        inputs = [partition for copy in copies for partition in copy.inputs if copy.stores or require_stable]
-        if not inputs:
+    async def _update_limits(self, copies: Sequence[StateCopy]) -> None:
+        """Fetch the committed offsets of tasks of other processes."""
+        copies = [copy for copy in copies if copy.stores]
+        if not copies:
             return
-        call = fetch_offsets(self._group_id, inputs, require_stable=require_stable)
-        found = await self._cluster.call(call)
-        committed = {partition: each.offset for partition, each in found.items()}
+        inputs = [partition for copy in copies for partition in copy.inputs]
+        found = await self._cluster.call(fetch_offsets(copies[0].topology.application_id, inputs))
         for copy in copies:
-            if copy.has_final_limits:
-                continue
-            copy.committed = {
-                partition: committed[partition] for partition in copy.inputs if partition in committed
-            }
-            copy.metadata = decode_metadata(found[partition].metadata for partition in copy.committed)
-            # Processes with other steps may have committed since this one has started.
-            check_formats(copy.topology, copy.metadata)
-            copy.limits = {
-                partition: committed.get(partition, 0)
-                for partition in copy.inputs
-                if partition in copy.stores
-            }
+            if not copy.becomes_active:
+                own = {partition: found[partition] for partition in copy.inputs if partition in found}
+                metadata = decode_metadata(each.metadata for each in own.values())
+                _set_limits(copy, {partition: each.offset for partition, each in own.items()}, metadata)
 
     def _update_progress(self) -> None:
         progress = {}
@@ -291,8 +300,15 @@ class Restorer:
     # --- records -----------------------------------------------------------------------------------
 
     async def _read(self) -> None:
+        try:
+            polled = await self._consumer.poll(timeout_ms=_POLL_MS)
+        except POSITION_LOST:
+            for copy in dict.fromkeys(self._by_changelog.values()):
+                self._unassign(copy)
+                self._look_up(copy)
+            return
         by_changelog = defaultdict[TopicPartition, list[RawRecord]](list)
-        for partition, records in groupby(await self._consumer.poll(timeout_ms=_POLL_MS), partition_of):
+        for partition, records in groupby(polled, partition_of):
             by_changelog[TopicPartition(*partition)] += records
         for topic_partition in by_changelog:
             if topic_partition in self._by_changelog:
@@ -334,3 +350,9 @@ class Restorer:
     def _on_error(self, error: Exception) -> None:
         self._failure = error
         self._changed.set()
+
+
+def _set_limits(copy: StateCopy, committed: Mapping[TopicPartition, int], metadata: OffsetMetadata) -> None:
+    """Limit the changelogs that are inputs. Raises TopologyError if the state does not fit the steps."""
+    check_formats(copy.topology, metadata)  # processes with other steps may have committed meanwhile
+    copy.limits = {each: committed.get(each, 0) for each in copy.inputs if each in copy.stores}

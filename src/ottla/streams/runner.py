@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Coroutine
 from contextlib import AsyncExitStack
+from math import inf
 from threading import get_ident
 from typing import Any, Final, TypeVar
 
@@ -16,7 +17,9 @@ from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.uuid import uuid_text
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
+from ottla.streams.extents import POSITION_LOST
 from ottla.streams.global_tables import GlobalTables
 from ottla.streams.group.background_thread import run_in_background_thread
 from ottla.streams.group.member import MemberDescription
@@ -35,6 +38,7 @@ from ottla.streams.queries.server import QueryServer
 from ottla.streams.restoring import Restorer
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.skipping import Skipper
+from ottla.streams.start_offsets import StartOffsets
 from ottla.streams.state_directory import StateDirectory
 from ottla.streams.stored_formats import check_formats
 from ottla.streams.subjects import register_schemas
@@ -48,14 +52,14 @@ _POLL_MS: Final = 100
 """How long to wait for records before `stopped` and new assignments are noticed."""
 _RESTORING_POLL_MS: Final = 10
 """The same while a task waits for its state."""
+_FENCED: Final = (ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED)
 _ABORTED: Final = frozenset(
     {
         ErrorCode.ILLEGAL_GENERATION,
         ErrorCode.UNKNOWN_MEMBER_ID,
         ErrorCode.STALE_MEMBER_EPOCH,
         ErrorCode.FENCED_MEMBER_EPOCH,
-        ErrorCode.INVALID_PRODUCER_EPOCH,
-        ErrorCode.PRODUCER_FENCED,
+        *_FENCED,
         ErrorCode.INVALID_PRODUCER_ID_MAPPING,
         ErrorCode.UNKNOWN_PRODUCER_ID,
         ErrorCode.INVALID_TXN_STATE,
@@ -64,6 +68,10 @@ _ABORTED: Final = frozenset(
     }
 )
 """Errors after which the same records can be processed again, by this process or another one."""
+_SAME_ID: Final = (
+    "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
+    "continues with a new id."
+)
 _log = logging.getLogger("ottla.streams")
 
 RawConsumer = Consumer[bytes | None, bytes | None]
@@ -112,11 +120,16 @@ class Runner:
         """The only thread that may use the stores, because a transaction of LMDB belongs to one thread."""
         self.is_paused: Callable[[], bool] = lambda: False
         """While it returns True, tasks process no records and call no timers (KIP-834)."""
+        self._transaction_began_s = -inf
         self._leaves_group: bool | None = None
         self.running = asyncio.Event()
         """Set when the first tasks have their state and process records."""
         self.stopped = asyncio.Event()
         """Set it to finish the current transaction and end `run`."""
+
+    @property
+    def _member_id(self) -> str:
+        return f"{self._process_id}-{self._worker}"
 
     @property
     def tasks(self) -> list[Task]:
@@ -146,7 +159,6 @@ class Runner:
         application_id, ports = self._topology.application_id, current_ports()
         if not self._topology.nodes:
             raise TopologyError(f"{application_id} reads no topic. Begin with `app.stream(topic)`.")
-        member_id = f"{self._process_id}-{self._worker}"
         process_id, instance_id = self._process_id, self._settings.group_instance_id
         if instance_id is not None:
             instance_id = f"{instance_id}-{self._worker}"
@@ -154,7 +166,7 @@ class Runner:
                 process_id = instance_id  # a new one would cause a rebalance
         description = MemberDescription(
             application_id,
-            member_id,
+            self._member_id,
             process_id,
             topology_message(self._topology, self._settings.replication_factor),
             describe_steps(self._topology),
@@ -174,7 +186,7 @@ class Runner:
             self._restorer = restorer = Restorer(
                 changelog_consumer,
                 offsets_cluster,
-                application_id,
+                StartOffsets(offsets_cluster, self._topology, self._settings.auto_offset_reset),
                 self.metrics,
                 self._settings.restore_listener,
             )
@@ -210,7 +222,7 @@ class Runner:
                 background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
             stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
-                await self._try_process(consumer, membership, f"{application_id}-{member_id}")
+                await self._try_process(consumer, membership)
 
     async def _connect(self, stack: AsyncExitStack) -> list[RawConsumer]:
         """Restore the global tables. Return the consumers for sources, changelogs and global tables."""
@@ -241,15 +253,13 @@ class Runner:
             stopping.cancel()
             await asyncio.gather(working, stopping, return_exceptions=True)
 
-    async def _try_process(
-        self, consumer: RawConsumer, membership: Membership, transactional_id: str
-    ) -> None:
+    async def _try_process(self, consumer: RawConsumer, membership: Membership) -> None:
         """Process records until `stopped` is set. After an aborted transaction, restore the state."""
         assert self._manager is not None, "set before"
+        transactional_id = f"{self._topology.application_id}-{self._member_id}"
         producer = Producer(
-            **self._settings.client_settings,
+            **self._settings.producer_settings,
             transactional_id=transactional_id if self._settings.is_exactly_once else None,
-            transaction_timeout_ms=self._settings.transaction_timeout_ms,
         )
         background = Background(self._on_error)
         try:
@@ -264,6 +274,9 @@ class Runner:
                     follows_abort=self._executor is not None and self._settings.is_exactly_once,
                 )
                 await self._process(membership, self._executor)
+        except POSITION_LOST as error:
+            _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
+            self._manager.restart()
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and error.code in REFUSED_RECORD:
                 skipper, topics = self._skipper, producer.cluster.view.topics
@@ -272,9 +285,19 @@ class Runner:
             elif isinstance(error, ApiError) and error.code not in _ABORTED:
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
+            if isinstance(error, ApiError) and error.code in _FENCED:
+                self._change_id_unless_timed_out(membership)
             self._manager.restart()
         finally:
             await background.stop()
+
+    def _change_id_unless_timed_out(self, membership: Membership) -> None:
+        """Called when the producer is fenced. Without a timeout, another process has its transactional id."""
+        open_s = asyncio.get_running_loop().time() - self._transaction_began_s
+        if open_s < self._settings.transaction_timeout_ms / 1000:
+            _log.warning(_SAME_ID, self._topology.application_id)
+            self._process_id = uuid_text(current_ports().entropy.uuid())
+            membership.change_ids(self._process_id, self._member_id)
 
     async def _process(self, membership: Membership, executor: TaskExecutor) -> None:
         manager = self._manager
@@ -299,6 +322,7 @@ class Runner:
             if self.is_paused():
                 await asyncio.sleep(wait_ms / 1000)
             elif await executor.poll(wait_ms) and not self.is_paused():
+                self._transaction_began_s = asyncio.get_running_loop().time()
                 await executor.run_transaction(membership, self.is_paused)
 
     def _on_end(self, _type: object, error: BaseException | None, _traceback: object) -> None:
@@ -313,8 +337,8 @@ class Runner:
     def _create_consumer(self) -> RawConsumer:
         return Consumer(
             (),
-            **self._settings.client_settings,
-            auto_offset_reset="earliest",
+            **self._settings.consumer_settings,
+            auto_offset_reset="none",  # see `extents.py`
             isolation_level="read_committed",
             allow_auto_create_topics=False,
         )

@@ -2,8 +2,11 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, fields
-from typing import Any, Literal, get_args
+from datetime import timedelta
+from typing import Any, Final, Literal, get_args
 
+from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.client.core.producer.settings import Compression, ProducerSettings
 from ottla.net.client_settings import ClientSettings, check_choice, read_address
 from ottla.streams.failures import ErrorHandler
 from ottla.streams.restore_progress import RestoreProgress
@@ -14,6 +17,28 @@ ProcessingGuarantee = Literal["exactly_once_v2", "at_least_once"]
 StateDatabase = Literal["lmdb", "rocksdb", "memory"]
 
 Optimization = Literal["none", "reuse.ktable.source.topics", "all"]
+
+OffsetReset = Literal["earliest", "latest"] | timedelta
+
+_OF_PRODUCER: Final = (
+    "compression_type",
+    "compression_gzip_level",
+    "compression_lz4_level",
+    "compression_zstd_level",
+    "linger_ms",
+    "batch_size",
+    "buffer_memory",
+    "max_block_ms",
+    "delivery_timeout_ms",
+    "transaction_timeout_ms",
+)
+_OF_CONSUMERS: Final = (
+    "fetch_min_bytes",
+    "fetch_max_wait_ms",
+    "fetch_max_bytes",
+    "max_partition_fetch_bytes",
+    "client_rack",
+)
 
 
 class UnusableSetting(ValueError):
@@ -59,12 +84,48 @@ class StreamsSettings(ClientSettings):
     """How many records a process takes from its consumer at once. The results do not depend on it."""
     max_poll_interval_ms: int = 300_000
     """How long steps may take for the same records. Then other processes get the partitions."""
+    auto_offset_reset: OffsetReset = "earliest"
+    """Where a stream starts in a partition without a committed offset. Tables always read all records.
+
+    `latest`: only new records. `timedelta(hours=1)`: at the records of the last hour.
+    """
+    compression_type: Compression = ProducerSettings.compression_type
+    """Compression of results, changelogs and repartition topics."""
+    compression_gzip_level: int = ProducerSettings.compression_gzip_level
+    """From 1 (fastest) to 9 (smallest). -1 means 6."""
+    compression_lz4_level: int = ProducerSettings.compression_lz4_level
+    """9 is the fastest. All other levels from 1 to 17 compress better, but take longer."""
+    compression_zstd_level: int = ProducerSettings.compression_zstd_level
+    """From -131072 (fastest) to 22 (smallest)."""
+    linger_ms: int = ProducerSettings.linger_ms
+    """How long an incomplete batch of results waits for more records. A commit sends it at once."""
+    batch_size: int = ProducerSettings.batch_size
+    """Size in bytes at which a batch of results is sent without waiting for `linger_ms`."""
+    buffer_memory: int = ProducerSettings.buffer_memory
+    """Maximum size in bytes of all unwritten results. Tasks wait while the buffer is full."""
+    max_block_ms: int = ProducerSettings.max_block_ms
+    """How long tasks may wait for a full buffer, or for the metadata of a topic."""
+    delivery_timeout_ms: int = ProducerSettings.delivery_timeout_ms
+    """How long writing a result may take in total, including retries."""
+    fetch_min_bytes: int = ConsumerSettings.fetch_min_bytes
+    """If there are fewer new bytes, the broker waits for more, up to `fetch_max_wait_ms`."""
+    fetch_max_wait_ms: int = ConsumerSettings.fetch_max_wait_ms
+    """How long the broker may wait for `fetch_min_bytes`."""
+    fetch_max_bytes: int = ConsumerSettings.fetch_max_bytes
+    """Maximum size of a fetch response in bytes. Only a single larger batch may exceed it."""
+    max_partition_fetch_bytes: int = ConsumerSettings.max_partition_fetch_bytes
+    """Maximum bytes from one partition in a fetch response. Only a single larger batch may exceed it."""
+    client_rack: str = ConsumerSettings.client_rack
+    """Rack or zone of this process, like `broker.rack`. It can then read from a replica nearby."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
         check_choice("processing_guarantee", self.processing_guarantee, get_args(ProcessingGuarantee))
         check_choice("state_store", self.state_store, get_args(StateDatabase))
         check_choice("topology_optimization", self.topology_optimization, get_args(Optimization))
+        check_choice("compression_type", self.compression_type, get_args(Compression))
+        if not isinstance(self.auto_offset_reset, timedelta):
+            check_choice("auto_offset_reset", self.auto_offset_reset, ("earliest", "latest"))
         _ = self.addresses, self.endpoint  # both raise ValueError
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no folder. Leave out state_dir or state_store.")
@@ -93,6 +154,14 @@ class StreamsSettings(ClientSettings):
     def client_settings(self) -> dict[str, Any]:
         """The settings for the clients of the application."""
         return {each.name: getattr(self, each.name) for each in fields(ClientSettings)}
+
+    @property
+    def producer_settings(self) -> dict[str, Any]:
+        return self.client_settings | {name: getattr(self, name) for name in _OF_PRODUCER}
+
+    @property
+    def consumer_settings(self) -> dict[str, Any]:
+        return self.client_settings | {name: getattr(self, name) for name in _OF_CONSUMERS}
 
     @property
     def endpoint(self) -> tuple[str, int] | None:

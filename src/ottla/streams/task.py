@@ -86,6 +86,8 @@ class Task:
         self._skipper, self.state = skipper, state if skipper is None else Journal(state)
         self.offsets: dict[TopicPartition, int] = {}
         """The next offset to process, for the inputs that have one. The caller of `process` updates it."""
+        self.must_commit = False
+        """Whether its first `offsets` must be committed even if no record arrives."""
         self.stores = {name: self._create_store(name) for name in subtopology.stores}
         self._expirations = [
             self.pipeline.connect(0, self.pipeline.stage_of_store(name), store.expire)

@@ -24,6 +24,7 @@ from ottla.streams.group.membership import Membership
 from ottla.streams.idle_checks import IdleChecks
 from ottla.streams.input_ends import InputEnds
 from ottla.streams.metrics import StreamsMetrics
+from ottla.streams.partitioner_check import PartitionerCheck
 from ottla.streams.results import Change
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
@@ -62,6 +63,7 @@ class TaskExecutor:
         self._poll_records_max = settings.max_poll_records
         self._ends = InputEnds(consumer, background)
         self._idle_checks = IdleChecks(topology, consumer.cluster, background)
+        self._partitioners = PartitionerCheck(topology, consumer.cluster.view)
         self._feeders: dict[Task, TaskFeeder] = {}
         self._turns: deque[TaskFeeder] = deque()
         """The same feeders. The next one to get time is first."""
@@ -81,10 +83,14 @@ class TaskExecutor:
         self._is_in_transaction = False
 
     def set_tasks(self, tasks: Iterable[Task]) -> None:
-        self._feeders = {task: self._feeders.get(task) or TaskFeeder(task) for task in tasks}
+        before = self._feeders
+        self._feeders = {task: before.get(task) or TaskFeeder(task) for task in tasks}
         self._turns = deque(self._feeders.values())
         self._by_input = {partition: each.waiting for each in self._turns for partition in each.task.inputs()}
         self._changed_tasks = {task: None for task in self._changed_tasks if task in self._feeders}
+        self._changed_tasks |= {
+            task: None for task in self._feeders if task.must_commit and task not in before
+        }
         self._versioned_changelogs = {
             topic_partition for task in self._feeders for topic_partition in task.versioned_changelogs()
         }
@@ -101,6 +107,7 @@ class TaskExecutor:
         records = await self._consumer.poll(self._poll_records_max, min(timeout_ms, self._next_timer_ms()))
         self._metrics.measure("poll", self._now_s() - began_s)
         self._ends.after_poll(self._feeders)
+        self._partitioners.check(records)
         for name, new in groupby(records, partition_of):
             partition = TopicPartition(*name)
             self._by_input[partition].add(partition, new)
@@ -200,7 +207,7 @@ class TaskExecutor:
         return {
             partition: CommittedOffset(offset, metadata=task.offset_metadata())
             for task in self._changed_tasks
-            for partition, offset in (task.offsets or {task.inputs()[0]: 0}).items()
+            for partition, offset in task.offsets.items()
         }
 
     async def _process(self, ends_s: float) -> None:

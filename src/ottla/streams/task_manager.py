@@ -6,10 +6,12 @@ from pathlib import Path
 from typing import Any
 
 from ottla.client.consumer import Consumer
+from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.streams.group.tasks import NO_TASKS, Progress, TaskId, Tasks
 from ottla.streams.restoring import Restorer, StateCopy
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.skipping import Skipper
+from ottla.streams.start_offsets import TaskStart
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
@@ -90,21 +92,25 @@ class TaskManager:
         """Start the tasks whose state is restored. Returns whether there were any."""
         restored = self._restorer.take_restored()
         for copy in restored:
-            self.tasks[copy.id] = self._create_task(copy)
+            assert copy.start is not None, "a restored copy has one"
+            self.tasks[copy.id] = self._create_task(copy, copy.start)
             _log.info("Task %s processes %s", copy.id, ", ".join(map(str, copy.inputs)))
-        if restored:
             self._read_inputs()
-        for copy in restored:
-            for partition, offset in copy.committed.items():
-                self._consumer.seek(partition, offset)
+            for partition, offset in copy.start.offsets.items():
+                seek_in_topic(self._consumer, partition, offset, copy.start.extents[partition].topic_id)
         return bool(restored)
 
     def restart(self) -> None:
-        """Restore all tasks again, because the transaction with their latest changes was aborted."""
+        """Discard the changes since the last commit. The next `assign` restores the tasks again.
+
+        Until then they are only copies: another producer with the same id can commit until the next one of
+        this process has fenced it.
+        """
         for id_ in list(self.tasks):
             del self.tasks[id_]
             self._states.pop(id_).close()
-        self.assign(self.assigned)
+        active, standby, warmup = self.assigned
+        self.assign(Tasks(standby=standby | active, warmup=warmup))
 
     def close(self) -> None:
         """Stop all tasks. Changes that were not committed are discarded."""
@@ -126,10 +132,10 @@ class TaskManager:
     def _copy(self, id_: TaskId, state: TaskState) -> StateCopy:
         return StateCopy(self._topology, self._subtopologies[id_.subtopology], id_, state)
 
-    def _create_task(self, copy: StateCopy) -> Task:
+    def _create_task(self, copy: StateCopy, start: TaskStart) -> Task:
         subtopology, state = self._subtopologies[copy.id.subtopology], copy.state
         self._states[copy.id] = state
-        metadata = copy.metadata.with_formats(store_formats(self._topology, subtopology))
+        metadata = start.metadata.with_formats(store_formats(self._topology, subtopology))
         task = Task(
             self._topology,
             subtopology,
@@ -140,7 +146,8 @@ class TaskManager:
             skipper=self._skipper,
             metadata=metadata,
         )
-        task.offsets.update(copy.committed)
+        task.offsets.update(start.offsets)
+        task.must_commit = start.must_commit
         return task
 
     def _read_inputs(self) -> None:

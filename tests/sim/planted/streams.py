@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from ottla.client import Consumer, Producer
+from ottla.client.consuming import group_offsets
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.producing.transaction_methods import TransactionMethods
@@ -13,7 +14,6 @@ from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
 from ottla.sim.streams.process import SESSION_S, ProcessFault, SimProcess
 from ottla.sim.worlds import STREAMS
-from ottla.streams import restoring
 from ottla.streams.group.member import StreamsMember
 from ottla.streams.restoring import Restorer
 from ottla.streams.runner import RawConsumer, Runner
@@ -54,7 +54,7 @@ def _unstable_offsets_are_used() -> Plant:
 
     inject = SimProcess.inject
     return all_of(
-        instead(restoring, "fetch_offsets", fetch_unstable),
+        instead(group_offsets, "fetch_offsets", fetch_unstable),
         instead(SimProcess, "inject", freeze_until_tasks_have_moved),
         _slow_commits(),
     )

@@ -176,3 +176,13 @@ class AssignedPartitions:
     async def _find_offsets(self, timestamps_ms: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
         found = await find_offsets(self.cluster, timestamps_ms, read_committed=self._settings.read_committed)
         return {partition: result.offset for partition, result in found.complete().items()}
+
+
+def seek_in_topic(
+    consumer: AssignedPartitions, partition: TopicPartition, offset: int, topic_id: bytes
+) -> None:
+    """Seek to an offset of the topic with this id. In a later topic with the same name, it does not apply."""
+    if consumer.cluster.view.topic_id(partition.topic) != topic_id:
+        consumer.cluster.view.topics.pop(partition.topic, None)  # the cached id may be the older one
+    consumer.seek(partition, offset)
+    consumer._fetcher.bind_to_topic(partition, topic_id)  # noqa: SLF001  # a method would be public

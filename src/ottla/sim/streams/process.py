@@ -61,11 +61,12 @@ class SimProcess:
         topology: Topology,
         settings: StreamsSettings,
         wall_s: Callable[[], float],
+        directory: SimStateDirectory | None = None,
     ) -> None:
         """Start the process. `wall_s` is its wall clock, in seconds since 1970."""
         self._world, self.name, self._topology = world, name, topology
         self._settings = replace(settings, group_instance_id=settings.group_instance_id and name)
-        self._ports, self._directory = Ports(world.entropy, wall_s), SimStateDirectory()
+        self._ports, self._directory = Ports(world.entropy, wall_s), directory or SimStateDirectory()
         self._runs: list[asyncio.Task[None]] = []
         """One task for each start. Killed ones stay, because garbage collection would run their cleanup."""
         self.failure: asyncio.Future[Exception] = world.loop.create_future()
@@ -86,6 +87,11 @@ class SimProcess:
                 await self._end(fault)
                 await asyncio.sleep(lasts_s)
                 self._start()
+
+    def clone(self, name: str) -> "SimProcess":
+        """Start another process with the same id and state, as on a clone of the running machine."""
+        directory = self._directory.clone()
+        return SimProcess(self._world, name, self._topology, self._settings, self._ports.wall_s, directory)
 
     def routes_to(self, host: str) -> list[tuple[str, str]]:
         """Return the routes between the tasks of this process and a machine. Heartbeats have their own."""

@@ -2,6 +2,8 @@
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
+from typing import Self
 from uuid import UUID
 
 from ottla.client.ports import current_ports
@@ -20,6 +22,9 @@ class SimStateDirectory:
 
     def open(self, id_: TaskId, subtopology: Subtopology) -> TaskState:
         return _SimState(self._committed[id_], subtopology.stores)
+
+    def clone(self) -> Self:
+        return deepcopy(self)
 
 
 class _SimState(MemoryState):

@@ -202,6 +202,11 @@ class StreamsMember:
         self.must_stop = True
         self.progress_reports.reset()
 
+    def change_ids(self, process_id: str, member_id: str) -> None:
+        """Called when the member has left the group. It joins again with these ids."""
+        self._description = self._description._replace(process_id=process_id, member_id=member_id)
+        self.lose_tasks()
+
     def handle_disconnect(self) -> None:
         """Send the next heartbeats soon, because the coordinator may have missed the last one."""
         self._confirmed = None

@@ -16,7 +16,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.streams.group.member import MemberDescription, StreamsMember
 from ottla.streams.group.problems import PROBLEM_TIMEOUT_MS, Problem, Status
-from ottla.streams.group.tasks import Endpoint, Progress, TaskId, Tasks
+from ottla.streams.group.tasks import NO_TASKS, Endpoint, Progress, TaskId, Tasks
 from ottla.streams.topology import TopologyError
 
 _LEAVE_TIMEOUT_S = 5
@@ -68,6 +68,8 @@ class Membership:
         self._confirmed = asyncio.Event()
         self._problem_since_s: dict[Problem, float] = {}
         self._topology_refusals = self._instance_refusals = 0
+        self._new_ids: tuple[str, str] | None = None
+        """The arguments of `change_ids`, until the member has left the group with its old id."""
 
     @property
     def identity(self) -> ConsumerGroupMetadata:
@@ -77,7 +79,7 @@ class Membership:
     @property
     def assigned(self) -> Tasks | None:
         """The tasks to run, or None before the first assignment. An assignment can be empty."""
-        return self._member.assigned
+        return self._member.assigned if self._new_ids is None else NO_TASKS
 
     @property
     def endpoints(self) -> Mapping[TopicPartition, Endpoint]:
@@ -106,6 +108,10 @@ class Membership:
         if self._member.confirm(owned) and self._loop is not None:
             self._loop.call_soon_threadsafe(self._confirmed.set)
 
+    def change_ids(self, process_id: str, member_id: str) -> None:
+        """Give up all tasks at once. With the next heartbeat, leave the group and join it with these ids."""
+        self._new_ids = process_id, member_id
+
     async def run(self, leaves_group: Callable[[], bool | None]) -> None:
         """Stay a member until cancelled. Raises TopologyError, ApiError.
 
@@ -126,6 +132,11 @@ class Membership:
             self._confirmed.clear()
             if self._member.must_stop:
                 await self._confirmed.wait()
+                continue
+            if self._new_ids is not None:
+                await self._leave()
+                self._member.change_ids(*self._new_ids)
+                self._new_ids = None
                 continue
             if self._is_stuck():
                 _log.warning(_STUCK, self._max_poll_interval_s * 1000, self._coordinator.key)

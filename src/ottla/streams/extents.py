@@ -1,0 +1,71 @@
+"""Finds out which records the partitions of an application have now.
+
+Topics can be deleted and created again, and their records can expire. So no consumer of an application
+chooses a position by itself. Each position is an offset in the topic with a certain id. If it no longer
+exists, the consumer raises one of `POSITION_LOST`. The application then compares its offsets with the
+extents again.
+"""
+
+import logging
+from collections.abc import Collection, Mapping
+from typing import Final, NamedTuple
+
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.call import raise_error
+from ottla.client.core.consumer.fetcher import NoOffsetForPartition, OffsetOutOfRange
+from ottla.client.core.consumer.settings import EARLIEST, LATEST
+from ottla.client.offsets import find_offsets
+from ottla.protocol.ids import TopicPartition
+
+POSITION_LOST: Final = (OffsetOutOfRange, NoOffsetForPartition)
+_INCOMPLETE: Final = (
+    "Offsets %d to %d of %s were deleted, so the state that is restored from this topic can lack keys. Give "
+    "the topic cleanup.policy=compact."
+)
+_log = logging.getLogger("ottla.streams")
+
+
+class Extent(NamedTuple):
+    """The offsets of a partition, from `start` to before `end`."""
+
+    topic_id: bytes
+    start: int
+    end: int
+
+
+async def find_extents(
+    cluster: Cluster, partitions: Collection[TopicPartition], *, read_committed: bool = False
+) -> dict[TopicPartition, Extent]:
+    """Return the extents. Waits until all partitions exist and have a leader. Raises ApiError."""
+    while True:
+        starts = await wait_for_offsets(cluster, dict.fromkeys(partitions, EARLIEST))
+        ids = {partition: cluster.view.topic_id(partition.topic) for partition in partitions}
+        ends = await wait_for_offsets(
+            cluster, dict.fromkeys(partitions, LATEST), read_committed=read_committed
+        )
+        if all(cluster.view.topic_id(partition.topic) == id_ for partition, id_ in ids.items()):
+            return {each: Extent(ids[each], starts[each], ends[each]) for each in partitions}
+
+
+async def wait_for_offsets(
+    cluster: Cluster, timestamps: Mapping[TopicPartition, int], *, read_committed: bool = False
+) -> dict[TopicPartition, int]:
+    """Call `find_offsets` until all leaders have responded. Raises ApiError."""
+    while True:
+        try:
+            found = (await find_offsets(cluster, timestamps, read_committed=read_committed)).complete()
+        except CallTimedOut as error:
+            _log.warning(
+                "Can't find the offsets of %s. Trying again: %s", ", ".join(map(str, timestamps)), error
+            )
+            continue
+        for each in found.values():
+            raise_error(each.error)
+        return {partition: each.offset for partition, each in found.items()}
+
+
+def warn_if_incomplete(changelog: TopicPartition, restored: int, start: int) -> None:
+    """Log a warning if records between the `restored` offset of a state and the `start` are gone."""
+    if restored < start:
+        _log.warning(_INCOMPLETE, restored, start - 1, changelog)

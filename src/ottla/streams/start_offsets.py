@@ -1,0 +1,131 @@
+"""Decides at which offsets a task starts, and logs what has happened to its topics since its last commit."""
+
+import logging
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.consuming.group_offsets import start_positions
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.consumer.settings import LATEST
+from ottla.client.ports import wall_ms
+from ottla.protocol.ids import TopicPartition
+from ottla.streams.extents import Extent, find_extents, wait_for_offsets
+from ottla.streams.group.tasks import TaskId
+from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata, short_id
+from ottla.streams.settings import OffsetReset
+from ottla.streams.topology import Topology
+from ottla.streams.windows import milliseconds
+
+_RECREATED: Final = (
+    "The topic of %s was deleted and created again. Task %s reads it from its start. Its unread records are "
+    "lost, and stores keep the effects of the others. To begin without state, stop all processes and run "
+    "`reset`."
+)
+_EXPIRED: Final = (
+    "Offsets %d to %d of %s were deleted before task %s has read them, so their records are lost. Increase "
+    "the retention of the topic."
+)
+_TRUNCATED: Final = "%s ends at offset %d, but task %s had read up to %d. It continues at the end."
+_STATE_LOST: Final = (
+    "Task %s has lost the state in %s, because this topic was deleted. It continues without this state. To "
+    "process all records again, stop all processes and run `reset`."
+)
+_log = logging.getLogger("ottla.streams")
+
+
+class TaskStart(NamedTuple):
+    """Where a task continues."""
+
+    offsets: Mapping[TopicPartition, int]
+    """The next offset to process, for each input."""
+    committed: Mapping[TopicPartition, int]
+    """The committed offsets that belong to the current topics."""
+    metadata: OffsetMetadata
+    """The committed metadata, with the ids of the current topics."""
+    extents: Mapping[TopicPartition, Extent]
+    """Of inputs and changelogs."""
+    must_commit: bool
+    """Whether to commit even without records. Otherwise, the next start would skip records or warn again."""
+
+
+class StartOffsets:
+    """Finds the starts of the tasks of one process."""
+
+    def __init__(self, cluster: Cluster, topology: Topology, reset: OffsetReset) -> None:
+        self._cluster, self._topology, self._reset = cluster, topology, reset
+        self._seen_ids: dict[TopicPartition, int] = {}
+        """From earlier starts. The coordinator deletes the offsets of a deleted topic, and their metadata."""
+
+    async def find(
+        self, task: TaskId, inputs: Sequence[TopicPartition], changelogs: Sequence[TopicPartition]
+    ) -> TaskStart:
+        """Wait until the transactions of the previous owner have ended, and return the start.
+
+        Their changes are then below the ends of the changelogs. Raises ApiError.
+        """
+        found, extents = await self._look_up(list(dict.fromkeys([*inputs, *changelogs])))
+        metadata = decode_metadata(each.metadata for each in found.values())
+        ids = {partition.topic: short_id(extent.topic_id) for partition, extent in extents.items()}
+        old_ids = {each: self._old_id(each, found, metadata) for each in extents}
+        recreated = [each for each, id_ in old_ids.items() if id_ not in (None, ids[each.topic])]
+        committed = {each: found[each].offset for each in inputs if each in found and each not in recreated}
+        new = [each for each in inputs if each not in committed and each not in recreated]
+        chosen = await self._apply_reset(new, extents)
+        for partition in recreated:
+            if partition in inputs:
+                _log.warning(_RECREATED, partition, task)
+            else:
+                _log.warning(_STATE_LOST, task, partition)
+        self._seen_ids |= {partition: ids[partition.topic] for partition in inputs}
+        kept = {each: _within(extents[each], offset, each, task) for each, offset in committed.items()}
+        return TaskStart(
+            offsets={partition: extents[partition].start for partition in inputs} | kept | chosen,
+            committed=committed,
+            metadata=metadata._replace(topic_ids=ids),
+            extents=extents,
+            must_commit=bool(recreated or chosen) or kept != committed,
+        )
+
+    async def _look_up(
+        self, partitions: Sequence[TopicPartition]
+    ) -> tuple[Mapping[TopicPartition, CommittedOffset], dict[TopicPartition, Extent]]:
+        """The coordinator must confirm the ids, because a single broker may still report an older topic."""
+        while True:
+            found, ids = await start_positions(self._cluster, self._topology.application_id, partitions)
+            extents = await find_extents(self._cluster, partitions)
+            if all(extent.topic_id == ids[partition.topic] for partition, extent in extents.items()):
+                return found, extents
+
+    def _old_id(
+        self,
+        partition: TopicPartition,
+        found: Mapping[TopicPartition, CommittedOffset],
+        metadata: OffsetMetadata,
+    ) -> int | None:
+        """Return the id that the topic had when the task last used it, or None if unknown."""
+        if partition in found:  # without an id, a tool or Kafka Streams in Java has committed the offset
+            return decode_metadata([found[partition].metadata]).topic_ids.get(partition.topic)
+        return metadata.topic_ids.get(partition.topic, self._seen_ids.get(partition))
+
+    async def _apply_reset(
+        self, new: Sequence[TopicPartition], extents: Mapping[TopicPartition, Extent]
+    ) -> dict[TopicPartition, int]:
+        """Return the offsets that `auto_offset_reset` chooses. Tables and repartitions skip no records."""
+        if self._reset == "earliest":
+            return {}
+        topology = self._topology
+        complete = {*topology.table_topics, *map(topology.topic, topology.repartition_topics)}
+        timestamp = LATEST if self._reset == "latest" else max(0, wall_ms() - milliseconds(self._reset))
+        wanted = {partition: timestamp for partition in new if partition.topic not in complete}
+        found = await wait_for_offsets(self._cluster, wanted)
+        return {each: extents[each].end if offset < 0 else offset for each, offset in found.items()}
+
+
+def _within(extent: Extent, committed: int, partition: TopicPartition, task: TaskId) -> int:
+    """Return the existing offset that is nearest to the committed one."""
+    if committed < extent.start:
+        _log.warning(_EXPIRED, committed, extent.start - 1, partition, task)
+    elif committed > extent.end:
+        _log.warning(_TRUNCATED, partition, extent.end, task, committed)
+    return min(max(committed, extent.start), extent.end)

@@ -1,0 +1,146 @@
+"""An application notices that topics were created again or have lost records, and skips no new record."""
+
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from ottla.streams import App, Topic
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+
+BEDS, PULSES, OUT = (Topic(name, key=str, value=int) for name in ("beds", "pulses", "out"))
+
+
+def create(steps: Callable[[App], object], **settings: Any) -> App:
+    app = App("ward", bootstrap_servers=SERVERS, **settings)
+    steps(app)
+    return app
+
+
+def merge(app: App) -> None:
+    app.stream(BEDS).merge(app.stream(PULSES)).to(OUT)
+
+
+def count(app: App) -> None:
+    app.stream(PULSES).group_by_key().count("beats").to(OUT)
+
+
+def join(app: App) -> None:
+    app.stream(PULSES).join(app.table(BEDS), max).to(OUT)
+
+
+def join_global(app: App) -> None:
+    beds = app.global_table(BEDS)
+    app.stream(PULSES).left_join(beds, lambda _, bed: bed or 0, on=lambda _: "ana").to(OUT)
+
+
+def warnings(caplog: pytest.LogCaptureFixture) -> str:
+    return "\n".join(each.message for each in caplog.records if each.name == "ottla.streams")
+
+
+@pytest.mark.parametrize("is_running", [True, False], ids=["running", "stopped"])
+def test_an_input_that_was_created_again_is_read_from_its_start(
+    caplog: pytest.LogCaptureFixture, *, is_running: bool
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(BEDS.name, PULSES.name)
+        await node.send(BEDS, a=1, b=1)
+        process = await node.start(create(merge))
+        if not is_running:
+            await process.stop()
+        await node.recreate(BEDS.name)
+        await node.send(PULSES, c=2)  # its commit must not bring back the old offset of the other input
+        await node.settle()
+        await process.stop()
+        await node.send(BEDS, d=3, e=3, f=3)
+        await node.start(create(merge))
+        assert [key for key, _ in await node.read(OUT)] == list("abcdef")
+        assert warnings(caplog).count("The topic of beds-0 was deleted and created again") == 1
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("is_running", [True, False], ids=["disconnected", "stopped"])
+def test_input_that_expires_before_it_is_read_is_logged(
+    caplog: pytest.LogCaptureFixture, *, is_running: bool
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await node.send(PULSES, a=1)
+        process = await node.start(create(count))
+        if is_running:
+            node.world.network.cut(process.routes_to("node"))
+            node.world.network.break_all("process-1.1")
+        else:
+            await process.stop()
+        await node.send(PULSES, b=1, c=1, d=1)
+        await node.expire(PULSES.name, before=3)
+        if is_running:
+            node.world.network.restore(process.routes_to("node"))
+        else:
+            await node.start(create(count))
+        assert await node.read(OUT) == [("a", 1), ("d", 1)]
+        assert "Offsets 1 to 2 of pulses-0 were deleted before task 0_0 has read them" in warnings(caplog)
+
+    with_a_node(check)
+
+
+def test_a_deleted_changelog_is_logged_by_a_process_without_state(caplog: pytest.LogCaptureFixture) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await node.send(PULSES, a=1)
+        await (await node.start(create(count))).stop()
+        await node.delete("ward-beats-changelog")
+        await node.start(create(count))
+        assert "has lost the state in ward-beats-changelog-0" in warnings(caplog)
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("steps", [join, join_global])
+def test_a_table_that_is_restored_from_expired_records_is_logged(
+    caplog: pytest.LogCaptureFixture, steps: Callable[[App], None]
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        app = create(steps, topology_optimization="reuse.ktable.source.topics")
+        await node.create(BEDS.name, PULSES.name)
+        await node.send(BEDS, ana=1, luis=2)
+        await (await node.start(app)).stop()
+        await node.expire(BEDS.name, before=1)
+        await node.start(app)
+        assert "Offsets 0 to 0 of beds-0 were deleted, so the state" in warnings(caplog)
+
+    with_a_node(check)
+
+
+def test_a_global_table_forgets_the_keys_of_a_deleted_topic(caplog: pytest.LogCaptureFixture) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(BEDS.name, PULSES.name)
+        await node.send(BEDS, ana=12)
+        process = await node.start(create(join_global))
+        await node.recreate(BEDS.name)
+        await node.send(BEDS, luis=14)
+        await node.settle()
+        (store,) = process.runner.global_tables.stores.values()
+        assert [key for key, _ in store.items()] == ["luis"]
+        assert "global table of beds is read again" in warnings(caplog)
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("reset", ["latest", timedelta(seconds=1)])
+def test_auto_offset_reset_skips_old_records_of_streams_only_at_the_first_start(reset: object) -> None:
+    async def check(node: SimulatedNode) -> None:
+        app = create(join, auto_offset_reset=reset)
+        await node.create(BEDS.name, PULSES.name)
+        await node.send(BEDS, old=12, new=14)
+        await node.send(PULSES, old=1)
+        await node.settle()
+        await (await node.start(app)).stop()
+        await node.send(PULSES, new=1)
+        await node.settle()
+        await node.start(app)
+        assert await node.read(OUT) == [("new", 14)]
+
+    with_a_node(check)

@@ -1,0 +1,27 @@
+"""A clone of a running machine has the same id as the original. Both count each record once."""
+
+import asyncio
+
+import pytest
+
+from ottla.streams import App, Topic
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+
+PULSES, COUNTS = Topic("pulses", key=str, value=int), Topic("counts", key=str, value=int)
+_RECORDS = 60
+
+
+def test_counts_are_exact_and_one_process_takes_another_id(caplog: pytest.LogCaptureFixture) -> None:
+    async def check(node: SimulatedNode) -> None:
+        app = App("ward", bootstrap_servers=SERVERS)
+        app.stream(PULSES).group_by_key().count("beats").to(COUNTS)
+        await node.create(PULSES.name)
+        node.processes.append((await node.start(app)).clone("clone"))
+        for _ in range(_RECORDS):
+            await node.producer.send(PULSES, 72, key="ana")
+            await asyncio.sleep(0.05)
+        assert [count for _, count in await node.read(COUNTS)] == [*range(1, _RECORDS + 1)]
+        assert sorted(len(process.runner.tasks) for process in node.processes) == [0, 1]
+        assert caplog.text.count("has the same id as this one") == 1
+
+    with_a_node(check)
