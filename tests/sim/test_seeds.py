@@ -15,6 +15,7 @@ from ottla.sim.worlds import (
     SECURITY,
     SHARES,
     STREAMS,
+    SURROUNDINGS,
     TRANSACTIONS,
     Run,
 )
@@ -25,6 +26,7 @@ _REGRESSIONS = tomllib.loads((Path(__file__).parent / "regressions.toml").read_t
 _SHORT_FORM = [
     (NODE, range(1, 6)),
     *((world, range(1, 2)) for world in (CLUSTER, DISKS, TRANSACTIONS, SECURITY, SHARES, STREAMS)),
+    (SURROUNDINGS, range(1, 2)),
     (CLUSTER_CHAIN, range(3, 4)),
     *((PROGRAM, range(seed, seed + 1)) for seed in (16, 47, 13, 4, 25)),  # one of each kind
 ]
@@ -34,6 +36,7 @@ _LONG_FORM = [
     *((DISKS, range(first, first + 10)) for first in range(1, 51, 10)),
     *((world, range(2, 11)) for world in (TRANSACTIONS, SECURITY, SHARES)),
     (STREAMS, range(1, 6)),
+    (SURROUNDINGS, range(2, 21)),
     (NODE_CHAIN, range(1, 3)),
     (CLUSTER_CHAIN, range(4, 5)),
     *((PROGRAM, range(first, first + 10)) for first in range(1, 101, 10)),

@@ -144,3 +144,18 @@ def test_auto_offset_reset_skips_old_records_of_streams_only_at_the_first_start(
         assert await node.read(OUT) == [("new", 14)]
 
     with_a_node(check)
+
+
+def test_a_changelog_that_is_deleted_under_load_gets_its_partitions_again() -> None:
+    """The producer must not create it first, with the defaults of the cluster."""
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, partitions=2)
+        await node.start(create(count))
+        await node.producer.send(PULSES, 1, key="a")
+        await node.delete("ward-beats-changelog")
+        await node.settle()
+        view = await node.producer.cluster.refresh(["ward-beats-changelog"])
+        assert view.partitions_of("ward-beats-changelog") == [0, 1]
+
+    with_a_node(check)

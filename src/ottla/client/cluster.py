@@ -61,6 +61,8 @@ class Cluster:
         self.notify = notify or self._log_notice
         self.on_refused_login: Callable[[AuthenticationFailed], None] | None = None
         """If set, it gets the error of a refused login, and the call treats the node as unreachable."""
+        self.never_created: frozenset[str] = frozenset()
+        """Topics that need their own configuration, so that requests for metadata must not create them."""
         self._is_cut_off = False
         """Whether the log says that no node can be reached."""
         self.uses_controllers = uses_controllers
@@ -122,7 +124,8 @@ class Cluster:
         `name` is the name of the call in the message of a timeout.
         """
         everything = topics is None
-        request = metadata_request(topics, create=create)
+        names = None if topics is None else list(topics)
+        request = metadata_request(names, create=create and self.never_created.isdisjoint(names or ()))
         response = await self.call(Call(name, Anyone(), request, self._checked))
         self.view.update(response, everything=everything)
         errors = {

@@ -52,6 +52,12 @@ def _arguments() -> argparse.Namespace:
         "--streams", type=int, metavar="SEED", help="one history of a cluster and an application with state"
     )
     parser.add_argument(
+        "--surroundings",
+        type=int,
+        metavar="SEED",
+        help="one history of an application with damaged topics and state",
+    )
+    parser.add_argument(
         "--shares", type=int, metavar="SEED", help="one history of a cluster and the workers of a share group"
     )
     parser.add_argument(

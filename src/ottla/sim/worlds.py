@@ -16,6 +16,7 @@ from ottla.sim.outcome import Outcome
 from ottla.sim.programs.scenario import ProgramRun
 from ottla.sim.scenario import NodeRun, Options
 from ottla.sim.streams.scenario import StreamsRun
+from ottla.sim.streams.surroundings import SurroundingsRun
 
 NODE: Final = "node"
 """One node that is controller and broker."""
@@ -29,6 +30,8 @@ SECURITY: Final = "security"
 """The same with logins. A user's permissions are revoked, its sessions end, and it exceeds its quota."""
 STREAMS: Final = "streams"
 """The same with an application that has state, and is replaced while it runs."""
+SURROUNDINGS: Final = "surroundings"
+"""One node, and an application whose topics are destroyed, and whose state is copied, damaged or full."""
 SHARES: Final = "shares"
 """The same with a share group, whose workers are replaced while they have records."""
 NODE_CHAIN: Final = "node-chain"
@@ -44,16 +47,18 @@ WORLDS: Final = (
     TRANSACTIONS,
     SECURITY,
     STREAMS,
+    SURROUNDINGS,
     SHARES,
     NODE_CHAIN,
     CLUSTER_CHAIN,
     PROGRAM,
 )
-_SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {NODE: 15.0, PROGRAM: 600.0}
-_NODES: Final[dict[str, type[NodeRun | ProgramRun]]] = {
+_SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {NODE: 15.0, SURROUNDINGS: 15.0, PROGRAM: 600.0}
+_NODES: Final[dict[str, type[NodeRun | ProgramRun | SurroundingsRun]]] = {
     NODE: NodeRun,
     NODE_CHAIN: NodeChainRun,
     PROGRAM: ProgramRun,
+    SURROUNDINGS: SurroundingsRun,
 }
 _CLUSTERS: Final = {
     CLUSTER: ClusterRun,

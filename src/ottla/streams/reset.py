@@ -17,8 +17,7 @@ async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool)
     Without `execute`, only print them. Raises ApiError, for example if the application runs.
     """
     application_id = topology.application_id
-    topics = {topology.topic(name) for name in topology.repartition_topics}
-    topics |= {topology.changelog(name) for name, store in topology.stores.items() if not store.source_topic}
+    topics = topology.internal_topics()
     directories = existing_state_directories(settings, application_id)
     async with Admin(**settings.client_settings) as admin:
         existing = [listed.name for listed in await admin.list_topics() if listed.name in topics]

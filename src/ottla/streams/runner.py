@@ -64,6 +64,7 @@ _ABORTED: Final = frozenset(
         ErrorCode.UNKNOWN_PRODUCER_ID,
         ErrorCode.INVALID_TXN_STATE,
         ErrorCode.TRANSACTION_ABORTABLE,
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,  # if it is not created again, the coordinator reports it
         ErrorCode.NETWORK_EXCEPTION,  # the next producer could not connect, because no broker was reachable
     }
 )
@@ -261,6 +262,7 @@ class Runner:
             **self._settings.producer_settings,
             transactional_id=transactional_id if self._settings.is_exactly_once else None,
         )
+        producer.cluster.never_created = self._topology.internal_topics()
         background = Background(self._on_error)
         try:
             async with producer:

@@ -277,6 +277,11 @@ class Topology:
         source = self.stores[store].source_topic
         return f"{self.application_id}-{store}-changelog" if source is None else self.topic(source)
 
+    def internal_topics(self) -> frozenset[str]:
+        """Return the full names of the repartition topics and changelogs, which the coordinator creates."""
+        changelogs = (self.changelog(name) for name, store in self.stores.items() if not store.source_topic)
+        return frozenset((*map(self.topic, self.repartition_topics), *changelogs))
+
     def decoded_tables(self, subtopology: Subtopology) -> dict[str, tuple[str, Source]]:
         """Return the tables whose restoration must decode records, as {topic: (store name, source)}."""
         stores = {self.stores[name].source_topic: name for name in subtopology.stores}

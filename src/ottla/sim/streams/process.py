@@ -66,13 +66,13 @@ class SimProcess:
         """Start the process. `wall_s` is its wall clock, in seconds since 1970."""
         self._world, self.name, self._topology = world, name, topology
         self._settings = replace(settings, group_instance_id=settings.group_instance_id and name)
-        self._ports, self._directory = Ports(world.entropy, wall_s), directory or SimStateDirectory()
+        self._ports, self.directory = Ports(world.entropy, wall_s), directory or SimStateDirectory()
         self._runs: list[asyncio.Task[None]] = []
         """One task for each start. Killed ones stay, because garbage collection would run their cleanup."""
         self.failure: asyncio.Future[Exception] = world.loop.create_future()
         """Gets the error that has ended the application."""
         self.is_paused = False
-        self._start()
+        self.start()
 
     async def inject(self, fault: ProcessFault, lasts_s: float) -> None:
         """Inject a fault, and return when the process runs again. A process has one fault at a time."""
@@ -84,13 +84,13 @@ class SimProcess:
             case ProcessFault.ISOLATE:
                 await self._isolate(lasts_s)
             case _:
-                await self._end(fault)
+                await self.end(fault)
                 await asyncio.sleep(lasts_s)
-                self._start()
+                self.start()
 
     def clone(self, name: str) -> "SimProcess":
         """Start another process with the same id and state, as on a clone of the running machine."""
-        directory = self._directory.clone()
+        directory = self.directory.clone()
         return SimProcess(self._world, name, self._topology, self._settings, self._ports.wall_s, directory)
 
     def routes_to(self, host: str) -> list[tuple[str, str]]:
@@ -102,12 +102,13 @@ class SimProcess:
         self.runner.stopped.set()
         await self._runs[-1]
 
-    def _start(self) -> None:
+    def start(self) -> None:
+        """Start the process. It must have ended."""
         # Each thread is a host of the simulation, so that it can be frozen alone.
         self._main_thread = f"{self.name}.{len(self._runs) + 1}"
         self._heartbeat_thread = f"{self._main_thread}.heartbeats"
-        create_state = None if self._settings.state_store == "memory" else self._directory.open
-        directory = StateDirectory(None, self._directory.id)
+        create_state = None if self._settings.state_store == "memory" else self.directory.open
+        directory = StateDirectory(None, self.directory.id)
         self.runner = Runner(self._topology, self._settings, directory, 1, create_state, self._run_heartbeats)
         self.runner.is_paused = lambda: self.is_paused
         self._runs.append(self._world.loop.create_task(self._run(), context=self._context(self._main_thread)))
@@ -131,7 +132,8 @@ class SimProcess:
         context.run(PORTS.set, self._ports)
         return context
 
-    async def _end(self, fault: ProcessFault) -> None:
+    async def end(self, fault: ProcessFault) -> None:
+        """End the process with the fault RESTART, KILL or REPLACE, but do not start it again."""
         if fault is ProcessFault.RESTART:
             await self.stop()
         for thread in (self._main_thread, self._heartbeat_thread):
@@ -139,8 +141,9 @@ class SimProcess:
             if fault is ProcessFault.KILL:
                 self._world.network.break_all(thread)
             self._world.network.power_off(thread)
+        self.directory.release()
         if fault is ProcessFault.REPLACE or self._settings.state_store == "memory":
-            self._directory = SimStateDirectory()
+            self.directory = self.directory.empty()
 
     async def _freeze(self, threads: list[str], lasts_s: float) -> None:
         for thread in threads:

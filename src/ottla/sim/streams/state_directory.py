@@ -3,7 +3,6 @@
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
-from typing import Self
 from uuid import UUID
 
 from ottla.client.ports import current_ports
@@ -23,7 +22,15 @@ class SimStateDirectory:
     def open(self, id_: TaskId, subtopology: Subtopology) -> TaskState:
         return _SimState(self._committed[id_], subtopology.stores)
 
-    def clone(self) -> Self:
+    def release(self) -> None:
+        """Called when the process has ended, which closes its files."""
+
+    def empty(self) -> "SimStateDirectory":
+        """Return the directory of a new machine."""
+        return SimStateDirectory()
+
+    def clone(self) -> "SimStateDirectory":
+        """Return a copy with the same id."""
         return deepcopy(self)
 
 
