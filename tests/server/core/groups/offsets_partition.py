@@ -83,7 +83,11 @@ class CoordinatorHost:
         return self.lead(log, isr)
 
     def lead(
-        self, log: PartitionLog, isr: frozenset[int] = frozenset({1}), high_watermark: int = 0
+        self,
+        log: PartitionLog,
+        isr: frozenset[int] = frozenset({1}),
+        high_watermark: int = 0,
+        min_insync_replicas: int = 1,
     ) -> Partition:
         """Return the partition of `log` with broker 1 as leader and broker 2 as follower."""
         follower = FollowerReplica(NO_LEADER, -1, log, high_watermark=Offset(high_watermark), backoff_ms=0)
@@ -104,7 +108,7 @@ class CoordinatorHost:
             state,
             high_watermark=partition.high_watermark,
             log_end=log.log_end_offset,
-            min_insync_replicas=1,
+            min_insync_replicas=min_insync_replicas,
             lag_max_ms=30_000,
             brokers=BrokersImage,
             last_fetch_ms={},

@@ -269,6 +269,32 @@ def test_a_new_leader_responds_after_all_loaded_records_are_committed() -> None:
     in_virtual_time(story)
 
 
+def test_a_new_leader_without_enough_in_sync_replicas_shows_what_is_committed() -> None:
+    async def story(host: CoordinatorHost) -> None:
+        partition = await load_partition(host)
+        await host.ask(commits(5))
+        committed_end = partition.high_watermark
+        await host.ask(commits(6))
+        host.groups.resign(PARTITION_OF_G)
+        alone = host.lead(partition.log, high_watermark=committed_end, min_insync_replicas=2)
+        await load_partition(host, alone)
+        assert (await host.result_of(host.groups.read("g", fetches())))[0].offset == 5
+        assert await host.ask(commits(7)) == LOADING
+
+    in_virtual_time(story)
+
+
+def test_a_new_leader_with_enough_in_sync_replicas_shows_no_old_offsets() -> None:
+    async def story(host: CoordinatorHost) -> None:
+        partition = await load_partition(host)
+        await host.ask(commits(5))
+        host.groups.resign(PARTITION_OF_G)
+        await load_partition(host, host.lead(partition.log, isr=frozenset({1, 2})))
+        assert await host.result_of(host.groups.read("g", fetches())) == LOADING
+
+    in_virtual_time(story)
+
+
 def test_an_election_of_the_current_leader_changes_nothing() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)

@@ -5,9 +5,10 @@ import logging
 from collections.abc import Iterator
 from typing import Any, Generic, TypeVar
 
-from ottla.protocol.errors import ErrorCode
-from ottla.protocol.ids import LeaderEpoch
-from ottla.server.core.state_machine.decision import Event
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import LeaderEpoch, Ticket
+from ottla.server.core.state_machine.decision import Command, Event
+from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine, CoordinatorType
 from ottla.server.runtime.coordinators.loader import BAD_LOG, CoordinatorLoader
@@ -19,6 +20,7 @@ from ottla.server.runtime.partitions.partition import Partition
 State = TypeVar("State")
 Soft = TypeVar("Soft")
 Record = TypeVar("Record")
+Response = TypeVar("Response")
 _log = logging.getLogger("ottla.coordinators")
 
 
@@ -61,8 +63,26 @@ class Coordinator(Generic[State, Soft, Record]):
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         """The error for requests while there is no runner."""
         self._loader: CoordinatorLoader[State] | None = None
+        self._committed: tuple[State, Soft] | None = None
+        """For `read`, while the log is replayed but not completely committed."""
         self._is_closed = False
         self._load()
+
+    def read(self, command: Command[Any, Response]) -> Deferred[Response]:
+        """Run a command that changes nothing on the committed state.
+
+        A new leader first waits until its log is committed, because its high watermark may be old. With too
+        few in-sync replicas that can take hours, so it uses what it knows to be committed.
+        """
+        if self.runner is not None:
+            return self.runner.read(command)
+        leader = self.partition.leader
+        if self._committed is None or leader is None or leader.has_enough_in_sync_replicas:
+            return settled(command.refused(ApiError(self.error)))
+        ((_, response),) = self._machine.decide(
+            *self._committed, command, Ticket(1), self._clock.now()
+        ).responses
+        return settled(response)
 
     def post(self, event: Event[Any]) -> None:
         """Process an event. Does nothing while the partition is not loaded."""
@@ -100,6 +120,9 @@ class Coordinator(Generic[State, Soft, Record]):
             # A new leader may have uncommitted records, which clients must not see.
             self.partition.watch(self, self._on_commit)
             self._on_commit()
+            if self.runner is None and self._type.reads_while_uncommitted:
+                state = loader.committed_state
+                self._committed = state, self._machine.start(state, self._clock.now()).soft
         except BAD_LOG:
             self._loader, self.error = None, ErrorCode.NOT_COORDINATOR
             _log.exception("Failed to load metadata from %s", self.partition.topic_partition)
@@ -110,7 +133,7 @@ class Coordinator(Generic[State, Soft, Record]):
         if self.runner is not None:
             self.runner.committed(self.partition.high_watermark)
         elif self._loader is not None and self.partition.high_watermark >= self._loader.end_offset:
-            loaded, self._loader = self._loader, None
+            loaded, self._loader, self._committed = self._loader, None, None
             self._start(loaded)
 
     def _start(self, loaded: CoordinatorLoader[State]) -> None:
@@ -150,7 +173,7 @@ class Coordinator(Generic[State, Soft, Record]):
         self._type.carry_out(effect, _Leadership(self.partition, self.leader_epoch, runner))
 
     def _unload(self) -> None:
-        self._loader = None
+        self._loader = self._committed = None
         self.partition.unwatch(self)
         runner, self.runner = self.runner, None
         if runner is not None:

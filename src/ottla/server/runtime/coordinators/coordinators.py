@@ -116,16 +116,24 @@ class Coordinators(Generic[Config]):
             self.resign(index)
 
     def _read(self, partition: int | None, command: Command[Any, Response]) -> Deferred[Response]:
-        runner = self._find(partition)
-        return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.read(command)
+        coordinator = self._coordinator(partition)
+        return (
+            _refused(command, coordinator)
+            if isinstance(coordinator, ErrorCode)
+            else coordinator.read(command)
+        )
 
-    def _find(self, partition: int | None) -> MachineRunner[Any, Any, Any] | ErrorCode:
-        """Return the runner of the partition, or the error if this broker has none."""
+    def _coordinator(self, partition: int | None) -> Coordinator[Any, Any, Any] | ErrorCode:
         if self._is_closed:
             return ErrorCode.COORDINATOR_NOT_AVAILABLE
         coordinator = None if partition is None else self._coordinators.get(partition)
-        if coordinator is None:
-            return ErrorCode.NOT_COORDINATOR
+        return ErrorCode.NOT_COORDINATOR if coordinator is None else coordinator
+
+    def _find(self, partition: int | None) -> MachineRunner[Any, Any, Any] | ErrorCode:
+        """Return the runner of the partition, or the error if this broker has none."""
+        coordinator = self._coordinator(partition)
+        if isinstance(coordinator, ErrorCode):
+            return coordinator
         return coordinator.error if coordinator.runner is None else coordinator.runner
 
 

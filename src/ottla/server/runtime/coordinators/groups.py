@@ -36,5 +36,6 @@ def group_coordinator(
         compression=config.offsets_topic_compression_codec,
         load_buffer_size=config.offsets_load_buffer_size,
         commit_timeout_ms=config.offsets_commit_timeout_ms,
+        reads_while_uncommitted=True,
         on_metadata_change=on_metadata_change,
     )

@@ -46,6 +46,8 @@ class CoordinatorLoader(Generic[State]):
         self.end_offset = partition.log.log_start_offset
         """Everything before this offset is in `state`."""
         self.state = machine.initial_state(self.end_offset)
+        self.committed_state = self.state
+        """The state at the high watermark that the partition had when loading began."""
         self.record_count = 0
         self.unknown_count = 0
         """Number of records that were skipped, because this version does not know their type."""
@@ -55,11 +57,14 @@ class CoordinatorLoader(Generic[State]):
 
         Raises one of `BAD_LOG`.
         """
+        committed_end = self._partition.high_watermark
         for header, record in self._records():
             try:
                 self.state = self._replay(header, record)
             except UnknownRecordType:
                 self.unknown_count += 1
+            if record.offset < committed_end:
+                self.committed_state = self.state
             self.record_count += 1
             if self.record_count % RECORDS_PER_STEP == 0:
                 yield
