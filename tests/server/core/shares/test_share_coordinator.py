@@ -45,12 +45,20 @@ def test_a_leader_can_t_write_after_an_administrator_has_moved_the_offset() -> N
     assert coordinator.read().start_offset == 7
 
 
-def test_a_late_repeat_of_the_first_initialization_keeps_the_progress() -> None:
+@pytest.mark.parametrize("start_offset", [-1, 0], ids=["new topic", "added partition"])
+def test_a_late_repeat_of_the_first_initialization_keeps_the_progress(start_offset: int) -> None:
     coordinator = Coordinator()
-    coordinator.initialize(start_offset=-1)
+    coordinator.initialize(start_offset=start_offset)
     coordinator.store(ACCEPTED, start_offset=2)
-    assert coordinator.initialize(start_offset=-1).error_code == ErrorCode.NONE
+    assert coordinator.initialize(start_offset=start_offset).error_code == ErrorCode.NONE
     assert coordinator.read().start_offset == 2
+
+
+def test_apache_kafka_can_change_an_offset_twice_with_one_epoch() -> None:
+    coordinator = Coordinator()
+    coordinator.initialize(start_offset=5)
+    coordinator.initialize(start_offset=0)
+    assert coordinator.read().start_offset == 0
 
 
 def test_a_group_must_initialize_a_partition_that_exists() -> None:

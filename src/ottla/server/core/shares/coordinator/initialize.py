@@ -23,8 +23,8 @@ class InitializeState(NamedTuple):
         if before is not None and before.state_epoch > state_epoch:
             raise ApiError(ErrorCode.FENCED_STATE_EPOCH)
         context.check_exists(key)
-        if before is not None and before.state_epoch == state_epoch and start_offset == UNKNOWN:
-            return PartitionResult(partition=key.partition)  # a repeat, and members may be reading already
+        if before is not None and self._is_repeat(before):
+            return PartitionResult(partition=key.partition)  # members may be reading already
         now_ms = context.now.wall_ms
         context.write_snapshot(
             key,
@@ -40,6 +40,18 @@ class InitializeState(NamedTuple):
             ),
         )
         return PartitionResult(partition=key.partition)
+
+    def _is_repeat(self, before: StoredState) -> bool:
+        """Return whether this request has created the state already.
+
+        Added partitions start at 0. Apache Kafka also keeps the epoch when an administrator changes an
+        offset twice, but then no member has used the state in between.
+        """
+        is_used = before.update_count > 0 or bool(before.batches)
+        start_offset = self.data.start_offset
+        return before.state_epoch == self.data.state_epoch and (
+            start_offset == UNKNOWN or (start_offset == 0 and is_used)
+        )
 
     def refused(self, error: ApiError) -> PartitionResult:
         return PartitionResult(partition=self.key.partition, error_code=error.code, error_message=str(error))

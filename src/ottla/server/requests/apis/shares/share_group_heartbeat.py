@@ -74,11 +74,20 @@ def _initialize(command: ShareHeartbeat, context: RequestContext, first: Answer)
     again = command._replace(member_epoch=first.member_epoch)
 
     def record(errors: Errors) -> Deferred[ErrorCode]:
-        initialized = frozenset([partition for partition, error in errors.items() if not error])
+        # All partitions of a topic or none: later ones would count as added, and start at their first record.
+        failed = {partition.topic_id for partition, error in errors.items() if error}
+        initialized = frozenset([partition for partition in errors if partition.topic_id not in failed])
         return groups.submit(group_id, PartitionsInitialized(group_id, initialized))
 
     recorded = initialize_states(group_id, first.uninitialized, context).and_then(record)
-    return recorded.and_then(lambda error: groups.submit(group_id, again))
+    return recorded.and_then(lambda error: groups.submit(group_id, again)).then(partial(_combined, first))
+
+
+def _combined(first: ShareHeartbeatResponse, second: Answer) -> Answer:
+    """The member gets only one response, so it must also have the partitions that the first one assigned."""
+    if isinstance(second, Refused) or second.assignment is not None:
+        return second
+    return second._replace(assignment=first.assignment)
 
 
 def _response(answer: Answer) -> ShareGroupHeartbeatResponse:
