@@ -18,6 +18,7 @@ from ottla.server.node.broker_server import BrokerServer
 from ottla.server.node.config import NodeConfig
 from ottla.server.node.config_settings import client_quotas, quota_windows
 from ottla.server.node.controller_server import ControllerServer, build_controller
+from ottla.server.node.host_addresses import HostAddresses
 from ottla.server.node.peer_security import peer_security
 from ottla.server.node.quorum_replica import QuorumReplica, build_replica
 from ottla.server.node.server_security import server_security
@@ -77,6 +78,8 @@ class Node:
             sockets_max=platform.sockets_max,
             backlog=config.values.number("socket.listen.backlog.size"),
         )
+        self._hosts_with_quotas = HostAddresses(self.tasks, self.acceptor.rates.use_hosts)
+        self._hosts_with_limits = HostAddresses(self.tasks, self.acceptor.limits.use_hosts)
         if sum(listener.kind == "broker" for listener in config.listeners) > 1:
             self.acceptor.inter_broker_listener = inter_broker_listener(config.values, config.protocols)
 
@@ -144,6 +147,7 @@ class Node:
             # The fast paths do not count what a client uses, so each request must be looked at again.
             self.acceptor.forget_repeated()
             self.acceptor.rates.use_quotas(image.client_quotas)
+            self._hosts_with_quotas.follow(self.acceptor.rates.hosts())
 
     def _follow(self, values: BrokerValues) -> None:
         self.acceptor.rates.max_per_second = values.number("max.connection.creation.rate")
@@ -152,6 +156,7 @@ class Node:
             values.number("max.connections.per.ip"),
             connections_per_ip(values),
         )
+        self._hosts_with_limits.follow(self.acceptor.limits.by_address_max)
 
     async def stop(self) -> None:
         """Stop in order: hand over partitions, close the logs, leave the quorum."""

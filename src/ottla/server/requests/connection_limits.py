@@ -18,6 +18,7 @@ class ConnectionLimits:
     def __init__(self) -> None:
         self.all_max = self.per_address_max = 2**31 - 1
         self.by_address_max: Mapping[str, int] = {}
+        self._hosts: Mapping[str, str] = {}
         self._served: set[Connection] = set()
         self._paused: OrderedDict[Connection, None] = OrderedDict()
         self._count_by_address: Counter[str] = Counter()
@@ -29,6 +30,10 @@ class ConnectionLimits:
         self.all_max, self.per_address_max = all_max, per_address_max
         self.by_address_max = by_address_max
         self._resume_paused()
+
+    def use_hosts(self, by_address: Mapping[str, str]) -> None:
+        """Set the names under which addresses have their own maximums."""
+        self._hosts = by_address
 
     def add(self, connection: Connection, *, is_inter_broker: bool = False) -> int | None:
         """Count a new connection. If its address has reached its maximum, return that and count nothing.
@@ -83,7 +88,7 @@ class ConnectionLimits:
         )
 
     def _max_of(self, address: str) -> int:
-        return self.by_address_max.get(address, self.per_address_max)
+        return self.by_address_max.get(self._hosts.get(address, address), self.per_address_max)
 
     def _resume_paused(self) -> None:
         while self._paused and len(self._served) < self.all_max:

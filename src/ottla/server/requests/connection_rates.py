@@ -1,6 +1,7 @@
 """How many connections clients may open per second, in all and from one address (KIP-612)."""
 
 from collections import OrderedDict
+from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from ottla.server.core.metadata.client_quotas import ClientQuotasImage
@@ -28,14 +29,23 @@ class ConnectionRates:
         self.max_per_second = 2**31 - 1
         """`max.connection.creation.rate`"""
         self._limits: dict[str | None, float] = {}
+        self._hosts: Mapping[str, str] = {}
         self._by_address: OrderedDict[str, Rate] = OrderedDict()
 
     def use_quotas(self, quotas: ClientQuotasImage) -> None:
         self._limits = address_quotas(quotas)
 
+    def hosts(self) -> list[str]:
+        """Return the IP addresses and host names that have a quota of their own."""
+        return [host for host in self._limits if host is not None]
+
+    def use_hosts(self, by_address: Mapping[str, str]) -> None:
+        """Set the names under which addresses have their quotas."""
+        self._hosts = by_address
+
     def add(self, address: str, now_ms: int) -> Delay:
         """Count a new connection."""
-        limit = self._limits.get(address, self._limits.get(None))
+        limit = self._limits.get(self._hosts.get(address, address), self._limits.get(None))
         if limit is not None:
             rate = self._rate(address)
             rate.record(1, now_ms)

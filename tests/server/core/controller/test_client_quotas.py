@@ -73,7 +73,7 @@ def test_validating_only_changes_nothing() -> None:
             (("ip", "no host"),),
             "connection_creation_rate",
             1,
-            "no host is not an IP address.",
+            "no host is not a valid IP or resolvable host.",
         ),
         ((("ip", None),), RATE, 1, f"Invalid configuration key {RATE}"),
         (ALICE, RATE, float("inf"), f"Quota {RATE} must be a finite number"),

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from ottla.protocol.client_quotas import CLIENT_ID, CLIENT_QUOTAS, IP, IP_QUOTAS, USER
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.java_order import hash_order
+from ottla.protocol.quorum_addresses import is_host
 from ottla.protocol.wire.messages import alter_client_quotas_response as response
 from ottla.protocol.wire.messages import client_quota_record as record
 from ottla.protocol.wire.messages.alter_client_quotas_request import AlterClientQuotasRequest, OpData
@@ -82,8 +83,8 @@ def _definitions(entity: QuotaEntity) -> Mapping[str, tuple[str, int] | None]:
         raise _invalid(
             "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId"
         )
-    if names[IP] is not None and not _is_ip_address(names[IP]):
-        raise _invalid(f"{names[IP]} is not an IP address.")
+    if not is_host(names[IP] or ""):
+        raise _invalid(f"{names[IP]} is not a valid IP or resolvable host.")
     return IP_QUOTAS
 
 
@@ -102,16 +103,6 @@ def _check_value(key: str, value: float, definitions: Mapping[str, tuple[str, in
             raise _invalid(f"Proposed value for {key} is too large for {article} {type_}.")
         if value % 1 > _FRACTION_MAX:
             raise _invalid(f"{key} cannot be a fractional value.")
-
-
-def _is_ip_address(text: str) -> bool:
-    from ipaddress import ip_address
-
-    try:
-        ip_address(text)
-    except ValueError:
-        return False
-    return True
 
 
 def _text(entity: QuotaEntity) -> str:

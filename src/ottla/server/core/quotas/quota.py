@@ -56,4 +56,4 @@ def _as_client_host(name: str) -> str:
     try:
         return java_text(name.strip("[]"))
     except ValueError:
-        return name  # written by a controller of Apache Kafka, and equal to no address
+        return name  # equal to no address

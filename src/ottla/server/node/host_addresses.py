@@ -1,0 +1,49 @@
+"""Finds the IP addresses of the hosts that connection limits and quotas name."""
+
+import asyncio
+import logging
+import socket
+from collections.abc import Callable, Iterable, Mapping
+
+from ottla.protocol.ip_addresses import java_text
+from ottla.server.runtime.loop.tasks import Tasks
+
+_log = logging.getLogger("kafka.network.ConnectionQuotas")
+
+
+class HostAddresses:
+    """Resolves each host once, in the background, because a name server may be slow."""
+
+    def __init__(self, tasks: Tasks, use: Callable[[Mapping[str, str]], None]) -> None:
+        """`use` gets the hosts by address, whenever these change."""
+        self._tasks, self._use = tasks, use
+        self._by_host: dict[str, list[str]] = {}
+
+    def follow(self, hosts: Iterable[str]) -> None:
+        """Resolve those of `hosts` that are new, and forget all other hosts."""
+        before = self._by_host
+        self._by_host = {host: before.get(host, []) for host in sorted(hosts)}
+        self._publish()
+        new = [host for host in self._by_host if host not in before]
+        if new:
+            self._tasks.start(self._resolve(new))
+
+    async def _resolve(self, hosts: list[str]) -> None:
+        for host in hosts:
+            try:
+                found = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
+                addresses = [java_text(str(address[0])) for *_, address in found]
+            except (OSError, ValueError) as error:
+                _log.warning("The limit for %s has no effect: its address was not found. %s", host, error)
+                self._by_host.pop(host, None)  # the next change tries again
+                continue
+            if host in self._by_host:
+                self._by_host[host] = addresses
+        self._publish()
+
+    def _publish(self) -> None:
+        """An address that is named itself keeps its own limit."""
+        known = self._by_host
+        self._use(
+            {each: host for host, addresses in known.items() for each in addresses if each not in known}
+        )
