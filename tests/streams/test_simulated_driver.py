@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.streams import App, Context, Topic
+from ottla.streams import App, Context, TimeWindows, Topic
 from ottla.testing.streams import SimulatedTestDriver
 
 PULSES = Topic("pulses", key=str, value=int)
@@ -101,6 +101,19 @@ def test_timers_follow_the_time_of_the_test() -> None:
         for _ in range(4):
             driver.advance(timedelta(minutes=30))
         assert driver.read(RESULTS) == [("now", 3_600_000), ("now", 7_200_000)]
+
+
+def test_an_idle_window_after_a_repartition_closes_by_the_time_of_the_test() -> None:
+    app, minute = App("ward"), timedelta(minutes=1)
+    groups = app.stream(PULSES).group_by(str, key=str)
+    counts = groups.windowed_by(TimeWindows(minute), emit="close", idle=minute).count("beats")
+    counts.to_stream().map(lambda window, count: (window.key, count)).to(RESULTS)
+    with SimulatedTestDriver(app) as driver:
+        driver.send(PULSES, 70, key="ana")
+        driver.advance(minute)
+        assert driver.read(RESULTS) == []
+        driver.advance(minute)
+        assert driver.read(RESULTS) == [("70", 1)]
 
 
 def test_the_error_of_a_step_is_raised_even_if_no_result_is_read() -> None:

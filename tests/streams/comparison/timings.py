@@ -99,8 +99,6 @@ class BacklogDriver(TopologyTestDriver):
         super().__init__(app)
         self._timing, self._sent = timing, list[Output]()
         self._unfetched = {topic: deque[RawRecord]() for topic in self._readers}
-        self.batches: list[tuple[float, int]] = []
-        """When each batch has ended, in virtual seconds, and its number of records."""
 
     def _write(self, record: Output) -> None:
         self._sent.append(record)
@@ -136,7 +134,6 @@ class BacklogDriver(TopologyTestDriver):
         ends_s = loop.time() + _COMMIT_INTERVAL_S
         batch = await feeder.feed(lambda partition: not self._unfetched[partition.topic], self.now_ms, ends_s)
         if batch:
-            self.batches.append((loop.time(), len(batch)))
             self._produce(self._results(feeder.task))
 
 
