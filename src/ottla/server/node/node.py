@@ -151,7 +151,7 @@ class Node:
 
     def _follow(self, values: BrokerValues) -> None:
         self.acceptor.rates.max_per_second = values.number("max.connection.creation.rate")
-        self.acceptor.limits.configure(
+        self.acceptor.limit(
             values.number("max.connections"),
             values.number("max.connections.per.ip"),
             connections_per_ip(values),

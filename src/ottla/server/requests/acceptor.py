@@ -3,8 +3,9 @@
 import asyncio
 import ssl
 from collections import OrderedDict
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
+from typing import Final
 
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.requests.admission import Admission
@@ -23,6 +24,9 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.response_memory import ResponseMemory
+
+CONTROLLER_CONNECTIONS_MIN: Final = 100
+"""Each address may have so many at a controller: a limit for clients must not end the quorum."""
 
 
 class Acceptor:
@@ -49,7 +53,9 @@ class Acceptor:
         self._sockets = SocketLimit(sockets_max, clock)
         self._login_memory = LoginMemory(clock)
         self.limits = ConnectionLimits()
-        """Limits for clients. Connections to controller listeners are not limited."""
+        """Limits for clients."""
+        self._controller_limits = ConnectionLimits()
+        """Counted separately, so that the clients of a broker can't keep nodes from the controller."""
         self.inter_broker_listener: str | None = None
         """The name of the listener between brokers. None if clients have no other listener."""
         self.rates = ConnectionRates(windows)
@@ -98,6 +104,15 @@ class Acceptor:
         self._servers[server] = listener
         sockets = getattr(server, "sockets", None)
         return sockets[0].getsockname()[1] if sockets else listener.port
+
+    def limit(self, all_max: int, per_address_max: int, by_address_max: Mapping[str, int]) -> None:
+        """Set `max.connections`, `max.connections.per.ip` and its overrides."""
+        self.limits.configure(all_max, per_address_max, by_address_max)
+        self._controller_limits.configure(
+            self._controller_limits.all_max,
+            max(per_address_max, CONTROLLER_CONNECTIONS_MIN),
+            {address: max(count, CONTROLLER_CONNECTIONS_MIN) for address, count in by_address_max.items()},
+        )
 
     def forget_repeated(self) -> None:
         """Handle the next request of each connection on the general path."""
@@ -158,6 +173,12 @@ class Acceptor:
             connection.count_memory = partial(self._count_memory, connection)
         if not is_for_controller:
             self._opened_by_client(listener, connection)
+        elif (address_max := self._controller_limits.add(connection)) is not None:
+            self._refuse(connection, address_max)
+
+    def _refuse(self, connection: Connection, address_max: int) -> None:
+        self.limits.log_refusal(connection.client_host, address_max, self._clock.now())
+        connection.transport.abort()
 
     def _count_memory(self, connection: Connection, read_bytes: int) -> None:
         if _must_log_in(connection):
@@ -170,8 +191,7 @@ class Acceptor:
         self._clients[connection] = None
         address_max = self.limits.add(connection, is_inter_broker=listener.name == self.inter_broker_listener)
         if address_max is not None:
-            self.limits.log_refusal(connection.client_host, address_max, self._clock.now())
-            connection.transport.abort()
+            self._refuse(connection, address_max)
             return
         if connection.transport.get_extra_info("ssl_object") is not None:
             return  # counted before the handshake
@@ -188,6 +208,7 @@ class Acceptor:
         self._connections.pop(connection.identity, None)
         self._clients.pop(connection, None)
         self.limits.remove(connection)
+        self._controller_limits.remove(connection)
         self._sockets.remove(connection)
         self._login_memory.remove(connection)
 

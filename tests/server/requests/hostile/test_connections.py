@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack, ExitStack, suppress
 import pytest
 
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
-from tests.server.requests.node_in_process import a_fetch_request, a_frame, a_node
+from tests.server.requests.node_in_process import RunningNode, a_fetch_request, a_frame, a_node
 from tests.server.requests.node_with_logins import connection, node_with_logins
 
 _MIB = 1024 * 1024
@@ -108,5 +108,21 @@ def test_the_large_requests_of_one_client_are_received_one_after_the_other() -> 
                     await asyncio.sleep(0)
                 await sending
         assert max(held) < 200 * _MIB
+
+    asyncio.run(story())
+
+
+def test_a_controller_limits_the_connections_of_an_address_but_leaves_room_for_nodes() -> None:
+    async def story() -> None:
+        async with a_node(max_connections_per_ip="1") as node, AsyncExitStack() as stack:
+            controller, served = RunningNode(node.node, node.node.config.controller_listener.port), 0
+            with suppress(asyncio.IncompleteReadError, ConnectionError):
+                for _ in range(150):
+                    client = await stack.enter_async_context(controller.connection())
+                    await client.ask("api_versions", 0, ApiVersionsRequest())
+                    served += 1
+            assert 90 <= served <= 100
+            async with node.connection() as client:
+                assert not (await client.ask("api_versions", 0, ApiVersionsRequest())).error_code
 
     asyncio.run(story())

@@ -12,9 +12,12 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages import consumer_protocol_assignment
 from ottla.protocol.wire.messages.consumer_protocol_assignment import ConsumerProtocolAssignment
 from ottla.protocol.wire.messages.consumer_protocol_subscription import ConsumerProtocolSubscription
-from ottla.protocol.wire.primitives import ProtocolError, Reader, pack_int16
+from ottla.protocol.wire.primitives import ELEMENTS_MAX, ProtocolError, Reader, pack_int16
+from ottla.server.core.metadata.topics import TopicsImage
 
 _LATEST = 3
+_MEMBER_ELEMENTS, _ELEMENTS_PER_PARTITION = 10_000, 3
+"""As for the heartbeats of the new protocol. The limit of a request does not look into its bytes."""
 
 
 class Subscription(NamedTuple):
@@ -47,19 +50,19 @@ def topics_subscribed_to(metadata: bytes) -> list[str] | None:
         return None
 
 
-def decode_subscription(metadata: bytes) -> Subscription:
+def decode_subscription(metadata: bytes, elements_max: int = ELEMENTS_MAX) -> Subscription:
     """Raises ProtocolError."""
-    source = Reader(metadata)
+    source = Reader(metadata, elements_max=elements_max)
     read = ConsumerProtocolSubscription.read(source, _version(source))
     owned = [TopicPartition(each.topic, index) for each in read.owned_partitions for index in each.partitions]
     return Subscription(frozenset(read.topics), tuple(owned), read.rack_id)
 
 
-def decode_assignment(assignment: bytes) -> Assignment:
+def decode_assignment(assignment: bytes, elements_max: int = ELEMENTS_MAX) -> Assignment:
     """Raises ProtocolError."""
     if not assignment:
         return Assignment((), b"")
-    source = Reader(assignment)
+    source = Reader(assignment, elements_max=elements_max)
     read = ConsumerProtocolAssignment.read(source, _version(source))
     partitions = [
         TopicPartition(each.topic, index) for each in read.assigned_partitions for index in each.partitions
@@ -77,6 +80,11 @@ def encode_assignment(partitions: Iterable[TopicPartition], subscription: bytes)
     out = bytearray(pack_int16(version))
     ConsumerProtocolAssignment(assigned_partitions=topics).write(out, version)
     return bytes(out)
+
+
+def member_elements_max(topics: TopicsImage) -> int:
+    """Return how many topics and partitions a classic member of a consumer group may name."""
+    return _MEMBER_ELEMENTS + _ELEMENTS_PER_PARTITION * topics.count_partitions()
 
 
 def _version(source: Reader) -> int:

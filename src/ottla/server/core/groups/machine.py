@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, Ticket
 from ottla.protocol.now import Now
-from ottla.protocol.wire.messages.group_metadata_value import GroupMetadataValue
+from ottla.protocol.wire.messages.offset_commit_value import OffsetCommitValue
 from ottla.server.core.groups.apply import apply, apply_marker, skip_to
 from ottla.server.core.groups.classic.rebalance import prepare_rebalance, renew_session
 from ottla.server.core.groups.classic_request import IN_CONSUMER_GROUPS, RequestToConsumerGroup
@@ -103,11 +103,10 @@ class GroupMachine(NamedTuple):
 
     def is_larger(self, record: LogEntry, size_max: int) -> bool:
         """Return whether a record may not fit into a batch. Records of offsets have limited metadata."""
-        return (
-            isinstance(record, GroupRecord)
-            and isinstance(record.value, GroupMetadataValue)
-            and (len(encode_record(record)[1] or b"") > size_max)
-        )
+        if not isinstance(record, GroupRecord) or isinstance(record.value, OffsetCommitValue | None):
+            return False
+        key, value = encode_record(record)
+        return len(key) + len(value or b"") > size_max
 
 
 def _start_classic_group(context: GroupsContext, group_id: str, durable: GroupMetadata) -> None:

@@ -47,7 +47,7 @@ class CoordinatorLog(Generic[Record]):
         return self._partition.high_watermark
 
     def fits(self, records: Sequence[Record]) -> bool:
-        size_max = self._partition.log.config.max_message_bytes
+        size_max = self._partition.log.config.max_message_bytes - HEADER_SIZE - _RECORD_OVERHEAD_MAX
         return not any(self._machine.is_larger(record, size_max) for record in records)
 
     def append(self, records: Sequence[Record]) -> int:

@@ -24,7 +24,11 @@ from ottla.server.core.groups.consumer.rejoin import (
     stop_waiting_for_sync,
 )
 from ottla.server.core.groups.consumer.upgrade import partitions_by_id
-from ottla.server.core.groups.consumer_protocol import decode_subscription, encode_assignment
+from ottla.server.core.groups.consumer_protocol import (
+    decode_subscription,
+    encode_assignment,
+    member_elements_max,
+)
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.modern.checks import check_instance
 from ottla.server.core.groups.modern.member_assignment import JOINING, MemberState
@@ -40,7 +44,9 @@ def join(context: GroupsContext, group: ConsumerGroup, command: JoinGroup) -> Jo
     if command.member_id and command.instance_id is not None:
         check_instance(group.static_members, command.member_id, command.instance_id)
     try:
-        subscription = decode_subscription(command.protocols[0].metadata)
+        subscription = decode_subscription(
+            command.protocols[0].metadata, member_elements_max(context.image.topics)
+        )
     except ProtocolError as error:
         raise ApiError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL) from error
     editor = edit(context, command.group_id, group)

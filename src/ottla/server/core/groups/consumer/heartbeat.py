@@ -25,7 +25,7 @@ from ottla.server.core.groups.consumer.target import preferred_assignor, topic_i
 from ottla.server.core.groups.consumer.upgrade import upgrade
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.last_rebalance import new_topics
-from ottla.server.core.groups.modern.checks import check_epoch, check_instance, check_size
+from ottla.server.core.groups.modern.checks import check_epoch, check_instance, check_size, check_topic_count
 from ottla.server.core.groups.modern.member_assignment import (
     JOINING,
     LEAVING_FOR_RESTART,
@@ -225,7 +225,9 @@ class ConsumerHeartbeat(NamedTuple):
     def _store_member(self, editor: Editor, before: Consumer, after: Consumer) -> None:
         default = editor.context.config.group_consumer.assignors[0]
         assignor, topics = preferred_assignor(editor.group, default), editor.group.topics_of(before)
+        topic_count = len(editor.group.subscribers)
         editor.write(member_record(self.group_id, self.member_id, after))
+        check_topic_count(topic_count, len(editor.group.subscribers), editor.context.image.topics)
         if after.topics != before.topics:
             editor.log(new_topics(self.member_id, after.topics))
         if after.expression != before.expression:

@@ -8,8 +8,13 @@ from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.groups.classic.rebalance import end_session, join_timer, sync_timer
 from ottla.server.core.groups.classic.responses import Joined, Synced, respond_to_join, respond_to_sync
 from ottla.server.core.groups.consumer.members import Editor, edit, start_session
-from ottla.server.core.groups.consumer_protocol import decode_assignment, decode_subscription
+from ottla.server.core.groups.consumer_protocol import (
+    decode_assignment,
+    decode_subscription,
+    member_elements_max,
+)
 from ottla.server.core.groups.context import GroupsContext
+from ottla.server.core.groups.modern.checks import check_topic_count
 from ottla.server.core.groups.modern.member_assignment import MemberAssignment
 from ottla.server.core.groups.modern.topic_hash import hash_of_topics
 from ottla.server.core.groups.types.classic import ClassicGroup, Member
@@ -30,14 +35,17 @@ def upgrade(context: GroupsContext, classic: ClassicGroup) -> Editor:
     Raises ApiError if the group can't be replaced.
     """
     _check(context, classic)
+    elements_max = member_elements_max(context.image.topics)
     converted = [
-        (member, *_convert(classic.id, member, context.image.topics)) for member in classic.all_members()
+        (member, *_convert(classic.id, member, context.image.topics, elements_max))
+        for member in classic.all_members()
     ]
     _end_rebalance(context, classic)
     context.delete_group(classic.id, classic)
     editor = edit(context, classic.id, ConsumerGroup())
     for member, consumer, _ in converted:
         editor.write(member_record(classic.id, member.id, consumer))
+        check_topic_count(0, len(editor.group.subscribers), context.image.topics)
     topic_hash = hash_of_topics(editor.group.subscribed_topics(), context.image)
     # If partitions are missing, because of a rebalance or a change of topics, the next epoch assigns them.
     is_complete = sum([len(partitions) for _, _, partitions in converted]) == _count_partitions(editor)
@@ -90,12 +98,12 @@ def _refusal(group_id: str, problem: str) -> ApiError:
 
 
 def _convert(
-    group_id: str, member: Member, topics: TopicsImage
+    group_id: str, member: Member, topics: TopicsImage, elements_max: int
 ) -> tuple[Consumer, frozenset[TopicIdPartition]]:
     """Return the member and its partitions."""
     try:
-        subscription = decode_subscription(member.protocols[0].metadata)
-        assignment = decode_assignment(member.assignment)
+        subscription = decode_subscription(member.protocols[0].metadata, elements_max)
+        assignment = decode_assignment(member.assignment, elements_max)
     except ProtocolError as error:
         raise _refusal(group_id, "the embedded consumer protocol is malformed") from error
     if assignment.user_data:

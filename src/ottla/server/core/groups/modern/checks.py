@@ -1,9 +1,13 @@
 """Checks of heartbeats, which groups of several types have in common. Each raises ApiError."""
 
-from typing import Protocol
+from typing import Final, Protocol
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.state_machine.maps import PersistentMap
+
+_EXTRA_TOPICS_MAX: Final = 5_000
+"""Names in a group beyond the number of the cluster's topics. Each change of the group looks at all names."""
 
 
 class _Assignment(Protocol):
@@ -23,6 +27,13 @@ def check_size(group_type: str, size: int, size_max: int) -> None:
             ErrorCode.GROUP_MAX_SIZE_REACHED,
             f"The {group_type} group has reached its maximum capacity of {size_max} members.",
         )
+
+
+def check_topic_count(before: int, after: int, topics: TopicsImage) -> None:
+    """Check that the number of topics which a group subscribes to may grow from `before` to `after`."""
+    count_max = len(topics.ids) + _EXTRA_TOPICS_MAX
+    if after > max(before, count_max):
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"A group may subscribe to at most {count_max} topics.")
 
 
 def check_instance(static_members: PersistentMap[str, str], member_id: str, instance_id: str | None) -> None:

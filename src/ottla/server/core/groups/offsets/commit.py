@@ -13,6 +13,8 @@ from ottla.server.core.state_machine.decision import Refused
 
 _GROUP_ID_NOT_FOUND_FROM = 9
 _LONG_MAX = 2**63 - 1
+_GROUP_ID_BYTES_MAX = 16_000_000
+"""In all records of a commit. A request has the id once, but each of its records repeats it."""
 _NOT_APPLIED = -1
 """Offset of a record that is not in the log yet."""
 
@@ -51,6 +53,8 @@ class CommitOffsets(NamedTuple):
     def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | Refused:
         group = context.find_group(self.group_id)
         self._check(group)
+        if len(self.group_id.encode()) * len(self.offsets) > _GROUP_ID_BYTES_MAX:
+            raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)  # as for all records that are too large
         session_ms = None if group is None else group.session_after_commit(self.member_id)
         if session_ms is not None and not self.is_transactional:
             start_session(context, self.group_id, self.member_id, session_ms)

@@ -6,7 +6,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.last_rebalance import new_topics
 from ottla.server.core.groups.modern.assignor import Subscriber
-from ottla.server.core.groups.modern.checks import check_size, has_recent_target
+from ottla.server.core.groups.modern.checks import check_size, check_topic_count, has_recent_target
 from ottla.server.core.groups.modern.member_assignment import (
     JOINING,
     LEAVING,
@@ -121,7 +121,8 @@ class ShareHeartbeat(NamedTuple):
 
     def _update_member(self, editor: ShareEditor) -> bool:
         """Store what has changed, and return whether the member reads other topics now."""
-        before = editor.group.members.get(self.member_id, ShareMember())
+        group = editor.group
+        before = group.members.get(self.member_id, ShareMember())
         after = ShareMember(
             before.rack_id if self.rack_id is None else self.rack_id,
             self.client_id,
@@ -131,6 +132,8 @@ class ShareHeartbeat(NamedTuple):
         if after != before:
             editor.write(member_record(self.group_id, self.member_id, after))
         if after.topics != before.topics:
+            counts = len(group.subscribed_topics()), len(editor.group.subscribed_topics())
+            check_topic_count(*counts, editor.context.image.topics)
             editor.log(new_topics(self.member_id, after.topics))
             increment_epoch(editor)
         return after.topics != before.topics

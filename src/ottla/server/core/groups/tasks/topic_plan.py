@@ -1,5 +1,6 @@
 """Decides how many tasks and internal topics a topology needs (`InternalTopicManager`)."""
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from enum import IntEnum
 from typing import Final, NamedTuple
@@ -8,6 +9,8 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
 
 _SHOWN_TOPICS: Final = 3
+_EXTRA_TASKS_MAX: Final = 5_000
+"""Tasks beyond one for each source partition. Kafka Streams has none: it reads each topic only once."""
 PartitionCounter = Callable[[str], int | None]
 """Returns the number of partitions of an existing topic."""
 
@@ -71,9 +74,12 @@ def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
         found = existing(name)
         return decided[name] if found is None else found
 
+    repartitioned = [topic for each in topology.subtopologies for topic in each.repartition_source_topics]
+    fixed = {topic.name for topic in repartitioned if topic.partitions}
+    flexible = {topic.name for topic in repartitioned if not topic.partitions}
     for subtopology in topology.subtopologies:
         for topics in subtopology.copartitioned():
-            decided |= _copartitioned(topics, topology, count)
+            decided |= _copartitioned(topics, topics & fixed, topics & flexible, count)
     task_counts = {each.id: max(map(count, each.sources)) for each in topology.subtopologies}
     needed = {
         topic.name: topic._replace(partitions=partitions)
@@ -92,6 +98,9 @@ def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
         names = _names(topic.name for topic in missing)
         problem = Problem(Status.MISSING_INTERNAL_TOPICS, f"Internal topics are missing: {names}")
         return TopicPlan(task_counts, missing, problem=problem)
+    partitions = sum(map(count, {name for each in topology.subtopologies for name in each.sources}))
+    if sum(task_counts.values()) > partitions + _EXTRA_TASKS_MAX:
+        raise _invalid("Too many subtopologies read the same topics.")
     return TopicPlan(
         task_counts, partition_counts={topic.name: topic.partitions for topic in needed.values()}
     )
@@ -108,6 +117,8 @@ def _check_structure(topology: Topology) -> None:
             raise _invalid("Number of partitions must be at least 1.")
         if not subtopology.has_valid_positions:
             raise _invalid(f"A copartition group of subtopology {subtopology.id} has an unknown topic.")
+        if not all(subtopology.copartitioned()):
+            raise _invalid(f"A copartition group of subtopology {subtopology.id} has no topics.")
 
 
 def _repartition_counts(topology: Topology, existing: PartitionCounter) -> dict[str, int]:
@@ -117,20 +128,26 @@ def _repartition_counts(topology: Topology, existing: PartitionCounter) -> dict[
     """
     repartitioned = [topic for each in topology.subtopologies for topic in each.repartition_source_topics]
     counts = {topic.name: topic.partitions for topic in repartitioned if topic.partitions}
-    waiting = [(sink, each) for each in topology.subtopologies for sink in each.repartition_sink_topics]
-    while waiting := [(sink, each) for sink, each in waiting if sink not in counts]:
-        found = {}
-        for sink, subtopology in waiting:
-            known = [counts[name] if name in counts else existing(name) for name in subtopology.sources]
-            numbers = [number for number in known if number is not None]
-            if numbers:
-                found[sink] = max(numbers)
-        if not found:
-            raise _invalid(
-                "Failed to compute number of partitions for all repartition topics. There may be loops in "
-                "the topology that cannot be resolved."
-            )
+    readers: dict[str, list[int]] = defaultdict(list)
+    for at, subtopology in enumerate(topology.subtopologies):
+        for name in subtopology.sources:
+            readers[name].append(at)
+    waiting = dict(enumerate(topology.subtopologies))
+    candidates = set(waiting)
+    while candidates:  # after the first round, only those that read a topic which was just decided
+        found: dict[str, int] = {}
+        for at in sorted(candidates):
+            known = [counts[name] if name in counts else existing(name) for name in waiting[at].sources]
+            if numbers := [number for number in known if number is not None]:
+                sinks = [sink for sink in waiting.pop(at).repartition_sink_topics if sink not in counts]
+                found |= dict.fromkeys(sinks, max(numbers))
         counts |= found
+        candidates = {at for name in found for at in readers[name] if at in waiting}
+    if any(sink not in counts for each in waiting.values() for sink in each.repartition_sink_topics):
+        raise _invalid(
+            "Failed to compute number of partitions for all repartition topics. There may be loops in "
+            "the topology that cannot be resolved."
+        )
     if any(topic.name not in counts for topic in repartitioned):
         raise _invalid(
             "Failed to compute number of partitions for all repartition topics, because a repartition source "
@@ -139,11 +156,10 @@ def _repartition_counts(topology: Topology, existing: PartitionCounter) -> dict[
     return counts
 
 
-def _copartitioned(topics: set[str], topology: Topology, count: Callable[[str], int]) -> dict[str, int]:
-    """Return the common number of partitions for the repartition topics among `topics`."""
-    repartitioned = {topic for each in topology.subtopologies for topic in each.repartition_source_topics}
-    fixed = {topic.name for topic in repartitioned if topic.partitions and topic.name in topics}
-    flexible = {topic.name for topic in repartitioned if not topic.partitions and topic.name in topics}
+def _copartitioned(
+    topics: set[str], fixed: set[str], flexible: set[str], count: Callable[[str], int]
+) -> dict[str, int]:
+    """Return the common number of partitions for the repartition topics, which are `fixed` or `flexible`."""
     others = {name: count(name) for name in sorted(topics - fixed - flexible)}
     given = others or {name: count(name) for name in sorted(fixed)}
     if len(set(given.values())) > 1:
