@@ -13,6 +13,7 @@ _RECORDS = 60
 
 def test_counts_are_exact_and_one_process_takes_another_id(caplog: pytest.LogCaptureFixture) -> None:
     async def check(node: SimulatedNode) -> None:
+        node.world.network.mean_latency_s = 0.005  # a commit of one can then overtake the start of the other
         app = App("ward", bootstrap_servers=SERVERS)
         app.stream(PULSES).group_by_key().count("beats").to(COUNTS)
         await node.create(PULSES.name)
@@ -24,4 +25,4 @@ def test_counts_are_exact_and_one_process_takes_another_id(caplog: pytest.LogCap
         assert sorted(len(process.runner.tasks) for process in node.processes) == [0, 1]
         assert caplog.text.count("has the same id as this one") == 1
 
-    with_a_node(check)
+    with_a_node(check, seed=2)

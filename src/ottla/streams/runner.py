@@ -64,6 +64,7 @@ _ABORTED: Final = frozenset(
         ErrorCode.UNKNOWN_PRODUCER_ID,
         ErrorCode.INVALID_TXN_STATE,
         ErrorCode.TRANSACTION_ABORTABLE,
+        ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,  # a topic that was created again has no sequence numbers
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,  # if it is not created again, the coordinator reports it
         ErrorCode.NETWORK_EXCEPTION,  # the next producer could not connect, because no broker was reachable
     }

@@ -17,6 +17,7 @@ from tests.sim.planted import (
     serving,
     shares,
     streams,
+    surroundings,
     transaction_anomalies,
     transactions,
 )
@@ -40,5 +41,6 @@ ALL: tuple[PlantedBug, ...] = (
     *client_api.BUGS,
     *security.BUGS,
     *streams.BUGS,
+    *surroundings.BUGS,
     *shares.BUGS,
 )

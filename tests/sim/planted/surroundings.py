@@ -1,0 +1,45 @@
+"""Bugs that only show if topics of an application are destroyed, or its state is on a full disk."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from ottla.protocol.ids import TopicPartition
+from ottla.sim.invariants import Invariant
+from ottla.sim.worlds import SURROUNDINGS
+from ottla.streams import table_steps
+from ottla.streams.state.disk import DiskState, DiskStorage
+from ottla.streams.state.task_state import StateFailed
+from ottla.streams.topology import Store
+from tests.sim.planted.planting import Plant, PlantedBug, instead
+
+
+def _tables_are_restored_from_their_topics() -> Plant:
+    create = table_steps.table_store
+
+    def create_copy(name: str, key: Any, value: Any, _source_topic: str | None, *others: Any) -> Store:
+        return create(name, key, value, "beds", *others)
+
+    return instead(table_steps, "table_store", create_copy)
+
+
+def _changes_are_dropped_if_the_disk_is_full() -> Plant:
+    commit = DiskState.commit
+
+    def commit_or_drop(self: DiskState, offsets: Mapping[TopicPartition, int]) -> None:
+        try:
+            commit(self, offsets)
+        except StateFailed:
+            storages: list[DiskStorage] = list(self._storages.values())
+            for storage in storages:
+                storage._buffer.clear()
+
+    return instead(DiskState, "commit", commit_or_drop)
+
+
+BUGS = tuple(
+    PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], seed, plant, SURROUNDINGS)
+    for plant, seed in (
+        (_tables_are_restored_from_their_topics, 1),
+        (_changes_are_dropped_if_the_disk_is_full, 1),
+    )
+)
