@@ -35,6 +35,8 @@ from ottla.streams.waiting_records import WaitingRecords, partition_of
 
 _WAITING_POLL_MS: Final = 10
 """How long to poll while records wait for older ones of other partitions, or tasks for idle checks."""
+_BACKLOG_POLL_S: Final = 1
+"""How often to poll for the tasks without records, while another task has a backlog."""
 _WAITING_RECORDS_MAX: Final = 20_000
 """Per partition. A lower limit would be slow, because a pause discards the rest of a fetch."""
 _CAREFUL_TRANSACTIONS: Final = 100
@@ -61,6 +63,7 @@ class TaskExecutor:
         self._interval_s, self._wall_s = settings.commit_interval_ms / 1000, current_ports().wall_s
         self._metrics, self._now_s = metrics, asyncio.get_running_loop().time
         self._poll_records_max = settings.max_poll_records
+        self._polled_s = self._now_s()
         self._ends = InputEnds(consumer, background)
         self._idle_checks = IdleChecks(topology, consumer.cluster, background)
         self._partitioners = PartitionerCheck(topology, consumer.cluster.view)
@@ -99,11 +102,18 @@ class TaskExecutor:
     async def poll(self, timeout_ms: int) -> bool:
         """Wait for records or a timer, at most `timeout_ms`. Returns whether `run_transaction` has work."""
         self._idle_checks.update(self._feeders, self._now_ms())
-        if self._ends.has_news or any(feeder.has_backlog for feeder in self._turns):
-            return True  # more records would only need memory
+        if self._ends.has_news:
+            return True
+        if any(feeder.has_backlog for feeder in self._turns):
+            if (
+                all(feeder.waiting for feeder in self._turns)
+                or self._now_s() < self._polled_s + _BACKLOG_POLL_S
+            ):
+                return True  # more records would only need memory
+            timeout_ms = 0
         if any(self._by_input.values()) or self._idle_checks.is_checking:
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
-        began_s = self._now_s()
+        began_s = self._polled_s = self._now_s()
         records = await self._consumer.poll(self._poll_records_max, min(timeout_ms, self._next_timer_ms()))
         self._metrics.measure("poll", self._now_s() - began_s)
         self._ends.after_poll(self._feeders)
