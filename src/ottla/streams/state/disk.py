@@ -8,6 +8,7 @@ import lmdb
 
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state import long_keys
+from ottla.streams.state.long_keys import PREFIX, SHORT_MAX
 from ottla.streams.state.scans import scan_in_blocks
 from ottla.streams.state.state_folder import StateFolder, boot_id, decode_offset, encode_offset
 
@@ -121,27 +122,35 @@ class DiskStorage:
         found = self._buffer.get(key)
         if found is not None:
             return found
+        is_short = len(key) <= SHORT_MAX
         try:
-            found = self._state.reading().get(long_keys.stored_key(key), db=self._database)
+            stored_key = PREFIX + key if is_short else long_keys.stored_key(key)
+            found = self._state.reading().get(stored_key, db=self._database)
         except lmdb.Error as error:
             raise self._folder.failure(error) from error
-        return None if found is None else long_keys.original_value(key, found)
+        return found if is_short or found is None else long_keys.original_value(key, found)
 
     def put(self, key: bytes, value: bytes) -> None:
         self._buffer[key] = value
 
     def delete(self, key: bytes) -> None:
         self._buffer.pop(key, None)
+        stored_key = PREFIX + key if len(key) <= SHORT_MAX else long_keys.stored_key(key)
         try:
-            self._state.changes().delete(long_keys.stored_key(key), db=self._database)
+            self._state.changes().delete(stored_key, db=self._database)
         except lmdb.Error as error:
             raise self._folder.failure(error) from error
 
     def flush(self) -> None:
         """Move the buffered values into the open LMDB transaction. Raises lmdb.Error."""
+        if not self._buffer:
+            return
+        put, database = self._state.changes().put, self._database
         for key, value in self._buffer.items():
-            stored_key, stored_value = long_keys.stored_entry(key, value)
-            self._state.changes().put(stored_key, stored_value, db=self._database)
+            if len(key) <= SHORT_MAX:
+                put(PREFIX + key, value, db=database)
+            else:
+                put(long_keys.stored_key(key), long_keys.stored_value(key, value), db=database)
         self._buffer.clear()
 
     def last_key(self) -> bytes | None:

@@ -13,37 +13,34 @@ from collections.abc import Iterable, Iterator
 from hashlib import blake2b
 from typing import Final
 
-_PREFIX: Final = b"\0"
+PREFIX: Final = b"\0"
 """Before each key, so that none is empty."""
-_SHORT_MAX: Final = 480
+SHORT_MAX: Final = 480
+"""Keys up to this length only get the prefix, and their values are stored unchanged."""
 _HASH_BYTES: Final = 24
 _SIZE_BYTES: Final = 4
 
 
-def stored_key(key: bytes) -> bytes:
-    if len(key) <= _SHORT_MAX:
-        return _PREFIX + key
-    return _PREFIX + key[:_SHORT_MAX] + blake2b(key, digest_size=_HASH_BYTES).digest()
+def stored_key(long_key: bytes) -> bytes:
+    return PREFIX + long_key[:SHORT_MAX] + blake2b(long_key, digest_size=_HASH_BYTES).digest()
 
 
-def stored_entry(key: bytes, value: bytes) -> tuple[bytes, bytes]:
-    if len(key) <= _SHORT_MAX:
-        return _PREFIX + key, value
-    return stored_key(key), (len(key) - _SHORT_MAX).to_bytes(_SIZE_BYTES) + key[_SHORT_MAX:] + value
+def stored_value(long_key: bytes, value: bytes) -> bytes:
+    return (len(long_key) - SHORT_MAX).to_bytes(_SIZE_BYTES) + long_key[SHORT_MAX:] + value
 
 
-def original_value(key: bytes, stored: bytes) -> bytes:
-    return stored if len(key) <= _SHORT_MAX else stored[_SIZE_BYTES + len(key) - _SHORT_MAX :]
+def original_value(long_key: bytes, stored: bytes) -> bytes:
+    return stored[_SIZE_BYTES + len(long_key) - SHORT_MAX :]
 
 
 def lower_bound(start: bytes) -> bytes:
     """Return a stored key that is not above those of the keys from `start` on."""
-    return _PREFIX + start[:_SHORT_MAX]
+    return PREFIX + start[:SHORT_MAX]
 
 
 def upper_bound(end: bytes) -> bytes:
     """Return a stored key that is above those of the keys before `end`."""
-    return _PREFIX + (end if len(end) <= _SHORT_MAX else end[:_SHORT_MAX] + b"\xff" * (_HASH_BYTES + 1))
+    return PREFIX + (end if len(end) <= SHORT_MAX else end[:SHORT_MAX] + b"\xff" * (_HASH_BYTES + 1))
 
 
 def original_entries(
@@ -53,13 +50,12 @@ def original_entries(
     neighbours: list[tuple[bytes, bytes]] = []
     for prefixed, value in stored:
         key = prefixed[1:]
-        is_short = len(key) <= _SHORT_MAX
-        if neighbours and (is_short or not neighbours[0][0].startswith(key[:_SHORT_MAX])):
+        if neighbours and (len(key) <= SHORT_MAX or not neighbours[0][0].startswith(key[:SHORT_MAX])):
             yield from sorted(neighbours, reverse=descending)
             neighbours = []
-        if is_short:
+        if len(key) <= SHORT_MAX:
             yield key, value
         else:
             key_end = _SIZE_BYTES + int.from_bytes(value[:_SIZE_BYTES])
-            neighbours.append((key[:_SHORT_MAX] + value[_SIZE_BYTES:key_end], value[key_end:]))
+            neighbours.append((key[:SHORT_MAX] + value[_SIZE_BYTES:key_end], value[key_end:]))
     yield from sorted(neighbours, reverse=descending)
