@@ -1,8 +1,10 @@
 """The admin client manages a cluster."""
 
+from contextlib import suppress
+
 import pytest
 
-from ottla.client import Admin, Consumer, Topic, TopicPartition
+from ottla.client import Admin, Consumer, Topic, TopicPartition, UnknownTopicOrPartition
 from ottla.client.admin import (
     Acl,
     AclFilter,
@@ -50,8 +52,10 @@ def test_partitions_are_added(bootstrap: str, topic: str) -> None:
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.create_topic(topic, 1)
             await admin.create_partitions({topic: 3}, {topic: [[1], [1]]})
-            while len((await admin.describe_topics([topic]))[0].partitions) < 3:
-                pass
+            while True:
+                with suppress(UnknownTopicOrPartition):  # the broker may not know the topic yet
+                    if len((await admin.describe_topics([topic]))[0].partitions) == 3:
+                        return
 
     run(work)
 
