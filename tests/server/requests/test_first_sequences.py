@@ -79,3 +79,7 @@ def test_a_batch_that_was_refused_is_not_overtaken_by_the_next_one() -> None:
 
 def test_an_older_producer_that_the_log_does_not_know_continues_at_any_sequence() -> None:
     assert errors_of(ADD, 7, 8, version=9) == [NONE, NONE]
+
+
+def test_a_refused_batch_without_a_sequence_blocks_no_later_one() -> None:
+    assert errors_of(-2, ADD, 0, version=9)[1:] == [NONE]

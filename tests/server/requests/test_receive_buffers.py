@@ -38,3 +38,8 @@ def test_reads_are_small_while_the_connections_hold_much() -> None:
         assert len(connection.get_buffer(-1)) == 256 * 1024
 
     asyncio.run(run())
+
+
+def test_a_buffer_that_a_complete_frame_fills_gets_room_for_the_next_read() -> None:
+    buffers = ReceiveBuffers()
+    assert len(buffers.enlarge(buffers.hold(memoryview(b"frame"), 5), 5)) > 5

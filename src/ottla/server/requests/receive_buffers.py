@@ -42,7 +42,7 @@ class ReceiveBuffers:
     def enlarge(self, buffer: memoryview, frame_bytes: int) -> memoryview:
         """Return a larger buffer in place of a full one."""
         self._count(-len(buffer))
-        return self.hold(buffer, frame_bytes)
+        return self.hold(buffer, frame_bytes if frame_bytes > len(buffer) else len(buffer) + _FIRST_BYTES)
 
     def give_back(self, buffer: memoryview) -> None:
         """Keep one large buffer for reuse, because allocating it costs more than filling it."""

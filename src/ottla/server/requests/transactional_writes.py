@@ -82,10 +82,11 @@ def overtakes_first_batch(
 ) -> bool:
     """Return whether a transactional producer must send an earlier batch before the log knows its sequence.
 
-    Call it also for batches that are refused. `starts_at_zero` is for producers that have a new epoch for
+    Call it also for batches that are refused for now. `starts_at_zero` is for producers with a new epoch for
     each transaction. Others continue their sequence, even if the log has forgotten them.
     """
-    if not header.is_transactional or partition.log.producer(header.producer_id) is not None:
+    is_known = partition.log.producer(header.producer_id) is not None
+    if is_known or not header.is_transactional or header.base_sequence < 0:
         return False
     first = 0 if starts_at_zero else partition.log.note_first_attempt(header, context.now)
     return header.base_sequence > first

@@ -269,7 +269,7 @@ def test_a_new_leader_responds_after_all_loaded_records_are_committed() -> None:
     in_virtual_time(story)
 
 
-def test_a_new_leader_without_enough_in_sync_replicas_shows_what_is_committed() -> None:
+def test_a_new_leader_without_enough_in_sync_replicas_lists_groups_but_shows_no_old_offsets() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await host.ask(commits(5))
@@ -278,7 +278,8 @@ def test_a_new_leader_without_enough_in_sync_replicas_shows_what_is_committed() 
         host.groups.resign(PARTITION_OF_G)
         alone = host.lead(partition.log, high_watermark=committed_end, min_insync_replicas=2)
         await load_partition(host, alone)
-        assert (await host.result_of(host.groups.read("g", fetches())))[0].offset == 5
+        assert [each[0] for each in await host.result_of(host.groups.read("g", ListGroups()))] == ["g"]
+        assert await host.result_of(host.groups.read("g", fetches())) == LOADING
         assert await host.ask(commits(7)) == LOADING
 
     in_virtual_time(story)

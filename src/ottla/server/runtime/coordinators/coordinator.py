@@ -72,12 +72,13 @@ class Coordinator(Generic[State, Soft, Record]):
         """Run a command that changes nothing on the committed state.
 
         A new leader first waits until its log is committed, because its high watermark may be old. With too
-        few in-sync replicas that can take hours, so it uses what it knows to be committed.
+        few in-sync replicas that can take hours, so some commands get what it knows to be committed.
         """
         if self.runner is not None:
             return self.runner.read(command)
-        leader = self.partition.leader
-        if self._committed is None or leader is None or leader.has_enough_in_sync_replicas:
+        leader, accepts = self.partition.leader, self._type.accepts_old_state
+        is_stuck = leader is not None and not leader.has_enough_in_sync_replicas
+        if self._committed is None or not (is_stuck and accepts is not None and accepts(command)):
             return settled(command.refused(ApiError(self.error)))
         ((_, response),) = self._machine.decide(
             *self._committed, command, Ticket(1), self._clock.now()
@@ -120,7 +121,7 @@ class Coordinator(Generic[State, Soft, Record]):
             # A new leader may have uncommitted records, which clients must not see.
             self.partition.watch(self, self._on_commit)
             self._on_commit()
-            if self.runner is None and self._type.reads_while_uncommitted:
+            if self.runner is None and self._type.accepts_old_state is not None:
                 state = loader.committed_state
                 self._committed = state, self._machine.start(state, self._clock.now()).soft
         except BAD_LOG:

@@ -79,8 +79,8 @@ class CoordinatorType(NamedTuple, Generic[Config, State, Soft, Record]):
     """How many bytes are read at once while a partition is loaded."""
     commit_timeout_ms: int
     """How long a response may wait until its records are committed."""
-    reads_while_uncommitted: bool = False
-    """Whether a new leader that can't commit its log answers from the committed part."""
+    accepts_old_state: Callable[[object], bool] | None = None
+    """Whether a new leader that can't commit its log may answer a command from the committed part."""
     carry_out: Callable[[Any, Leadership], None] | None = None
     """Sends the effects of decisions to other brokers, for machines that have any."""
     on_metadata_change: Callable[[MetadataDelta], Event[Any] | None] = lambda delta: None

@@ -36,6 +36,13 @@ def group_coordinator(
         compression=config.offsets_topic_compression_codec,
         load_buffer_size=config.offsets_load_buffer_size,
         commit_timeout_ms=config.offsets_commit_timeout_ms,
-        reads_while_uncommitted=True,
+        accepts_old_state=_accepts_old_state,
         on_metadata_change=on_metadata_change,
     )
+
+
+def _accepts_old_state(command: object) -> bool:
+    """An old offset would make a consumer repeat records, and a missing one could make it skip them."""
+    from ottla.server.core.groups.offsets.fetch import FetchOffsets
+
+    return not isinstance(command, FetchOffsets)

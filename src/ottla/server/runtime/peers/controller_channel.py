@@ -128,7 +128,8 @@ class ControllerChannel:
         self._unsent.add(deferred)
         try:
             # The timeout of `request` closes the connection. Time spent waiting for a turn must not do that.
-            async with asyncio.timeout(timeout_s if turn.locked() else None), turn:
+            async with asyncio.timeout(timeout_s) as waiting, turn:
+                waiting.reschedule(None)
                 self._unsent.remove(deferred)
                 response = await self.request(_envelope(frame, session), timeout_s, is_from_client=True)
         except (ControllerUnreachable, TimeoutError):

@@ -179,8 +179,13 @@ def _append(
             base_offset=-1,
             log_append_time_ms=-1,
         )
-    overtakes = request.transactional_id is not None and overtakes_first_batch(
-        read_header(records), partition, context, starts_at_zero=context.version >= _ADDED_BY_BROKER_FROM
+    is_invented = unverified.get(partition.topic_partition) is ErrorCode.INVALID_PRODUCER_ID_MAPPING
+    overtakes = (
+        request.transactional_id is not None
+        and not is_invented
+        and overtakes_first_batch(
+            read_header(records), partition, context, starts_at_zero=context.version >= _ADDED_BY_BROKER_FROM
+        )
     )
     if overtakes or partition.topic_partition in unverified:
         error = unverified.get(partition.topic_partition, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
