@@ -1,6 +1,7 @@
 """Consumers fetch from the closest replica (KIP-392)."""
 
 import signal
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -8,6 +9,7 @@ from confluent_kafka import Consumer, TopicPartition
 
 from ottla.client import blocking
 from ottla.server.core.replication.config import RACK_AWARE
+from tests.support.oracle.apache_kafka import java
 from tests.system.e2e.our_cluster import our_cluster
 from tests.system.e2e.replicated import TIMEOUT_S, Replicated
 
@@ -34,6 +36,37 @@ def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
         assert [message.value() for message in near.consume(3, TIMEOUT_S)] == [b"0", b"1", b"2"]
         cluster.nodes[1].send(signal.SIGCONT)
         near.close()
+
+
+@pytest.mark.proof
+@pytest.mark.needs("kafka")
+def test_a_consumer_in_java_gets_new_records_from_a_follower_at_once(tmp_path: Path) -> None:
+    with our_cluster(tmp_path, controllers=1, brokers=2, properties=PROPERTIES) as cluster:
+        orders = Replicated(cluster.bootstrap)
+        orders.create(replicas=[1, 2])
+        orders.produce([0])
+        settings = "client.rack=room-2", "fetch.max.wait.ms=60000", "request.timeout.ms=90000"
+        command = java(
+            "org.apache.kafka.tools.consumer.ConsoleConsumer",
+            *(
+                "--bootstrap-server",
+                cluster.bootstrap,
+                "--topic",
+                orders.topic,
+                "--partition",
+                str(orders.index),
+            ),
+            *("--offset", "earliest", "--timeout-ms", "30000"),
+            *(f"--command-property={each}" for each in settings),
+        )
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as consumer:
+            assert consumer.stdout is not None
+            lines = [consumer.stdout.readline()]
+            for number in (1, 2):
+                orders.produce([number])
+                lines.append(consumer.stdout.readline())
+            consumer.kill()
+        assert lines == ["0\n", "1\n", "2\n"]
 
 
 def test_the_python_client_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
