@@ -151,7 +151,9 @@ def join_by_foreign_key(
     )
     topology.add_store(Store(store, partial(SubscriptionStore, foreign_key, key)))
     topology.hashed_values[f"{requests}-topic-vh"] = left_value
-    join = ForeignKeyJoin(left_values, right_values, select, function, left_value, store, is_left)
+    join = ForeignKeyJoin(
+        left_values, right_values, select, function, left_value, foreign_key, store, is_left
+    )
     subscribed = left.then_named(f"{requests}-processor", without_late_changes(left_values, join.subscribe))
     received = _send_through_topic(
         [subscribed], requests, nullable(foreign_key), SubscriptionSerde(key)

@@ -2,17 +2,28 @@
 
 The task of a left value sends a subscription to the task that has its foreign key in the right table. That
 task responds with the current value of the foreign key, and again after each change.
+
+A response can be outdated, because the left value has changed meanwhile. As in Java, it has the hash of that
+value's bytes to show this. But equal objects can have different bytes: a set has no order, 1 is read back as
+1.0, and a new version of the application writes another schema. So for objects, a header of the response also
+has its foreign key, and the response is valid as long as the left value has this foreign key.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
-from ottla.client.serde import Serde
+from ottla.client.serde import Serde, format_name
 from ottla.streams.state.murmur3 import murmur3
 from ottla.streams.state.subscriptions import Instruction, Response, Subscription, SubscriptionStore
 from ottla.streams.table_values import Values
 from ottla.streams.topology import ProcessorContext, RecordHandler
 from ottla.streams.user_function import UserFunction
+
+_FOREIGN_KEY: Final = "__streams.foreign-key"
+"""The last header of a response."""
+_ONE_ENCODING: Final = ("bytes", "text", "integer")
+"""The formats in which equal values have the same bytes."""
 
 
 @dataclass(frozen=True)
@@ -25,6 +36,7 @@ class ForeignKeyJoin:
     function: UserFunction
     value: Serde[Any]
     """The serde of left values."""
+    foreign_key: Serde[Any]
     store: str
     """The store for subscriptions."""
     is_left: bool
@@ -76,7 +88,7 @@ class ForeignKeyJoin:
 
     def respond(self, context: ProcessorContext) -> RecordHandler:
         """Respond to a new subscription with the current value."""
-        forward, get = context.forward, self.right.getter(context)
+        send, get = self._sender(context), self.right.getter(context)
 
         def process(foreign_key: Any, subscription: Subscription, timestamp: int) -> None:
             hash_, instruction, key, partition = subscription
@@ -88,32 +100,52 @@ class ForeignKeyJoin:
             is_deleted = instruction is Instruction.DELETE_KEY_AND_PROPAGATE
             value = None if found is None or is_deleted else found.value
             latest = timestamp if found is None else max(timestamp, found.timestamp)
-            forward(key, Response(hash_, value, partition), latest)
+            send(key, Response(hash_, value, partition), latest, None if is_deleted else foreign_key)
 
         return process
 
     def respond_to_all(self, context: ProcessorContext) -> RecordHandler:
         """Respond to all subscriptions when a value of the right table changes."""
-        forward = context.forward
+        send = self._sender(context)
         store: SubscriptionStore = context.store(self.store)
 
         def process(foreign_key: Any, change: tuple[Any, Any], timestamp: int) -> None:
             for subscription in store.of(foreign_key):
                 response = Response(subscription.hash, change[0], subscription.partition)
-                forward(subscription.key, response, timestamp)
+                send(subscription.key, response, timestamp, foreign_key)
 
         return process
 
+    def _sender(self, context: ProcessorContext) -> Callable[[Any, Response, int, Any], None]:
+        """Return the function that sends a response. Its last argument is the left value's foreign key."""
+        needs_header = format_name(self.value) not in _ONE_ENCODING
+
+        def send(key: Any, response: Response, timestamp: int, foreign_key: Any) -> None:
+            headers = context.headers()
+            if needs_header:
+                context.set_headers((*headers, (_FOREIGN_KEY, self._encode(foreign_key))))
+            context.forward(key, response, timestamp)
+            context.set_headers(headers)
+
+        return send
+
     def resolve(self, context: ProcessorContext) -> RecordHandler:
-        """Join a response with the left value. Ignore it if this has changed since the subscription."""
+        """Join a response with the left value. Ignore the response if it is outdated."""
         forward, get = context.forward, self.left.getter(context)
         join, takes_key = self.function
+        select = self.select.called_with_key()
 
         def process(key: Any, response: Response, timestamp: int) -> None:
             found = get(key)
             left = None if found is None else found.value
+            headers = context.headers()
+            has_header = bool(headers) and headers[-1][0] == _FOREIGN_KEY
+            if has_header:
+                context.set_headers(headers[:-1])
             if response.hash != self._hash(left):
-                return
+                can_compare = has_header and left is not None and response.hash is not None
+                if not can_compare or headers[-1][1] != self._encode(select(key, left)):
+                    return
             right = response.value
             if left is not None and (right is not None or self.is_left):
                 forward(key, join(key, left, right) if takes_key else join(left, right), timestamp)
@@ -121,6 +153,9 @@ class ForeignKeyJoin:
                 forward(key, None, timestamp)
 
         return process
+
+    def _encode(self, foreign_key: Any) -> bytes | None:
+        return None if foreign_key is None else self.foreign_key.serialize(foreign_key)
 
     def _hash(self, value: Any) -> bytes | None:
         return None if value is None else murmur3(self.value.serialize(value) or b"")

@@ -1,0 +1,94 @@
+"""A join by foreign key has its results, also if equal values of the left table have different bytes."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from itertools import count
+from typing import Any
+
+import pytest
+from google.protobuf.struct_pb2 import Struct
+
+from ottla.client.schemas import Protobuf, SchemaRegistry
+from ottla.streams import App, Topic, TopologyTestDriver
+
+ORDERS, RESULTS = Topic("orders", key=str, value=int), Topic("results", key=str, value=str)
+DRUGS = Topic("drugs", key=str, value=str)
+
+
+@dataclass
+class Dose:
+    milligrams: float
+
+
+class NewBytesEachTime:
+    """A serde for which no value has the same bytes twice, as with encryption or after a new schema."""
+
+    def __init__(self) -> None:
+        self._numbers = count()
+
+    def serialize(self, data: int) -> bytes:
+        return b"%d %d" % (data, next(self._numbers))
+
+    def deserialize(self, data: bytes | None) -> int:
+        return int((data or b"").split()[0])
+
+
+def _with_map(number: int) -> Struct:
+    message = Struct()
+    message.update({f"{number}-{each}": each for each in range(20)})
+    return message
+
+
+@pytest.mark.parametrize(
+    ("type_", "create"),
+    [
+        (Dose, Dose),  # gets an int, which is read back as a float
+        (set[int], lambda number: {number * each % 1_000 for each in range(20)}),
+        (Protobuf(SchemaRegistry("mock://foreign-keys"), Struct), _with_map),
+        (NewBytesEachTime(), int),
+    ],
+)
+def test_each_change_of_both_tables_has_a_result(type_: Any, create: Callable[[int], Any]) -> None:
+    app = App("ward")
+    orders = app.stream(ORDERS).map_values(create, value=type_).to_table("doses")
+    orders.join(app.table(DRUGS), lambda _, drug: drug, on=lambda _: "1", name="j", value=str).to(RESULTS)
+    driver = TopologyTestDriver(app)
+    driver.send(DRUGS, "old", key="1")
+    for number in range(30):
+        driver.send(ORDERS, number, key=str(number))
+    driver.send(DRUGS, "new", key="1")
+    assert [drug for _, drug in driver.read(RESULTS)] == 30 * ["old"] + 30 * ["new"]
+
+
+@pytest.mark.parametrize("join", ["join", "left_join"])
+@pytest.mark.parametrize("last", [0, 2])
+def test_a_response_for_an_earlier_foreign_key_is_ignored(join: str, last: int) -> None:
+    app, results = App("ward"), list[Any]()
+    orders = (
+        app.stream(ORDERS).flat_map_values(lambda n: [n, last], value=NewBytesEachTime()).to_table("doses")
+    )
+    joined = getattr(orders, join)(
+        app.table(DRUGS), lambda _, drug: drug or "", on=lambda n: str(n) if n else None, name="j", value=str
+    )
+    joined.to_stream().filter(bool).foreach(lambda _, drug: results.append(drug))
+    driver = TopologyTestDriver(app)
+    driver.send(DRUGS, "first", key="1")
+    driver.send(DRUGS, "second", key="2")
+    driver.send(ORDERS, 1, key="ana")
+    assert results == (["second"] if last else [])
+
+
+def test_results_have_only_the_headers_of_their_records() -> None:
+    app, found = App("ward"), list[Any]()
+
+    class Reader:
+        def __init__(self, context: Any) -> None:
+            self.process = lambda _key, _drug: found.append(context.headers)
+
+    orders = app.stream(ORDERS).map_values(Dose).to_table("doses")
+    joined = orders.join(app.table(DRUGS), lambda _, drug: drug, on=lambda _: "1", name="j", value=str)
+    joined.to_stream().process(Reader)
+    driver = TopologyTestDriver(app)
+    driver.send(DRUGS, "old", key="1")
+    driver.send(ORDERS, 5, key="ana", headers=[("ward", b"3")])
+    assert [list(each) for each in found] == [[("ward", b"3")]]
