@@ -104,6 +104,17 @@ def test_changes_and_offsets_are_committed_together(open_state: OpenState) -> No
     assert reopened.offsets == {changelog: 7}
 
 
+@pytest.mark.parametrize("name", ["default", "offsets"])
+def test_no_name_of_a_store_is_reserved(open_state: OpenState, name: str) -> None:
+    offsets, state = {TopicPartition("changelog", 3): 7}, open_state({name: "integers"})
+    state.storage(name).put(b"ana", b"1")
+    state.commit(offsets)
+    state.close()
+    reopened = open_state({name: "integers"})
+    assert list(reopened.storage(name).range()) == [(b"ana", b"1")]
+    assert reopened.offsets == offsets
+
+
 def test_state_of_other_stores_is_deleted(open_state: OpenState) -> None:
     """A renamed table can have the same changelog, whose offset would hide that the new store is empty."""
     state = open_state(COUNTS)

@@ -32,7 +32,8 @@ class RocksState:
         import_module("rocksdict")  # here, because a failure to open the database counts as damage
         self._database: Any = None
         self._storages: dict[str, RocksStorage] = {}
-        self._folder, self._stores = StateFolder(directory, {"rocksdb": stores}), stores
+        families = {_family(name): format_ for name, format_ in stores.items()}
+        self._folder, self._stores = StateFolder(directory, {"rocksdb": families}), stores
         self._folder.open(self._open, self._close_database)
 
     def _open(self) -> None:
@@ -44,9 +45,12 @@ class RocksState:
         options.create_missing_column_families(True)
         options.set_write_buffer_size(_WRITE_BUFFER_BYTES)
         self._folder.record_sizes([])  # while it is open, RocksDB deletes files
-        self._database = Rdict(str(directory / "rocksdb"), options, dict.fromkeys(stores, options))
+        self._database = Rdict(
+            str(directory / "rocksdb"), options, dict.fromkeys(map(_family, stores), options)
+        )
         self._storages = {
-            name: RocksStorage(self._database.get_column_family(name), self._folder) for name in stores
+            name: RocksStorage(self._database.get_column_family(_family(name)), self._folder)
+            for name in stores
         }
         self.offsets = dict(decode_offset(*item) for item in _entries(self._database, b""))
         """The next offset to restore, for each changelog."""
@@ -80,7 +84,7 @@ class RocksState:
 
         batch: Any = WriteBatch(raw_mode=True)
         for name, storage in self._storages.items():
-            family = self._database.get_column_family_handle(name)
+            family = self._database.get_column_family_handle(_family(name))
             for key, change in storage.changes.range():
                 if change == _DELETED:
                     batch.delete(key, family)
@@ -164,6 +168,11 @@ class RocksStorage:
         """Close the column family. Returns the text of its error, if any."""
         committed, self._committed = self._committed, None
         return _close(committed)
+
+
+def _family(store: str) -> str:
+    """Return the name of a store's column family. The family `default` has the offsets."""
+    return f"store-{store}"
 
 
 def _close(family: Any) -> str | None:
