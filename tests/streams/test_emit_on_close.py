@@ -6,7 +6,7 @@ from uuid import uuid4
 
 import pytest
 
-from ottla.client import Producer
+from ottla.client import Admin, Producer, TopicPartition
 from ottla.streams import (
     App,
     SessionWindows,
@@ -185,6 +185,29 @@ def test_a_window_that_the_clock_has_closed_stays_closed_after_a_restart(
 
     run(work)
     assert "Records that task 0_0 has dropped: 1." in caplog.text
+
+
+def test_the_clock_closes_windows_although_all_records_of_a_partition_have_expired(
+    ottla_servers: str,
+) -> None:
+    async def work() -> None:
+        pulses, closed = Topic(f"pulses-{uuid4().hex}", key=str, value=int), list[int]()
+        async with (
+            Admin(bootstrap_servers=ottla_servers) as admin,
+            Producer(bootstrap_servers=ottla_servers) as producer,
+        ):
+            await admin.create_topic(pulses, 2)
+            for partition in (0, 1):
+                await producer.send(pulses, 72, key="ana", partition=partition)
+            await admin.delete_records({TopicPartition(pulses.name, 1): 1})
+        app = App(pulses.name, bootstrap_servers=ottla_servers)
+        groups = app.stream(pulses).group_by(str, key=str)
+        counts = groups.windowed_by(TimeWindows(SECOND / 10), emit="close", idle=SECOND / 10).count("counts")
+        counts.to_stream().foreach(lambda _, count: closed.append(count))
+        async with app:
+            await wait_until_async(lambda: closed, equals=[1], timeout_s=20)
+
+    run(work)
 
 
 def test_the_grace_period_cannot_become_shorter(ottla_servers: str) -> None:

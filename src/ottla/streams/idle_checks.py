@@ -13,10 +13,9 @@ from typing import Final
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
-from ottla.client.core.consumer.settings import LATEST
-from ottla.client.offsets import find_offsets
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.extents import find_extents
 from ottla.streams.task import Task
 from ottla.streams.topology import ChoosingSink, Sink, Subtopology, Topology
 
@@ -87,13 +86,13 @@ class IdleChecks:
 
     async def _wait_until_committed(self, partitions: Sequence[TopicPartition]) -> None:
         """Wait until the application has processed the current records, also those of open transactions."""
-        ends = (await find_offsets(self._cluster, dict.fromkeys(partitions, LATEST))).complete()
-        behind, delay_s = [partition for partition, end in ends.items() if end.offset > 0], _FIRST_DELAY_S
+        extents, delay_s = await find_extents(self._cluster, partitions), _FIRST_DELAY_S
+        # A partition whose records have all expired may never get a committed offset.
+        ends = {partition: extent.end for partition, extent in extents.items() if extent.start < extent.end}
+        behind = list(ends)
         while behind:
             committed = await self._cluster.call(fetch_offsets(self._topology.application_id, behind))
-            behind = [
-                each for each in behind if each not in committed or committed[each].offset < ends[each].offset
-            ]
+            behind = [each for each in behind if each not in committed or committed[each].offset < ends[each]]
             if behind:
                 await asyncio.sleep(delay_s)
                 delay_s = min(2 * delay_s, _DELAY_S_MAX)
