@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ottla.streams import App, Stream, Topic, TopologyTestDriver
+from ottla.streams import App, Stream, Topic, TopologyTestDriver, log_and_continue
 from tests.streams.comparison.timings import BacklogDriver
 
 ORDERS, BEDS, RESULTS, FAILED = (
@@ -104,3 +104,17 @@ def test_a_driver_continues_after_a_call_has_failed() -> None:
         driver.send(ORDERS, 0, key="ana")
     driver.send(ORDERS, 4, key="ana")
     assert driver.read(RESULTS) == [("ana", 4), ("ana", 25)]
+
+
+def test_a_call_that_is_cancelled_from_within_fails_only_its_record() -> None:
+    async def call(number: int) -> int:
+        response = asyncio.get_running_loop().create_future()
+        response.set_result(number) if number else response.cancel()
+        return int(await response)
+
+    app = App("ward", error_handler=log_and_continue)
+    app.stream(ORDERS).map_values_async(call).to(RESULTS)
+    driver = TopologyTestDriver(app)
+    for number in (0, 1):
+        driver.send(ORDERS, number, key="ana")
+    assert driver.read(RESULTS) == [("ana", 1)]

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from ottla.streams.pipeline import Call
@@ -42,7 +43,15 @@ async def _run_calls(calls: Sequence[Call], concurrency: Mapping[str, int]) -> f
     for call in calls:
         key = repr(call.key)  # not all keys have a hash
         last_of_key[key] = each = asyncio.create_task(run(call, last_of_key.get(key)))
-        call.result = each.result
+        call.result = partial(_result_of, each)
         running.append(each)
     await asyncio.gather(*running, return_exceptions=True)
     return longest_s
+
+
+def _result_of(call: asyncio.Task[Any]) -> Any:
+    """Return the result of a call. A cancelled call fails its record, and does not cancel the application."""
+    try:
+        return call.result()
+    except asyncio.CancelledError as error:
+        raise RuntimeError("The function of map_values_async was cancelled.") from error
