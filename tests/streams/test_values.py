@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, MutableMapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
+from threading import Lock
 from typing import Any
 from uuid import uuid4
 
@@ -28,6 +29,10 @@ from ottla.streams import (
     WindowStateStore,
     log_and_continue,
 )
+from ottla.streams.state.key_value import log_nothing
+from ottla.streams.state.storage import MemoryStorage
+from ottla.streams.stored_types import open_checked
+from ottla.streams.topology import Store
 from tests.client.running import run
 from tests.streams.test_queries import get
 from tests.support.oracle.ports import free_ports
@@ -191,6 +196,90 @@ def test_a_scan_remembers_only_the_values_that_the_processor_keeps() -> None:
     assert remembered[0] <= 1_000
 
 
+def test_a_scan_remembers_a_value_while_the_processor_keeps_a_part_of_it() -> None:
+    notes = StateStore("notes", key=str, value=SeenWithNotes)
+
+    def fill_or_change(context: Context[Any, Any], pulse: int) -> None:
+        store = context.store(notes)
+        if pulse == 1:
+            store.update((str(number), SeenWithNotes(number)) for number in range(2_500))
+            return
+        kept = [each.notes for each in store.values() if each.pulse % 100 == 0]
+        assert len(context.lent_values) <= 1_000
+        for each in kept:
+            each.append("called")
+
+    assert sum(len(each.notes) for each in stored_after(notes, fill_or_change)) == 25
+
+
+@dataclass
+class Patient:
+    name: str
+    visits: int = field(default=0, compare=False)
+
+
+def test_a_change_that_leaves_an_object_equal_is_saved() -> None:
+    patients = StateStore("patients", key=str, value=Patient)
+
+    def visit(context: Context[Any, Any], _pulse: int) -> None:
+        context.store(patients).setdefault("ana", Patient("ana")).visits += 1
+
+    assert [each.visits for each in stored_after(patients, visit)] == [2]
+
+
+def test_a_new_order_of_a_dictionary_is_saved() -> None:
+    recent = StateStore("recent", key=str, value=dict[int, int])
+
+    def move_to_end(context: Context[Any, Any], pulse: int) -> None:
+        pulses = context.store(recent).setdefault("ana", {1: 0, 2: 0, 3: 0})
+        pulses[pulse] = pulses.pop(pulse)
+
+    assert [list(each) for each in stored_after(recent, move_to_end)] == [[3, 1, 2]]
+
+
+@pytest.mark.parametrize("step", ["process", "process_values"])
+def test_a_later_step_cannot_change_a_store_through_a_forwarded_object(step: str) -> None:
+    def append(context: Any, pulse: int) -> None:
+        pulses = context.store(LISTS).setdefault("ana", [])
+        pulses.append(pulse)
+        context.forward(*(["ana"] if step == "process" else []), pulses)
+
+    app = App("ward")
+    lists = getattr(app.stream(PULSES), step)(partial(Calling, append), LISTS)
+    lists.map_values(lambda pulses: f"{pulses.pop()} after {pulses}").to(OUT)
+    driver = TopologyTestDriver(app)
+    for pulse in (1, 2):
+        driver.send(PULSES, pulse, key="ana")
+    assert driver.read(OUT) == [("ana", "1 after []"), ("ana", "2 after [1]")]
+
+
+def test_an_asynchronous_step_gets_an_object_of_a_store_as_it_was_forwarded() -> None:
+    def collect(context: Context[Any, Any], pulse: int) -> None:
+        pulses = context.store(LISTS).setdefault("ana", [])
+        pulses.append(pulse)
+        if len(pulses) == 2:
+            context.forward("ana", pulses)
+            pulses.clear()
+
+    async def describe(pulses: list[int]) -> str:
+        return str(pulses)
+
+    app = App("ward")
+    app.stream(PULSES).process(partial(Calling, collect), LISTS).map_values_async(describe).to(OUT)
+    driver = TopologyTestDriver(app)
+    for pulse in (1, 2):
+        driver.send(PULSES, pulse, key="ana")
+    assert driver.read(OUT) == [("ana", "[1, 2]")]
+
+
+def test_a_processor_with_a_store_can_forward_an_object_that_has_no_copy() -> None:
+    def append(context: Context[Any, Any], pulse: int) -> None:
+        context.store(LISTS).setdefault("ana", []).append(pulse)
+        context.forward("ana", Lock())
+
+    assert stored_after(LISTS, append) == [[1, 2]]
+
+
 # --- functions of the wrong kind -------------------------------------------------------------------
 
 
@@ -300,6 +389,17 @@ def test_a_new_field_of_stored_values_needs_a_default(ottla_servers: str) -> Non
         await run_until_stored(SeenWithNotes())
 
     run(work)
+
+
+def test_keys_cannot_get_a_new_field_even_with_a_default() -> None:
+    def store(key: Any) -> Store:
+        return StateStore("counts", key=key, value=int).definition
+
+    storage = MemoryStorage()
+    open_checked(store(Seen), storage, log_nothing).put(Seen(72), 1, 0)
+    assert open_checked(store(Seen), storage, log_nothing).get(Seen(72)).value == 1
+    with pytest.raises(TopologyError, match="The keys of the step counts have other fields"):
+        open_checked(store(SeenWithNotes), storage, log_nothing)
 
 
 def test_a_table_of_pydantic_values_is_queried_over_http(ottla_servers: str) -> None:

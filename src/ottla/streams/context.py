@@ -190,8 +190,8 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
             timestamp = self.timestamp
         else:
             check_time(timestamp, "timestamp")
-        if self.lent_values:  # later steps can share the store
-            self.lent_values.save()
+        if self.lent_values:
+            value = self.lent_values.before_forward(value)
         if headers is None:
             self._task.forward(key, value, timestamp)
         else:
@@ -224,7 +224,7 @@ class ValuesContext(BaseContext, Generic[OutValue]):
                 "`process_values`: its context has `forward(key, value)`."
             )
         if self.lent_values:
-            self.lent_values.save()
+            value = self.lent_values.before_forward(value)
         if headers is None:
             self._task.forward(self.key, value, self.timestamp)
         else:

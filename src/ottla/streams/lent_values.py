@@ -6,16 +6,23 @@ remembered until the end of its call, and is written again if it has changed.
 
 from collections.abc import Callable, Hashable
 from contextlib import suppress
+from copy import deepcopy
+from enum import Enum
+from gc import get_referents
 from sys import getrefcount
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.serde import Serde
+from ottla.streams.stored_types import stored_format_name
 
+T = TypeVar("T")
 IMMUTABLE: Final = frozenset({type(None), bool, int, float, str, bytes})
 _LOANS_MIN: Final = 1_000
 """With more, objects are forgotten if the processor no longer has them. A scan then needs little memory."""
-_OWN_REFERENCES: Final = 2
-"""That of the loan, and the argument of `getrefcount`."""
+_OWN_REFERENCES: Final = 3
+"""That of the loan or the outer object, a variable, and the argument of `getrefcount`."""
+_REPEATABLE_FORMATS: Final = ("JSON", "JsonSchema", "Avro")
+"""The formats that write the same bytes for two objects that were read from the same bytes."""
 
 
 class Loan(NamedTuple):
@@ -50,16 +57,50 @@ class LentValues(dict[Hashable, Loan]):
     def save(self) -> None:
         """Write the objects that have changed. Raises the errors of their serdes."""
         for place, loan in list(self.items()):
-            if not _is_equal(loan.value, loan.stored, loan.format):
+            if _has_changed(loan):
                 loan.write(loan.value)
                 self.add(place, loan._replace(stored=loan.read()))
+
+    def before_forward(self, value: T) -> T:
+        """Save the changes, because later steps can share a store. Return a copy of `value` for these steps.
+
+        The value can contain objects of stores. A later step must not change a store through them, and an
+        asynchronous step must not see what the processor does with them next.
+        """
+        self.save()
+        try:
+            return deepcopy(value)
+        except TypeError:  # it has a part that can't be copied, such as a lock or a connection
+            return value
 
     def _forget_unused(self) -> None:
         self._loans_max *= 2  # so that `save` does not come back here
         self.save()
-        for place in [place for place, loan in self.items() if getrefcount(loan.value) <= _OWN_REFERENCES]:
+        for place in [place for place, loan in self.items() if not _is_in_use(loan)]:
             del self[place]
         self._loans_max = max(_LOANS_MIN, 2 * len(self))
+
+
+def _is_in_use(loan: Loan) -> bool:
+    """Return whether the processor still has the object, or a part of it, such as a list in a field."""
+    parts = [loan.value]
+    while parts:
+        part = parts.pop()
+        if type(part) in IMMUTABLE or isinstance(part, type | Enum) or (type(part) is tuple and not part):
+            continue  # shared with unrelated objects
+        if getrefcount(part) > _OWN_REFERENCES:
+            return True
+        parts += get_referents(part)
+    return False
+
+
+def _has_changed(loan: Loan) -> bool:
+    """Return whether to write an object. `==` ignores the order of a dictionary, and can ignore fields."""
+    value, stored, format_, _, _ = loan
+    if not _is_equal(value, stored, format_):
+        return True
+    is_repeatable = stored_format_name(format_) in _REPEATABLE_FORMATS
+    return is_repeatable and format_.serialize(value) != format_.serialize(stored)
 
 
 def _is_equal(first: Any, second: Any, format_: Serde[Any]) -> bool:

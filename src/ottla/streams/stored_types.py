@@ -3,13 +3,14 @@
 The record that needs such a value is not at fault, so it is never skipped.
 """
 
+import json
 from functools import partial
 from itertools import islice
 from typing import Any, Final
 
 from ottla.client.invalid_data import describe_error
-from ottla.client.serde import Bytes, Long, RegistryError, Serde, Text
-from ottla.streams.state.key_value import ChangelogWriter
+from ottla.client.serde import Bytes, Long, RegistryError, Serde, Text, format_name
+from ottla.streams.state.key_value import ChangelogWriter, log_nothing
 from ottla.streams.state.storage import Storage
 from ottla.streams.topology import Store, TopologyError
 
@@ -36,15 +37,25 @@ def open_checked(store: Store, storage: Storage, log: ChangelogWriter) -> Any:
     if hasattr(opened, "formats"):  # buffers can't be read without emptying them
         try:
             list(islice(opened.items(), _CHECKED_AT_START))
-        except UnreadableState:
+            if format_name(key) == "JSON":
+                keys = _SameFields(store.name, key)
+                reader = store.create.func(keys, *checked, storage, log_nothing, **store.create.keywords)
+                list(islice(reader.items(), 1))
+        except TopologyError:
             raise
         except (TypeError, ValueError) as error:  # of a key
             raise UnreadableState(store.name, error) from None
     return opened
 
 
+def stored_format_name(serde: Serde[Any]) -> str:
+    """Like `format_name`, for the serde of an open store."""
+    return serde.format_name if isinstance(serde, _Checked) else format_name(serde)
+
+
 class _Checked:
     def __init__(self, store: str, serde: Serde[Any]) -> None:
+        self.format_name = format_name(serde)
         self._store, self._deserialize, self.serialize = store, serde.deserialize, serde.serialize
 
     def deserialize(self, data: bytes | None) -> Any:
@@ -54,3 +65,23 @@ class _Checked:
             raise
         except Exception as error:  # noqa: BLE001  # serdes of users can raise any
             raise UnreadableState(self._store, error) from None
+
+
+class _SameFields:
+    """Refuses JSON keys that would now be written with other fields: a store finds keys by their bytes."""
+
+    def __init__(self, store: str, serde: Serde[Any]) -> None:
+        self._store, self._deserialize, self.serialize = store, serde.deserialize, serde.serialize
+
+    def deserialize(self, data: bytes | None) -> Any:
+        key = self._deserialize(data)
+        if _fields(data) != _fields(self.serialize(key)):
+            raise TopologyError(
+                f"The keys of the step {self._store} have other fields than its stored keys, so it would not "
+                "find them. Give the step another name so that it begins without state, or undo the change."
+            )
+        return key
+
+
+def _fields(data: bytes | None) -> set[str]:
+    return set(json.loads(data)) if data and data.startswith(b"{") else set()
