@@ -238,3 +238,27 @@ def test_json_keeps_a_time_of_the_hour_that_repeats_in_autumn(fold: int) -> None
     serde = serde_for(list[datetime])
     moment = datetime(2025, 10, 26, 2, 30, tzinfo=ZoneInfo("Europe/Madrid"), fold=fold)
     assert serde.deserialize(serde.serialize([moment])) == [datetime(2025, 10, 26, fold, 30, tzinfo=UTC)]
+
+
+@dataclass(frozen=True)
+class Room:
+    number: int
+    floor: int = 0
+
+
+@dataclass(frozen=True)
+class Route:
+    first: Room
+    others: tuple[Room, ...]
+
+
+@pytest.mark.parametrize(
+    ("data", "key"),
+    [
+        (b'{"number":1}', Room(1)),
+        (b'{"first":{"number":1},"others":[{"number":2}]}', Route(Room(1), (Room(2),))),
+    ],
+)
+def test_a_key_that_was_read_without_its_defaults_is_written_like_an_equal_one(data: bytes, key: Any) -> None:
+    serde = serde_for(type(key))
+    assert serde.serialize(serde.deserialize(data)) == serde.serialize(key)

@@ -1,16 +1,18 @@
 """JSON for typed objects, with msgspec or pydantic."""
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import MISSING, dataclass, fields, is_dataclass
+from functools import cache
 from operator import attrgetter
 from types import UnionType
-from typing import Any, Generic, NamedTuple, TypeVar, Union, get_args, get_origin
+from typing import Any, Generic, NamedTuple, TypeVar, Union, cast, get_args, get_origin
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.round_trip import check_reads_back, from_msgspec
 
 T = TypeVar("T")
 _ERRORS_SHOWN_MAX = 5
+_SCALARS = str, int, float, bool
 
 
 class _FlatDataclass(NamedTuple):
@@ -29,10 +31,13 @@ class Json(Generic[T]):
 
         self._encode, self._decode = Encoder().encode, Decoder(type_).decode
         self._flat = _flat_dataclass(type_)
+        self._may_lack_defaults = isinstance(type_, type) and any(_defaults_and_objects(cast(type, type_)))
 
     def serialize(self, data: T) -> bytes:
         if data is None:
             raise InvalidData("it is null")
+        if self._may_lack_defaults:
+            _set_defaults(data)
         try:
             encoded = self._encode(data)
             if self._flat is not None and type(data) is self._flat.class_:
@@ -141,10 +146,32 @@ def _flat_dataclass(type_: Any) -> _FlatDataclass | None:
     if not (isinstance(type_, type) and is_dataclass(type_)) or hasattr(type_, "__post_init__"):
         return None
     types = {each.name: each.type for each in fields(type_)}
-    is_flat = all(each in (str, int, float, bool) for each in types.values())
+    is_flat = all(each in _SCALARS for each in types.values())
     if not is_flat or len(types) <= 1:  # `attrgetter` returns a tuple only for several names
         return None
     return _FlatDataclass(type_, attrgetter(*types), list(types.values()))
+
+
+def _set_defaults(data: Any) -> None:
+    """Store the defaults of a dataclass in the object, so that equal keys have the same bytes.
+
+    msgspec leaves them in the class when it reads an object, and then does not write them.
+    """
+    defaults, objects = _defaults_and_objects(data.__class__)
+    for name, default in defaults.items():
+        getattr(data, "__dict__", {}).setdefault(name, default)
+    for name in objects:
+        value = getattr(data, name, None)
+        for each in value if isinstance(value, tuple) else (value,):
+            _set_defaults(each)
+
+
+@cache
+def _defaults_and_objects(class_: type) -> tuple[dict[str, Any], list[str]]:
+    """Return the defaults of a dataclass, and the fields that may have other dataclasses."""
+    found = fields(class_) if is_dataclass(class_) else ()
+    defaults = {each.name: each.default for each in found if each.default is not MISSING}
+    return defaults, [each.name for each in found if each.type not in _SCALARS]
 
 
 def _pydantic_fields(schema: Any) -> Iterator[tuple[str, dict[str, Any]]]:
