@@ -67,3 +67,8 @@ class Schedule:
             self.now_ms, _, action = heappop(self._queue)
             action()
         self.now_ms = until_ms
+
+
+def blocks(count: int, *, quick: int) -> list[object]:
+    """Return the numbers of blocks of seeds, as parameters of a test. Only `make proof` runs all of them."""
+    return [pytest.param(block, marks=() if block < quick else pytest.mark.proof) for block in range(count)]

@@ -8,10 +8,10 @@ from ottla.server.core.controller.reassignment import Reassignment, Replicas, wi
 from ottla.server.core.controller.registration import RegisterBroker
 from ottla.server.core.controller.registration_change import registration_change
 from tests.server.core.controller.cluster_history import run_history
-from tests.support.seeded import PlantedBug
+from tests.support.seeded import PlantedBug, blocks
 
 
-@pytest.mark.parametrize("block", range(2))
+@pytest.mark.parametrize("block", blocks(2, quick=1))
 def test_random_histories_keep_the_invariants(block: int) -> None:
     for seed in range(block * 30, block * 30 + 30):
         run_history(seed)

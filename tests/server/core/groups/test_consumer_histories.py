@@ -11,11 +11,12 @@ from ottla.server.core.groups.modern.member_assignment import MemberAssignment
 from ottla.server.core.groups.modern.reconcile import Heartbeat, Target, reconcile
 from ottla.server.core.groups.types.consumer import ConsumerGroup
 from tests.server.core.groups.consumer_history import ConsumerHistory
+from tests.support.seeded import blocks
 
 Plant = Callable[[pytest.MonkeyPatch], None]
 
 
-@pytest.mark.parametrize("block", range(5))
+@pytest.mark.parametrize("block", blocks(5, quick=2))
 def test_random_histories_keep_the_invariants(block: int) -> None:
     changes = mixed = 0
     for seed in range(block * 20, block * 20 + 20):

@@ -12,7 +12,7 @@ from ottla.server.core.groups.tasks import reconcile
 from ottla.server.core.groups.tasks.progress import TaskOffsets
 from ottla.server.core.groups.types.streams import StreamsGroup
 from tests.server.core.groups.streams_history import StreamsHistory
-from tests.support.seeded import PlantedBug
+from tests.support.seeded import PlantedBug, blocks
 
 
 def run(seed: int) -> StreamsHistory:
@@ -21,7 +21,7 @@ def run(seed: int) -> StreamsHistory:
     return history
 
 
-@pytest.mark.parametrize("block", range(5))
+@pytest.mark.parametrize("block", blocks(5, quick=2))
 def test_random_histories_keep_the_invariants(block: int) -> None:
     histories = [run(seed) for seed in range(block * 20, block * 20 + 20)]
     assert sum(history.started for history in histories) > 200, "the histories have enough rebalances"

@@ -3,15 +3,16 @@
 import pytest
 
 from tests.server.core.raft.quorum_history import run_history
+from tests.support.seeded import blocks
 
 
-@pytest.mark.parametrize("block", range(2))
+@pytest.mark.parametrize("block", blocks(2, quick=1))
 def test_histories_of_three_voters_keep_the_invariants(block: int) -> None:
     for seed in range(block * 20, block * 20 + 20):
         run_history(seed, 3, observers=seed % 2)
 
 
-@pytest.mark.parametrize("block", range(2))
+@pytest.mark.parametrize("block", blocks(2, quick=1))
 def test_histories_of_five_voters_keep_the_invariants(block: int) -> None:
     for seed in range(block * 12, block * 12 + 12):
         run_history(1_000 + seed, 5)
