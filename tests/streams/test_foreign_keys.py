@@ -2,12 +2,13 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from itertools import count
+from itertools import count, product
 from typing import Any
 
 import pytest
 from google.protobuf.struct_pb2 import Struct
 
+from ottla.client import nullable
 from ottla.client.schemas import Protobuf, SchemaRegistry
 from ottla.streams import App, Topic, TopologyTestDriver
 
@@ -92,3 +93,36 @@ def test_results_have_only_the_headers_of_their_records() -> None:
     driver.send(DRUGS, "old", key="1")
     driver.send(ORDERS, 5, key="ana", headers=[("ward", b"3")])
     assert [list(each) for each in found] == [[("ward", b"3")]]
+
+
+@pytest.mark.parametrize("join", ["join", "left_join"])
+@pytest.mark.parametrize("type_", [int, float])
+def test_the_final_result_is_that_of_the_last_value_although_responses_are_behind(
+    join: str, type_: Any
+) -> None:
+    """The tens of a value are its foreign key. 0 means none, and only the key 1 has a drug."""
+
+    def drug_of(order: float) -> str | None:
+        return str(int(order // 10)) if order >= 10 else None
+
+    app, backlogs = App("ward"), Topic("backlogs", key=str, value=list[type_ | None])
+    orders = app.stream(backlogs).flat_map_values(list, value=nullable(type_)).to_table("doses")
+    joined = getattr(orders, join)(
+        app.table(DRUGS), lambda order, drug: f"{order:.0f} {drug}", on=drug_of, name="j", value=str
+    )
+    driver = TopologyTestDriver(app)
+    driver.send(DRUGS, "aspirin", key="1")
+    for backlog in product([None, 1, 2, 10, 11, 20, 21], repeat=3):
+        driver.send(backlogs, [10], key="ana")
+        driver.send(backlogs, list(backlog), key="ana")
+        last, drug = backlog[-1], "aspirin" if backlog[-1] in (10, 11) else None
+        has_result = last is not None and (drug is not None or join == "left_join")
+        assert driver.query(joined).get("ana") == (f"{last} {drug}" if has_result else None), backlog
+
+
+def test_a_value_that_never_had_a_match_has_no_deletion() -> None:
+    app = App("ward")
+    app.table(ORDERS).join(app.table(DRUGS), lambda _, drug: drug, on=str, name="j", value=str).to(RESULTS)
+    driver = TopologyTestDriver(app)
+    driver.send(ORDERS, 1, key="ana")
+    assert driver.read(RESULTS) == []

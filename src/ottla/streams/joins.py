@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ottla.client.serde import Serde, nullable
 from ottla.streams.processors import joining, stateless, stream_joining
-from ottla.streams.processors.foreign_keys import ForeignKeyJoin
+from ottla.streams.processors.foreign_keys import ForeignKeyJoin, keep_results
 from ottla.streams.processors.tables import without_late_changes
 from ottla.streams.state.buffer import RecordBuffer
 from ottla.streams.state.subscriptions import ResponseSerde, SubscriptionSerde, SubscriptionStore
@@ -172,7 +172,11 @@ def join_by_foreign_key(
     )
     topology.copartitioned.append((left.name, resolved.name))
     results = replace(resolved, key=key, value=value)
-    return keep_latest_values(results, f"{name}-result", latest_values_store(name, key, value))
+    table, values = keep_latest_values(results, f"{name}-result", latest_values_store(name, key, value))
+    last = topology.nodes[table.name]
+    assert isinstance(last, Processor), "it stores the results"
+    last.start = keep_results(name, last.start)
+    return table, values
 
 
 def _send_through_topic(steps: Sequence[Step], name: str, key: Serde[Any], value: Serde[Any]) -> Step:

@@ -16,6 +16,8 @@ _NAMES = re.compile(r"(?<=stores: \[)[^]]+|(?<= (?:<--|-->) ).+")
 _FUNCTION = re.compile(r"(?<=extractor class: )[^)]+")
 _OWN_FORMATS = ("app-final-store-changelog", "app-late-Buffer-changelog")
 """Changelogs of `suppress` and of joins with a grace period, whose format is not that of Kafka Streams."""
+_NO_MATCH = ("__streams.no-match", b"")
+"""The header of the responses in a join by foreign key that Kafka Streams does not send."""
 RECORDED = Path(__file__).parent / "outputs.txt"
 
 
@@ -65,7 +67,7 @@ def output_of(
     lines = [_comparable(f"| {line}") for line in description.splitlines()]
     for topic, written in sorted(driver.written.items()):
         if topic not in (*topics, *_OWN_FORMATS):
-            lines += [f"{topic}\t{_line(record)}" for record in written]
+            lines += [f"{topic}\t{_line(record)}" for record in written if _NO_MATCH not in record.headers]
     return lines
 
 

@@ -7,6 +7,10 @@ A response can be outdated, because the left value has changed meanwhile. As in 
 value's bytes to show this. But equal objects can have different bytes: a set has no order, 1 is read back as
 1.0, and a new version of the application writes another schema. So for objects, a header of the response also
 has its foreign key, and the response is valid as long as the left value has this foreign key.
+
+An outdated response may be the one that deletes a result. Java sends no later one to an inner join while the
+left value has no match, so the old result stays. Here each subscription gets a response. One that Java would
+not send only has an effect if there is a result to delete.
 """
 
 from collections.abc import Callable
@@ -14,14 +18,18 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from ottla.client.serde import Serde, format_name
+from ottla.protocol.records.records import Header
 from ottla.streams.state.murmur3 import murmur3
 from ottla.streams.state.subscriptions import Instruction, Response, Subscription, SubscriptionStore
 from ottla.streams.table_values import Values
-from ottla.streams.topology import ProcessorContext, RecordHandler
+from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.user_function import UserFunction
 
 _FOREIGN_KEY: Final = "__streams.foreign-key"
 """The last header of a response."""
+_NO_MATCH: Final = ("__streams.no-match", b"")
+"""The header before it, in a response that Java would not send."""
+_DELETE_IF_PRESENT: Final = object()
 _ONE_ENCODING: Final = ("bytes", "text", "integer")
 """The formats in which equal values have the same bytes."""
 
@@ -93,14 +101,16 @@ class ForeignKeyJoin:
         def process(foreign_key: Any, subscription: Subscription, timestamp: int) -> None:
             hash_, instruction, key, partition = subscription
             found = None if foreign_key is None else get(foreign_key)
-            if instruction is Instruction.DELETE_KEY_NO_PROPAGATE or (
-                instruction is Instruction.PROPAGATE_ONLY_IF_FK_VAL_AVAILABLE and found is None
-            ):
+            if instruction is Instruction.DELETE_KEY_NO_PROPAGATE:
                 return
+            headers = context.headers()
+            if instruction is Instruction.PROPAGATE_ONLY_IF_FK_VAL_AVAILABLE and found is None:
+                context.set_headers((*headers, _NO_MATCH))
             is_deleted = instruction is Instruction.DELETE_KEY_AND_PROPAGATE
             value = None if found is None or is_deleted else found.value
             latest = timestamp if found is None else max(timestamp, found.timestamp)
             send(key, Response(hash_, value, partition), latest, None if is_deleted else foreign_key)
+            context.set_headers(headers)
 
         return process
 
@@ -138,16 +148,22 @@ class ForeignKeyJoin:
         def process(key: Any, response: Response, timestamp: int) -> None:
             found = get(key)
             left = None if found is None else found.value
-            headers = context.headers()
-            has_header = bool(headers) and headers[-1][0] == _FOREIGN_KEY
-            if has_header:
-                context.set_headers(headers[:-1])
+            header = _pop_header(context, _FOREIGN_KEY)
+            has_no_match = _pop_header(context, _NO_MATCH[0]) is not None
             if response.hash != self._hash(left):
-                can_compare = has_header and left is not None and response.hash is not None
-                if not can_compare or headers[-1][1] != self._encode(select(key, left)):
+                foreign_key = None if left is None else select(key, left)
+                if foreign_key is None and not self.is_left:  # this value has no subscription
+                    has_no_match = True
+                elif (
+                    left is None
+                    or response.hash is None
+                    or header != (_FOREIGN_KEY, self._encode(foreign_key))
+                ):
                     return
             right = response.value
-            if left is not None and (right is not None or self.is_left):
+            if has_no_match:
+                forward(key, _DELETE_IF_PRESENT, timestamp)
+            elif left is not None and (right is not None or self.is_left):
                 forward(key, join(key, left, right) if takes_key else join(left, right), timestamp)
             else:
                 forward(key, None, timestamp)
@@ -159,3 +175,29 @@ class ForeignKeyJoin:
 
     def _hash(self, value: Any) -> bytes | None:
         return None if value is None else murmur3(self.value.serialize(value) or b"")
+
+
+def keep_results(store_name: str, start_table: ProcessorFactory) -> ProcessorFactory:
+    """Wrap the step that stores the results of `ForeignKeyJoin.resolve`."""
+
+    def start(context: ProcessorContext) -> RecordHandler:
+        keep, get = start_table(context), context.store(store_name).get
+
+        def process(key: Any, result: Any, timestamp: int) -> None:
+            if result is not _DELETE_IF_PRESENT:
+                keep(key, result, timestamp)
+            elif get(key) is not None:
+                keep(key, None, timestamp)
+
+        return process
+
+    return start
+
+
+def _pop_header(context: ProcessorContext, name: str) -> Header | None:
+    """Remove and return the last header of the current record, if it has this name."""
+    headers = context.headers()
+    if not headers or headers[-1][0] != name:
+        return None
+    context.set_headers(headers[:-1])
+    return headers[-1]
