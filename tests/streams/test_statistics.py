@@ -128,3 +128,11 @@ def test_a_query_in_json_returns_a_mean_as_a_number() -> None:
     driver.send(PULSES, 60, key="ana")
     result = Result(driver.query(means)["ana"], [])
     assert result_as_json(KeyQuery("means", "ana"), result, MEAN, with_position=False) == b"60.0\n"
+
+
+@pytest.mark.parametrize("step", ["sum", "mean", "summarize"])
+def test_the_error_for_a_decimal_says_what_to_use(step: str) -> None:
+    app, prices = App("app"), Topic("prices", key=str, value=str)
+    getattr(app.stream(prices).group_by_key(), step)("result", Decimal)
+    with pytest.raises(TypeError, match=r"an int or a float, but got `Decimal`.*map_values"):
+        TopologyTestDriver(app).send(prices, "0.1", key="ana")

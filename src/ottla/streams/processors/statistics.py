@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Self
 
+from ottla.client.invalid_data import InvalidData
 from ottla.client.serde import Serde, serde_for
 from ottla.streams.processors.aggregating import Aggregation
 from ottla.streams.user_function import UserFunction
@@ -75,7 +76,9 @@ MEAN: Final[Serde[Any]] = MeanSerde()
 
 def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
     """Return the aggregation that adds numbers, or subtracts them if `sign` is -1."""
-    return _merging(of, operator.pos if sign > 0 else operator.neg, operator.add)
+    if of is None:  # the sum has the type of the values
+        return _merging(of, operator.pos if sign > 0 else operator.neg, operator.add)
+    return _merging(of, lambda number: sign * _checked(number), operator.add)
 
 
 def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
@@ -85,7 +88,7 @@ def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
         count = first.count + second.count
         return _Mean.of(first.sum + second.sum, count) if count else None
 
-    return _merging(of, lambda number: _Mean.of(sign * number, sign), merge)
+    return _merging(of, lambda number: _Mean.of(sign * _checked(number), sign), merge)
 
 
 def choosing(choose: Callable[[Any, Any], Any], of: UserFunction | None) -> Aggregation:
@@ -113,8 +116,17 @@ def summarizing_each(functions: Mapping[str, UserFunction]) -> Aggregation:
     return _merging(UserFunction(summaries_of, takes_key), lambda summaries: summaries, merge)
 
 
+def _checked(number: object) -> float:
+    if not isinstance(number, (int, float)):
+        raise InvalidData(
+            f"sum, mean and summarize need an int or a float, but got `{type(number).__name__}`. Convert it "
+            "with `float`. For an exact sum, use `map_values(…, value=Decimal)` and `sum(name)`."
+        )
+    return number
+
+
 def _summary_of(number: float) -> Summary:
-    return Summary(count=1, sum=number, mean=number / 1, min=number, max=number)
+    return Summary(count=1, sum=_checked(number), mean=number / 1, min=number, max=number)
 
 
 def _merge_summaries(first: Summary, second: Summary) -> Summary:
