@@ -2,13 +2,16 @@
 
 import asyncio
 from datetime import timedelta
+from functools import partial
+from pathlib import Path
 
 import pytest
 
-from ottla.client import Admin
+from ottla.client import Admin, Producer
 from ottla.client.core.admin.streams_groups import forget_topology
-from ottla.streams import App, Table, TimeWindows, TopologyError
+from ottla.streams import App, Table, TimeWindows, Topic, TopologyError
 from tests.client.running import run
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 from tests.streams.test_running import WordCount
 from tests.support.waiting import wait_until_async
 
@@ -156,5 +159,51 @@ def test_the_state_of_a_removed_step_keeps_its_format(bootstrap: str) -> None:
         )
         with pytest.raises(TopologyError, match="The step lines does not fit its stored state"):
             await changed.__aenter__()
+
+    run(work)
+
+
+def test_closed_windows_stay_closed_if_their_step_moves_behind_a_repartition(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    pulses, totals = Topic("pulses", key=str, value=int), Topic("totals", key=str, value=int)
+    windows = TimeWindows(timedelta(seconds=10), grace=timedelta(seconds=5))
+
+    def create(*, repartitions: bool) -> App:
+        app = App("ward", bootstrap_servers=SERVERS)
+        stream = app.stream(pulses).repartition("spread") if repartitions else app.stream(pulses)
+        counts = stream.group_by_key().windowed_by(windows, emit="close").count("beats")
+        counts.to_stream().map(lambda window, count: (window.key, count), key=str, value=int).to(totals)
+        return app
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(pulses.name)
+        start_ms = int(node.world.wall_s()) // 10 * 10_000
+        for repartitions, records in ((False, {"ana": 1, "ben": 17}), (True, {"ana": 2, "ben": 40})):
+            for key, seconds in records.items():
+                await node.producer.send(pulses, 72, key=key, timestamp_ms=start_ms + seconds * 1000)
+            process = await node.start(create(repartitions=repartitions))
+            await node.settle()
+            await process.stop()
+        assert await node.read(totals) == [("ana", 1), ("ben", 1)]
+
+    with_a_node(check)
+    assert "no committed offsets" not in caplog.text
+
+
+def test_a_table_keeps_its_versions_if_its_history_changes(ottla_servers: str, tmp_path: Path) -> None:
+    async def work() -> None:
+        words = WordCount(ottla_servers)
+        await words.create_input(partitions=1)
+        beds = Topic(words.lines.name, key=str, value=int)
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            for bed in (1, 2):
+                await producer.send(beds, bed, key="ana", timestamp_ms=bed * 36_000_000)
+        for days in (1, 7):
+            app = App(words.id, bootstrap_servers=ottla_servers, state_dir=str(tmp_path))
+            table = app.table(beds, name="beds", history=timedelta(days=days))
+            async with app:
+                await wait_until_async(partial(dict, app.query(table)), equals={"ana": 2})
+                assert [each.value for each in await app.get_versions(table, "ana")] == [1, 2]
 
     run(work)

@@ -24,3 +24,14 @@ def test_metadata_of_other_programs_is_ignored(text: str) -> None:
 def test_formats_are_left_out_if_a_broker_would_refuse_the_metadata() -> None:
     metadata = OffsetMetadata({f"store-{number}": "x" * 50 for number in range(100)}, {}, {STREAM_TIME: 9})
     assert decode_metadata([metadata.encode()]) == OffsetMetadata({}, {}, {STREAM_TIME: 9})
+
+
+def test_the_times_of_many_steps_fit_into_the_metadata() -> None:
+    times = {
+        f"vital-signs-per-patient-{number}{suffix}": 1_800_000_000_000 + number * 7_919
+        for number in range(100)
+        for suffix in ("", "/latest", "/delay")
+    }
+    metadata = OffsetMetadata({}, {}, {STREAM_TIME: 9, **times}, {"beds": -5})
+    assert len(metadata.encode()) <= 4096
+    assert decode_metadata([metadata.encode()]) == metadata

@@ -33,7 +33,7 @@ def test_a_task_does_not_start_between_the_fetch_of_records_and_their_use(bootst
             restorer = Restorer(
                 consumer,
                 consumer.cluster,
-                StartOffsets(consumer.cluster, app.topology, "earliest"),
+                StartOffsets(consumer.cluster, app.topology, "earliest", {}),
                 StreamsMetrics(app.topology),
             )
             restoring = asyncio.create_task(restorer.run())

@@ -4,8 +4,10 @@ It has the format of Kafka Streams (`TopicPartitionMetadata`), so that an applic
 and Python. This is the Base64 text of a version, the stream time, and a map from names to numbers.
 """
 
+import zlib
 from base64 import b64decode, b64encode
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
+from itertools import product
 from struct import Struct, error
 from typing import Final, NamedTuple
 
@@ -15,6 +17,8 @@ _METADATA_MAX: Final = 4096
 """The default of `offset.metadata.max.bytes`."""
 _ID_SUFFIX: Final = "@id"
 _VERSION: Final = 2
+_COMPRESSED: Final = b"\x7f"
+"""In place of the version, before compressed metadata. Java ignores versions that it does not know."""
 _HEADER: Final = Struct(">bq")
 _SIZE: Final = Struct(">i")
 _NUMBER: Final = Struct(">q")
@@ -41,13 +45,22 @@ class OffsetMetadata(NamedTuple):
         former = {name: format_ for name, format_ in self.all_formats.items() if name not in formats}
         return self._replace(formats=formats, former_formats=former)
 
+    def times_of(self, stores: Collection[str]) -> dict[str, int]:
+        """Return the times of the steps with these stores. Their names are `store` or `store/purpose`."""
+        return {name: ms for name, ms in self.times.items() if name.partition("/")[0] in stores}
+
     def encode(self) -> str:
-        """Return the text to commit. If it is too long for a broker, formats and ids are left out."""
+        """Return the text to commit. If it is too long for a broker, formats and ids are left out.
+
+        Results depend on the times. If even these alone are too long, the text is compressed.
+        """
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
-        for formats, numbers in ((self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})):
+        contents = (self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})
+        for is_compressed, (formats, numbers) in product((False, True), contents):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
-            text = _encode({**self.times, **names, **numbers})
+            data = _encode({**self.times, **names, **numbers})
+            text = b64encode(_COMPRESSED + zlib.compress(data) if is_compressed else data).decode()
             if len(text) <= _METADATA_MAX:
                 break
         return text
@@ -75,17 +88,19 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
     return OffsetMetadata(formats, {}, times, topic_ids)
 
 
-def _encode(numbers: dict[str, int]) -> str:
+def _encode(numbers: dict[str, int]) -> bytes:
     data = _HEADER.pack(_VERSION, numbers.pop(STREAM_TIME, -1)) + _SIZE.pack(len(numbers))
     for name, number in numbers.items():
         data += _SIZE.pack(len(name.encode())) + name.encode() + _NUMBER.pack(number)
-    return b64encode(data).decode()
+    return data
 
 
 def _decode(text: str) -> dict[str, int]:
     """Return the numbers by name. The result is empty if the text has another format."""
     try:
         data = b64decode(text, validate=True)
+        if data.startswith(_COMPRESSED):
+            data = zlib.decompress(data.removeprefix(_COMPRESSED))
         version, stream_time_ms = _HEADER.unpack_from(data)
         numbers, at = {STREAM_TIME: stream_time_ms}, _HEADER.size + _SIZE.size
         while at < len(data):
@@ -93,6 +108,6 @@ def _decode(text: str) -> dict[str, int]:
             end = start + max(0, _SIZE.unpack_from(data, at)[0])
             (numbers[data[start:end].decode()],) = _NUMBER.unpack_from(data, end)
             at = end + _NUMBER.size
-    except (ValueError, error):
+    except (ValueError, error, zlib.error):
         return {}
     return numbers if version == _VERSION else {}

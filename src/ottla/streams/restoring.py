@@ -154,7 +154,7 @@ class Restorer:
         complete = [copy for copy in self.copies.values() if copy.start and self._is_restored(copy)]
         for copy in complete:
             self._report_progress(copy)
-            if copy.has_records and copy.start and not copy.start.committed:
+            if copy.has_records and copy.start and not (copy.start.committed or copy.start.metadata.times):
                 _log.warning(_NO_OFFSETS, copy.id, copy.topology.application_id)
         return [self.remove(copy.id) for copy in complete]
 

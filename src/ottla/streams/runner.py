@@ -12,11 +12,12 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
-from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import uuid_text
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.extents import POSITION_LOST
@@ -179,16 +180,16 @@ class Runner:
         async with AsyncExitStack() as stack:
             stack.push(self._on_end)
             register_schemas(self._topology)
-            consumers = await self._unless_stopped(self._connect(stack))
-            if consumers is None:
+            connected = await self._unless_stopped(self._connect(stack))
+            if connected is None:
                 return
-            consumer, changelog_consumer, global_consumer = consumers
+            (consumer, changelog_consumer, global_consumer), committed = connected
             offsets_cluster = Cluster(self._settings.addresses, self._settings)
             stack.push_async_callback(offsets_cluster.close)
             self._restorer = restorer = Restorer(
                 changelog_consumer,
                 offsets_cluster,
-                StartOffsets(offsets_cluster, self._topology, self._settings.auto_offset_reset),
+                StartOffsets(offsets_cluster, self._topology, self._settings.auto_offset_reset, committed),
                 self.metrics,
                 self._settings.restore_listener,
             )
@@ -226,8 +227,13 @@ class Runner:
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership)
 
-    async def _connect(self, stack: AsyncExitStack) -> list[RawConsumer]:
-        """Restore the global tables. Return the consumers for sources, changelogs and global tables."""
+    async def _connect(
+        self, stack: AsyncExitStack
+    ) -> tuple[list[RawConsumer], dict[TopicPartition, CommittedOffset]]:
+        """Restore the global tables.
+
+        Returns the consumers for sources, changelogs and global tables, and all committed offsets.
+        """
         consumers = [await stack.enter_async_context(self._create_consumer()) for _ in range(3)]
         telemetry = Telemetry(consumers[0].cluster, "stream", metrics=self.metrics.pushed)
         telemetry.start()
@@ -238,7 +244,7 @@ class Runner:
             await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
         stack.callback(self.global_tables.close)
         await self.global_tables.restore(consumers[-1])
-        return consumers
+        return consumers, committed
 
     async def _purge(self, cluster: Cluster, manager: TaskManager) -> None:
         await self.running.wait()

@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.cluster import Cluster
 from ottla.client.consuming.group_offsets import start_positions
-from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.consumer.settings import LATEST
 from ottla.client.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
@@ -52,8 +52,17 @@ class TaskStart(NamedTuple):
 class StartOffsets:
     """Finds the starts of the tasks of one process."""
 
-    def __init__(self, cluster: Cluster, topology: Topology, reset: OffsetReset) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        topology: Topology,
+        reset: OffsetReset,
+        committed: Mapping[TopicPartition, CommittedOffset],
+    ) -> None:
+        """`committed` has all offsets of the application, from the start of this process."""
         self._cluster, self._topology, self._reset = cluster, topology, reset
+        self._stores = {each.id: each.stores for each in topology.subtopologies()}
+        self._former_inputs = _former_inputs(topology, committed)
         self._seen_ids: dict[TopicPartition, int] = {}
         """From earlier starts. The coordinator deletes the offsets of a deleted topic, and their metadata."""
 
@@ -66,6 +75,7 @@ class StartOffsets:
         """
         found, extents = await self._look_up(list(dict.fromkeys([*inputs, *changelogs])))
         metadata = decode_metadata(each.metadata for each in found.values())
+        metadata = await self._with_moved_times(task, metadata)
         ids = {partition.topic: short_id(extent.topic_id) for partition, extent in extents.items()}
         old_ids = {each: self._old_id(each, found, metadata) for each in extents}
         recreated = [each for each, id_ in old_ids.items() if id_ not in (None, ids[each.topic])]
@@ -86,6 +96,17 @@ class StartOffsets:
             extents=extents,
             must_commit=bool(recreated or chosen) or kept != committed,
         )
+
+    async def _with_moved_times(self, task: TaskId, metadata: OffsetMetadata) -> OffsetMetadata:
+        """Add the times that steps have committed with other inputs, so that closed windows stay closed."""
+        if task not in self._former_inputs:
+            return metadata
+        # The previous version may have run until now.
+        call = fetch_offsets(self._topology.application_id, self._former_inputs[task])
+        former = decode_metadata(each.metadata for each in (await self._cluster.call(call)).values())
+        moved = former.times_of(self._stores[task.subtopology])
+        latest = {name: max(ms, metadata.times.get(name, ms)) for name, ms in moved.items()}
+        return metadata._replace(times={**metadata.times, **latest})
 
     async def _look_up(
         self, partitions: Sequence[TopicPartition]
@@ -120,6 +141,20 @@ class StartOffsets:
         wanted = {partition: timestamp for partition in new if partition.topic not in complete}
         found = await wait_for_offsets(self._cluster, wanted)
         return {each: extents[each].end if offset < 0 else offset for each, offset in found.items()}
+
+
+def _former_inputs(
+    topology: Topology, committed: Mapping[TopicPartition, CommittedOffset]
+) -> dict[TaskId, list[TopicPartition]]:
+    """Return the partitions from which steps of each task got their records in earlier versions."""
+    found: dict[TaskId, list[TopicPartition]] = {}
+    inputs = [(each, set(map(topology.topic, each.topics))) for each in topology.subtopologies()]
+    for partition, offset in committed.items():
+        metadata = decode_metadata([offset.metadata])
+        for subtopology, topics in inputs:
+            if partition.topic not in topics and metadata.times_of(subtopology.stores):
+                found.setdefault(TaskId(subtopology.id, partition.partition), []).append(partition)
+    return found
 
 
 def _within(extent: Extent, committed: int, partition: TopicPartition, task: TaskId) -> int:

@@ -67,8 +67,9 @@ def _format(store: Store) -> str:
 
 
 def _layout(store: Store) -> str:
-    """Return what decides the keys on disk. The retention decides the length of segments."""
-    return _kind(store) if store.retention_ms is None else f"{_kind(store)} for {store.retention_ms} ms"
+    """Return what decides the keys on disk. The retention or history decides the length of segments."""
+    kept_ms = store.history_ms or store.retention_ms
+    return _kind(store) if kept_ms is None else f"{_kind(store)} for {kept_ms} ms"
 
 
 def _kind(store: Store) -> str:
