@@ -105,7 +105,8 @@ def test_the_final_result_is_that_of_the_last_value_although_responses_are_behin
     def drug_of(order: float) -> str | None:
         return str(int(order // 10)) if order >= 10 else None
 
-    app, backlogs = App("ward"), Topic("backlogs", key=str, value=list[type_ | None])
+    app = App("ward")
+    backlogs: Topic[str, Any] = Topic("backlogs", key=str, value=list[type_ | None])
     orders = app.stream(backlogs).flat_map_values(list, value=nullable(type_)).to_table("doses")
     joined = getattr(orders, join)(
         app.table(DRUGS), lambda order, drug: f"{order:.0f} {drug}", on=drug_of, name="j", value=str

@@ -55,7 +55,8 @@ class OffsetMetadata(NamedTuple):
         Results depend on the times. If even these alone are too long, the text is compressed.
         """
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
-        contents = (self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})
+        contents: list[tuple[Mapping[str, str], Mapping[str, int]]]
+        contents = [(self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})]
         for is_compressed, (formats, numbers) in product((False, True), contents):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
