@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ottla.streams import App, Topic
+from ottla.streams import App, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 BEDS, PULSES, OUT = (Topic(name, key=str, value=int) for name in ("beds", "pulses", "out"))
@@ -157,5 +157,26 @@ def test_a_changelog_that_is_deleted_under_load_gets_its_partitions_again() -> N
         await node.settle()
         view = await node.producer.cluster.refresh(["ward-beats-changelog"])
         assert view.partitions_of("ward-beats-changelog") == [0, 1]
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("is_running", [True, False], ids=["running", "stopped"])
+def test_a_sum_does_not_continue_if_its_table_has_lost_the_values_to_subtract(*, is_running: bool) -> None:
+    def total(app: App) -> None:
+        app.table(BEDS).group_by(lambda _: "all", key=str).sum("total").to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        app = create(total, topology_optimization="reuse.ktable.source.topics")
+        await node.create(BEDS.name)
+        await node.send(BEDS, ana=4)
+        process = await node.start(app)
+        assert await node.read(OUT) == [("all", 4)]
+        if not is_running:
+            await process.stop()
+        await node.recreate(BEDS.name)
+        await node.send(BEDS, ana=5)
+        with pytest.raises(TopologyError, match="The topic beds was deleted and created again"):
+            await (node.settle() if is_running else node.start(app))
 
     with_a_node(check)

@@ -14,13 +14,17 @@ from ottla.streams.extents import Extent, find_extents, wait_for_offsets
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata, short_id
 from ottla.streams.settings import OffsetReset
-from ottla.streams.topology import Topology
+from ottla.streams.topology import Topology, TopologyError
 from ottla.streams.windows import milliseconds
 
 _RECREATED: Final = (
     "The topic of %s was deleted and created again. Task %s reads it from its start. Its unread records are "
     "lost, and stores keep the effects of the others. To begin without state, stop all processes and run "
     "`reset`."
+)
+_CANT_SUBTRACT: Final = (
+    "The topic {} was deleted and created again. With a topology_optimization, its table has no changelog, "
+    "so `group_by` can't subtract the old values. Stop all processes and run `reset`."
 )
 _EXPIRED: Final = (
     "Offsets %d to %d of %s were deleted before task %s has read them, so their records are lost. Increase "
@@ -71,7 +75,7 @@ class StartOffsets:
     ) -> TaskStart:
         """Wait until the transactions of the previous owner have ended, and return the start.
 
-        Their changes are then below the ends of the changelogs. Raises ApiError.
+        Their changes are then below the ends of the changelogs. Raises ApiError, TopologyError.
         """
         found, extents = await self._look_up(list(dict.fromkeys([*inputs, *changelogs])))
         metadata = decode_metadata(each.metadata for each in found.values())
@@ -79,6 +83,7 @@ class StartOffsets:
         ids = {partition.topic: short_id(extent.topic_id) for partition, extent in extents.items()}
         old_ids = {each: self._old_id(each, found, metadata) for each in extents}
         recreated = [each for each, id_ in old_ids.items() if id_ not in (None, ids[each.topic])]
+        ids |= await self._check_grouped_copies(task, metadata, recreated)
         committed = {each: found[each].offset for each in inputs if each in found and each not in recreated}
         new = [each for each in inputs if each not in committed and each not in recreated]
         chosen = await self._apply_reset(new, extents)
@@ -107,6 +112,24 @@ class StartOffsets:
         moved = former.times_of(self._stores[task.subtopology])
         latest = {name: max(ms, metadata.times.get(name, ms)) for name, ms in moved.items()}
         return metadata._replace(times={**metadata.times, **latest})
+
+    async def _check_grouped_copies(
+        self, task: TaskId, metadata: OffsetMetadata, recreated: Sequence[TopicPartition]
+    ) -> dict[str, int]:
+        """Raise TopologyError if an aggregation has values that its table has lost with its topic.
+
+        Returns the ids of such topics. The aggregation commits them, because their own offsets are deleted.
+        """
+        grouped = self._topology.grouped_copies
+        lost = {each.topic for each in recreated if any(each.topic in topics for topics in grouped.values())}
+        ids = {}
+        if topics := {topic for name in self._stores[task.subtopology] for topic in grouped.get(name, ())}:
+            view = await self._cluster.refresh(topics)
+            ids = {topic: short_id(view.topic_id(topic)) for topic in topics if view.partitions_of(topic)}
+        lost |= {topic for topic, id_ in ids.items() if metadata.topic_ids.get(topic, id_) != id_}
+        if lost:
+            raise TopologyError(_CANT_SUBTRACT.format(min(lost)))
+        return ids
 
     async def _look_up(
         self, partitions: Sequence[TopicPartition]

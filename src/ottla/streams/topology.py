@@ -216,6 +216,8 @@ class Topology:
     """Whether tables are restored from the topics that they read, instead of changelogs."""
     table_topics: set[str] = field(default_factory=set)
     """The topics that are read as tables."""
+    grouped_copies: dict[str, set[str]] = field(default_factory=dict)
+    """For each aggregation of a table, the input topics from which the values to subtract are restored."""
     is_optimized: bool = False
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)

@@ -27,8 +27,9 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
         ```
     """
 
-    def __init__(self, step: Step) -> None:
-        self._step = step
+    def __init__(self, step: Step, stores: tuple[str, ...]) -> None:
+        """`stores` have the values of the table."""
+        self._step, self._stores = step, stores
 
     def with_key(self) -> GroupedTable[K, V, K]:
         """Pass the key of each group to the functions of the next step, as their first argument."""
@@ -102,4 +103,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     def _aggregate(
         self, name: str, kind: str, aggregation: Aggregation, remove: Any, value: Format
     ) -> dsl.Table[K, Any]:
+        topology = self._step.topology
+        sources = (topology.stores[store].source_topic for store in self._stores)
+        topology.grouped_copies[name] = set(filter(None, sources))
         return dsl.Table(*aggregations.aggregate_table(self._step, name, kind, aggregation, remove, value))

@@ -142,7 +142,8 @@ class Table(TableJoins[K, V, *Key]):
         self.values.require_old_values()
         start = tables.without_late_changes(self.values, tables.group_by(selector))
         step = self.step.then("KTABLE-SELECT-", start)
-        return dsl.GroupedTable(replace(step, key=format_of(function, key, step.name, "key")))
+        grouped = replace(step, key=format_of(function, key, step.name, "key"))
+        return dsl.GroupedTable(grouped, self.values.require_stores())
 
     @overload
     def to_stream(self) -> dsl.Stream[K, V]: ...
