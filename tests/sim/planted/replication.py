@@ -3,6 +3,7 @@
 from ottla.protocol.ids import Offset
 from ottla.protocol.now import Now
 from ottla.server.core.replication.leader import LeaderReplica
+from ottla.server.runtime.partitions import partition as partition_module
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
@@ -29,7 +30,7 @@ def _a_restart_loses_the_high_watermark() -> Plant:
 
 
 def _waiting_fetches_are_not_woken() -> Plant:
-    return instead(Partition, "wake", lambda self: None)
+    return instead(partition_module, "_call", lambda watchers: None)
 
 
 BUGS = (
@@ -48,5 +49,5 @@ BUGS = (
         3,
         _a_restart_loses_the_high_watermark,
     ),
-    PlantedBug("waiting fetches are not woken", [Invariant.LIVENESS], 7, _waiting_fetches_are_not_woken),
+    PlantedBug("waiting fetches are not woken", [Invariant.LIVENESS], 3, _waiting_fetches_are_not_woken),
 )

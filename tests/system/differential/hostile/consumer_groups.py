@@ -46,6 +46,8 @@ CONSUMER_GROUPS = {
         "INVALID_REGULAR_EXPRESSION",
     ),
     "10,000 topics that do not exist": Case(
-        _heartbeat("many", subscribed_topic_names=[f"missing-{number}" for number in range(10_000)]), NONE
+        _heartbeat("many", subscribed_topic_names=[f"missing-{number}" for number in range(10_000)]),
+        NONE,
+        "INVALID_REQUEST",
     ),
 }

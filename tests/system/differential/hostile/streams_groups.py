@@ -110,5 +110,6 @@ STREAMS_GROUPS = {
             ),
         ),
         NONE,
+        "STREAMS_INVALID_TOPOLOGY",
     ),
 }
