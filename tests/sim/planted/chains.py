@@ -1,15 +1,24 @@
 """Bugs that show when a member of a chain continues the work of a failed one."""
 
+import asyncio
 from collections.abc import Sequence
-from typing import Any
+from contextvars import Context
+from itertools import count
+from typing import Any, cast
 
 from ottla.client.consuming import group_offsets
 from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.producing.transaction_methods import TransactionMethods
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.groups.offsets.commit import CommitOffsets
+from ottla.sim import loop
 from ottla.sim.invariants import Invariant
+from ottla.sim.loop import SimLoop
 from ottla.sim.worlds import CLUSTER_CHAIN, NODE_CHAIN
-from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
+
+_FROZEN_S = 3.5
+"""Longer than the session of a member, and shorter than its transaction."""
 
 
 def _removed_members_can_commit() -> Plant:
@@ -20,7 +29,22 @@ def _members_start_at_unstable_offsets() -> Plant:
     def fetch_unstable(group: str, partitions: Sequence[TopicPartition], **_: Any) -> Any:
         return fetch_offsets(group, partitions)
 
-    return instead(group_offsets, "fetch_offsets", fetch_unstable)
+    return all_of(instead(group_offsets, "fetch_offsets", fetch_unstable), _frozen_before_commits())
+
+
+def _frozen_before_commits() -> Plant:
+    """Harmless, but some members then lose their partitions between the offsets and the commit."""
+    commit, numbers = TransactionMethods.commit_transaction, count(1)
+
+    async def freeze_and_commit(self: TransactionMethods) -> None:
+        if next(numbers) in range(5, 50, 5):
+            running, host = cast("SimLoop", asyncio.get_running_loop()), loop._host.get()
+            running.freeze(host)
+            running.call_later(_FROZEN_S, running.thaw, host, context=Context())
+            await asyncio.sleep(0)
+        await commit(self)
+
+    return instead(TransactionMethods, "commit_transaction", freeze_and_commit)
 
 
 BUGS = (
@@ -34,7 +58,7 @@ BUGS = (
     PlantedBug(
         "members of a chain start at unstable offsets",
         [Invariant.EXACTLY_ONCE],
-        11,
+        2,
         _members_start_at_unstable_offsets,
         CLUSTER_CHAIN,
     ),
