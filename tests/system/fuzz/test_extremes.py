@@ -116,7 +116,8 @@ def test_other_clients_do_not_wait_for(name: str, siege: Siege) -> None:
 
 def test_consumers_that_stop_reading_use_bounded_memory_and_others_still_get_records(siege: Siege) -> None:
     with closing(Recorder(siege.broker.port)) as recorder, ExitStack() as stalled:
-        recorder.create("large")
+        create_topic(recorder, "large", [[NODE_IDS[0]]])
+        recorder.wait_for_topic("large")
         append(recorder, "large", *[batch("v" * 1_000_000)] * 30)
         request = fetch_request(recorder, 12, {"large": [fetch_partition(0)]})
         request.max_bytes = request.topics[0].partitions[0].partition_max_bytes = 50_000_000
