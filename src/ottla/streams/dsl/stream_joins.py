@@ -102,7 +102,8 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
                 may arrive.
             value: The type or serde of the results. Default: the annotated return type of `function`.
             late: What happens to records whose matches may have expired, as in `GroupedStream.windowed_by`.
-                A function is called once for each stream. Late records are still joined with what is left.
+                In a join of two streams, Ottla calls a function twice: with the late records of each stream.
+                The step still joins a late record with the matches that have not expired.
 
         Example:
             ```
