@@ -4,14 +4,17 @@ import argparse
 import sys
 import tempfile
 import time
+from functools import partial
 from pathlib import Path
 
+from rich.progress import Progress
+
 from tests.system.fuzz.handshakes import HANDSHAKES
-from tests.system.fuzz.hostile_clients import CLIENTS
+from tests.system.fuzz.hostile_clients import CLIENTS, Client
 from tests.system.fuzz.run import Report, run
 from tests.system.fuzz.series import Series, all_series
 from tests.system.fuzz.siege import besieged
-from tests.system.fuzz.sweep import sweep
+from tests.system.fuzz.sweep import count_requests, sweep
 
 
 def main() -> int:
@@ -54,19 +57,28 @@ def main() -> int:
 
 def _send_extremes(only: str, seed: int, every: int) -> bool:
     """Send the extreme requests of each kind of client. Returns whether there are findings."""
-    failed = False
-    for client in [each for each in CLIENTS if each.name == only.partition(":")[0]] or CLIENTS:
-        findings = 0
-        with tempfile.TemporaryDirectory(prefix="fuzz-") as directory, besieged(Path(directory)) as siege:
-            for finding in sweep(siege, client, seed=seed, only=only, every=every):
-                findings += 1
-                title = finding.partition("\n")[0]
-                sys.stdout.write(f"{finding}\n  make fuzz ARGS=\"--seed {seed} --extremes '{title}'\"\n\n")
-                sys.stdout.flush()
-            sys.stdout.write(f"extremes, {client.name}: {siege.attacks} attacks, {findings} findings\n")
+    clients = [each for each in CLIENTS if each.name == only.partition(":")[0]] or CLIENTS
+    return sum(_sweep_as(client, only=only, seed=seed, every=every) for client in clients) > 0
+
+
+def _sweep_as(client: Client, *, only: str, seed: int, every: int) -> int:
+    """Send the extreme requests of one client to a new cluster. Returns the number of findings."""
+    findings = 0
+    with (
+        tempfile.TemporaryDirectory(prefix="fuzz-") as directory,
+        besieged(Path(directory)) as siege,
+        Progress(transient=True, disable=not sys.stdout.isatty()) as progress,
+    ):
+        total = count_requests(siege, client, seed=seed, only=only) // every
+        advance = partial(progress.advance, progress.add_task(client.name, total=total))
+        for finding in sweep(siege, client, seed=seed, only=only, every=every, on_request=advance):
+            findings += 1
+            title = finding.partition("\n")[0]
+            sys.stdout.write(f"{finding}\n  make fuzz ARGS=\"--seed {seed} --extremes '{title}'\"\n\n")
             sys.stdout.flush()
-        failed |= bool(findings)
-    return failed
+    sys.stdout.write(f"extremes, {client.name}: {siege.attacks} attacks, {findings} findings\n")
+    sys.stdout.flush()
+    return findings
 
 
 def _show_progress(series: Series, report: Report) -> None:
