@@ -74,6 +74,9 @@ class Script:
     def open_session(self, connection: Connection) -> None:
         pass
 
+    def has_permission(self, connection: Connection) -> bool:
+        return True
+
     def log_failed_handshake(self, client_host: str, reason: str) -> None:
         pass
 

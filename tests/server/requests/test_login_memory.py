@@ -1,6 +1,6 @@
 """Connections without a login share one limit of memory, and an attacker loses its own connections."""
 
-from ottla.server.requests.login_memory import HANDSHAKE_BYTES, PLAIN_BYTES, LoginMemory
+from ottla.server.requests.login_memory import HANDSHAKE_BYTES, CONNECTION_BYTES, LoginMemory
 from ottla.server.runtime.loop.clock import Clock
 
 
@@ -11,7 +11,7 @@ class Strangers:
         self.memory = LoginMemory(Clock())
         self.open = set[object]()
 
-    def connect(self, address: str, size: int = PLAIN_BYTES, sent_bytes: int = 0) -> object:
+    def connect(self, address: str, size: int = CONNECTION_BYTES, sent_bytes: int = 0) -> object:
         def evict() -> bool:
             self.open.remove(connection)
             return True
@@ -26,7 +26,7 @@ def test_the_number_of_idle_connections_is_limited() -> None:
     strangers = Strangers()
     for _ in range(10_000):
         strangers.connect("attacker")
-    assert len(strangers.open) == 8_192
+    assert len(strangers.open) == 2_048
 
 
 def test_a_slow_and_large_login_outlasts_a_flood_from_another_address() -> None:
@@ -49,7 +49,7 @@ def test_a_login_outlasts_thousands_of_small_connections_from_its_address_in_eac
     strangers = Strangers()
     honest = strangers.connect("shared")
     for _ in range(4):
-        for _ in range(4_000):
+        for _ in range(2_000):
             strangers.connect("shared")
         strangers.memory.grow(honest, 100, 0)
     assert honest in strangers.open

@@ -16,7 +16,7 @@ from ottla.server.requests.connection_rates import ConnectionRates
 from ottla.server.requests.connection_resources import ConnectionResources
 from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.listener import Listener, bind_hosts
-from ottla.server.requests.login_memory import PLAIN_BYTES, TLS_BYTES, LoginMemory
+from ottla.server.requests.login_memory import CONNECTION_BYTES, LoginMemory
 from ottla.server.requests.pause_reasons import PauseReason
 from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.requests.tls_listener import TlsListener
@@ -81,7 +81,7 @@ class Acceptor:
 
         `tls` returns the context for a new connection. None if the listener is not encrypted.
         """
-        on_open = partial(self._opened, listener)
+        on_open = partial(self._opened, listener, pipeline)
         create = partial(self._accept, pipeline, on_open)
         if self._sweep is None and self._idle_max_ms >= 0:
             self._sweep = self._deadlines.after(self._idle_max_ms, self._close_idle)
@@ -156,21 +156,20 @@ class Acceptor:
             on_close=self._forget,
         )
 
-    def _opened(self, listener: Listener, connection: Connection) -> None:
+    def _opened(self, listener: Listener, pipeline: Pipeline, connection: Connection) -> None:
         connection.last_active_ms = self._clock.mono_ms()
         self._connections[connection.identity] = connection
         if self._closed:
             connection.transport.abort()
             return
         is_for_controller = listener.kind == "controller"
-        evict = partial(_evict, connection)
+        evict = partial(_evict, pipeline, connection)
         if not self._sockets.add(connection, evict, is_for_controller=is_for_controller):
             connection.transport.abort()
             return
-        if connection.login is not None:
-            size = PLAIN_BYTES if connection.transport.get_extra_info("ssl_object") is None else TLS_BYTES
-            self._login_memory.add(connection, connection.client_host, size, evict)
-            connection.count_memory = partial(self._count_memory, connection)
+        if not pipeline.has_permission(connection):
+            self._login_memory.add(connection, connection.client_host, CONNECTION_BYTES, evict)
+            connection.count_memory = partial(self._count_memory, pipeline, connection)
         if not is_for_controller:
             self._opened_by_client(listener, connection)
         elif (address_max := self._controller_limits.add(connection)) is not None:
@@ -180,12 +179,14 @@ class Acceptor:
         self.limits.log_refusal(connection.client_host, address_max, self._clock.now())
         connection.transport.abort()
 
-    def _count_memory(self, connection: Connection, read_bytes: int) -> None:
-        if _must_log_in(connection):
+    def _count_memory(self, pipeline: Pipeline, connection: Connection, read_bytes: int) -> None:
+        if connection.must_log_in:
             self._login_memory.grow(connection, read_bytes, connection.held_bytes)
-        else:
+        elif pipeline.has_permission(connection):
             self._login_memory.remove(connection)
             connection.count_memory = None
+        else:
+            self._login_memory.grow(connection, 0, 0)  # `RequestMemory` counts its requests
 
     def _opened_by_client(self, listener: Listener, connection: Connection) -> None:
         self._clients[connection] = None
@@ -223,16 +224,12 @@ class Acceptor:
         self._sweep = self._deadlines.after(max(1_000, self._idle_max_ms // 4), self._close_idle)
 
 
-def _evict(connection: Connection) -> bool:
-    """Close the connection if its client must log in and has not done so. Return whether it is closed."""
-    if not _must_log_in(connection):
+def _evict(pipeline: Pipeline, connection: Connection) -> bool:
+    """Close the connection unless its client has a permission. Return whether it is closed."""
+    if pipeline.has_permission(connection):
         return False
     connection.abort()
     return True
-
-
-def _must_log_in(connection: Connection) -> bool:
-    return connection.login is not None and connection.login.identity is None
 
 
 async def _close(servers: list[asyncio.AbstractServer | TlsListener]) -> None:

@@ -80,7 +80,7 @@ class Connection(asyncio.BufferedProtocol):
         self.login: SaslLogin | None = None
         """The login by SASL. None on listeners without."""
         self.count_memory: Callable[[int], None] | None = None
-        """Until the login, called with the size of each read, and with 0 after each turn."""
+        """Until the client has a permission, called with the size of each read, and with 0 after each turn."""
         self._session_end: Deadline | None = None
 
     # --- callbacks of asyncio -------------------------------------------------------------------
@@ -165,6 +165,11 @@ class Connection(asyncio.BufferedProtocol):
         """Call `callback` once when the connection is closed."""
         if callback not in self._disconnect_callbacks:
             self._disconnect_callbacks += (callback,)
+
+    @property
+    def must_log_in(self) -> bool:
+        """Whether the listener requires a login that the client has not completed."""
+        return self.login is not None and self.login.identity is None
 
     @property
     def held_bytes(self) -> int:

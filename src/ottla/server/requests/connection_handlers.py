@@ -14,6 +14,9 @@ class Pipeline(Protocol):
     def open_session(self, connection: "Connection") -> None:
         """Called once, before the first request. Sets the session, or requires a login."""
 
+    def has_permission(self, connection: "Connection") -> bool:
+        """Return whether the client has logged in if it must, and may do anything at all."""
+
     def log_failed_handshake(self, client_host: str, reason: str) -> None:
         """Called if a client does not complete its TLS handshake."""
 

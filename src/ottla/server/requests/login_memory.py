@@ -1,4 +1,4 @@
-"""Bounds the memory of all connections whose clients have not logged in yet.
+"""Bounds the memory, and so the number, of all connections whose clients have no login or no permission.
 
 Above the limit, the node closes a connection of the address that holds most: the one that was silent longest.
 The large and the small connections of an address count separately. So an attacker loses its own connections.
@@ -16,9 +16,9 @@ from ottla.server.runtime.loop.clock import Clock
 
 _log = logging.getLogger("kafka.network.Acceptor")
 _KIB: Final = 1024
-PLAIN_BYTES: Final = 16 * _KIB
-"""Estimated memory of a connection without TLS."""
-TLS_BYTES: Final = 64 * _KIB
+CONNECTION_BYTES: Final = 64 * _KIB
+"""Estimated memory of a connection with TLS. Others count the same, because the number matters too: the event
+loop reads or closes all ready sockets before it serves any, which takes about 30 µs for each."""
 HANDSHAKE_BYTES: Final = 320 * _KIB
 """The node can't see how much a client sends during its TLS handshake."""
 _COPIES: Final = 4
@@ -49,7 +49,7 @@ class _Held:
 
 
 class LoginMemory:
-    """The connections of one node that are in their TLS handshake, or have not completed their SASL login."""
+    """The connections of one node that are in their TLS handshake or SASL login, or have no permission."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
@@ -58,12 +58,12 @@ class LoginMemory:
         """The connection that was silent for the longest time is the first of its group."""
         self._group_bytes: Counter[_Group] = Counter()
         self._held_bytes = 0
-        self._evictions = LimitedLog(_log, "Closed %s more connections without a login", lines_max=1)
+        self._evictions = LimitedLog(_log, "Closed %s more connections without permissions", lines_max=1)
 
     def add(self, owner: object, address: str, size: int, evict: Callable[[], bool]) -> None:
         """Count a new connection.
 
-        `evict` closes the connection unless its client has logged in, and returns whether it did.
+        `evict` closes the connection unless its client has a permission by then, and returns whether it did.
         """
         self._count(owner, _Held(address, evict, size))
 
@@ -101,6 +101,6 @@ class LoginMemory:
         if held.evict():
             self._evictions.info(
                 self._clock.now(),
-                "Closing connection from %s: connections without a login hold too much memory",
+                "Closing connection from %s: too many connections without a login or permission",
                 held.address,
             )

@@ -72,6 +72,12 @@ class RequestPipeline:
     def open_session(self, connection: Connection) -> None:
         self.logins.open_session(connection)
 
+    def has_permission(self, connection: Connection) -> bool:
+        if connection.must_log_in:
+            return False
+        authorizer = self.services.authorizer
+        return authorizer is None or authorizer.allows_anything(connection.session)
+
     def log_failed_handshake(self, client_host: str, reason: str) -> None:
         self.logins.log_failure(client_host, "TLS", f"SSL handshake failed: {reason}")
 

@@ -1,0 +1,41 @@
+"""A client without a permission can't hold so many connections that reading them makes others wait."""
+
+import pytest
+
+from ottla.net.channel import Disconnected
+from ottla.protocol.authorization import Operation
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.server.requests import login_memory
+from ottla.sim.cluster.members import Members
+from tests.server.requests.hostile.secured_cluster import allow_eve, connect, run_secured
+
+
+@pytest.fixture(autouse=True)
+def _room_for_ten_connections(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(login_memory, "_HELD_BYTES_MAX", int(10.5 * login_memory.CONNECTION_BYTES))
+
+
+async def _open_connections(members: Members, count: int) -> None:
+    for _ in range(count):
+        await (await connect(members, "eve")).request(ApiVersionsRequest(), version=0)
+
+
+def test_a_user_without_a_permission_loses_its_oldest_connection() -> None:
+    async def story(members: Members) -> None:
+        oldest = await connect(members, "eve")
+        await _open_connections(members, 12)
+        with pytest.raises(Disconnected):
+            await oldest.request(ApiVersionsRequest(), version=0)
+
+    run_secured(story)
+
+
+def test_a_user_that_got_a_permission_after_its_login_keeps_its_connection() -> None:
+    async def story(members: Members) -> None:
+        oldest = await connect(members, "eve")
+        await allow_eve(members, Operation.READ, "lab")
+        for _ in range(12):
+            await connect(members, None)
+        assert not (await oldest.request(ApiVersionsRequest(), version=0)).error_code
+
+    run_secured(story)
