@@ -144,3 +144,17 @@ def test_a_response_names_at_most_ten_thousand_records() -> None:
     result, *_ = on_every_path(a_batch(content, 10_001, Codec.ZSTD), {"cleanup.policy": "compact"})
     assert len(result.record_errors) == 10_000
     assert "due to 10001 record errors" in result.error_message
+
+
+def test_a_request_that_names_a_partition_twice_stores_nothing() -> None:
+    data = PartitionProduceData(index=0, records=a_batch(a_record(0), 1))
+    request = ProduceRequest(acks=1, topic_data=[TopicProduceData(name="t", partition_data=[data])] * 2)
+
+    async def story() -> None:
+        async with a_node() as node, node.connection() as client:
+            await node.create_topic("t")
+            response = await client.ask("produce", 9, request)
+            assert response.responses[0].partition_responses[0].error_code == ErrorCode.INVALID_REQUEST
+            assert (await looked_up(client, -1)).offset == 0
+
+    asyncio.run(story())

@@ -1,6 +1,6 @@
 """Connections without a login share one limit of memory, and an attacker loses its own connections."""
 
-from ottla.server.requests.login_memory import HANDSHAKE_BYTES, CONNECTION_BYTES, LoginMemory
+from ottla.server.requests.login_memory import CONNECTION_BYTES, HANDSHAKE_BYTES, LoginMemory
 from ottla.server.runtime.loop.clock import Clock
 
 

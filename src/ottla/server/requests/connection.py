@@ -80,7 +80,7 @@ class Connection(asyncio.BufferedProtocol):
         self.login: SaslLogin | None = None
         """The login by SASL. None on listeners without."""
         self.count_memory: Callable[[int], None] | None = None
-        """Until the client has a permission, called with the size of each read, and with 0 after each turn."""
+        """Until the client has a permission, called with the size of each read, or with 0 after a turn."""
         self._session_end: Deadline | None = None
 
     # --- callbacks of asyncio -------------------------------------------------------------------

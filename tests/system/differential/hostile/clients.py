@@ -207,7 +207,7 @@ PRODUCE = {
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
     ),
     "records for an internal topic": Case(_produce(_GOOD, GROUP_METADATA_TOPIC), "INVALID_TOPIC_EXCEPTION"),
-    "one partition twice": Case(_produce(_GOOD, times=2), NONE),
+    "one partition twice": Case(_produce(_GOOD, times=2), NONE, "INVALID_REQUEST"),
     "records for an unknown topic": Case(_produce(_GOOD, "absent"), "UNKNOWN_TOPIC_OR_PARTITION"),
 }
 FETCH = {

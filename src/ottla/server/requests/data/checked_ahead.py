@@ -24,7 +24,7 @@ class CheckedAhead:
     def __init__(self, version: int, now_ms: int) -> None:
         self._version, self._now_ms = version, now_ms
         self._results: dict[int, BatchHeader | AppendRefused] = {}
-        """By the identity of the request's element, because a request can name a partition twice."""
+        """By the identity of the request's element."""
         self._record_errors_left = RECORD_ERRORS_MAX
 
     def check(

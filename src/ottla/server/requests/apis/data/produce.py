@@ -9,7 +9,8 @@ for internal topics, INVALID_RECORD for anything but one batch of format 2, UNSU
 zstd before version 7; INVALID_TXN_STATE, TRANSACTION_ABORTABLE, INVALID_PRODUCER_EPOCH and
 INVALID_PRODUCER_ID_MAPPING for batches that are not part of a transaction. For the whole request:
 CORRUPT_MESSAGE for bytes that are not batches, TRANSACTIONAL_ID_AUTHORIZATION_FAILED for a transactional
-batch without an id. With acks=0 an error closes the connection.
+batch without an id, INVALID_REQUEST for a partition that is named twice. With acks=0 an error closes the
+connection.
 Permissions: WRITE on topics, and on the transactional id for transactional batches.
 """
 
@@ -261,14 +262,23 @@ def _set_commit_errors(
 
 def _validate(request: ProduceRequest, context: RequestContext) -> tuple[ErrorCode, str | None] | None:
     """Return why the whole request is refused."""
-    found = [data.records for topic in request.topic_data for data in topic.partition_data if data.records]
+    found = [data.records for topic in request.topic_data for data in topic.partition_data]
+    if len(found) > 1 and _count_partitions(request) < len(found):
+        return ErrorCode.INVALID_REQUEST, "The request names a partition twice."
     try:
-        transactional = any(is_transactional(records) for records in found)
+        transactional = any(records and is_transactional(records) for records in found)
     except CorruptBatch as error:
         return ErrorCode.CORRUPT_MESSAGE, str(error)
     if transactional and not _may_write(request.transactional_id, context):
         return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, None
     return None
+
+
+def _count_partitions(request: ProduceRequest) -> int:
+    topics = request.topic_data
+    return len(
+        {(topic.name, topic.topic_id, data.index) for topic in topics for data in topic.partition_data}
+    )
 
 
 def _transactional_producer(request: ProduceRequest) -> ProducerIdAndEpoch | None:
