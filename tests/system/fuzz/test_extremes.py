@@ -129,6 +129,17 @@ def test_consumers_that_stop_reading_use_bounded_memory_and_others_still_get_rec
         assert siege.harm(READER_AND_WRITER) == []
 
 
+@pytest.mark.parametrize(
+    "name",
+    [
+        "produce:13:topic_data.partition_data: one element repeated, size 9900",
+        "describe_share_group_offsets:1:groups.topics.partitions: different elements, size 9900",
+    ],
+)
+def test_other_clients_do_not_wait_for_the_partitions_of(name: str, siege: Siege) -> None:
+    assert list(sweep(siege, READER_AND_WRITER, only=name)) == []
+
+
 @pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
 def test_some_extreme_requests_do_no_harm(client: Client, siege: Siege) -> None:
     assert list(sweep(siege, client._replace(elements=client.elements[:1]), every=447)) == []

@@ -21,6 +21,17 @@ def in_worker(work: Callable[[], Result]) -> Steps[Result]:
     return results[0]
 
 
+def at_once(steps: Steps[Result]) -> Result:
+    """Return the result of `steps` without a pause. Their number must not depend on a request."""
+    while True:
+        try:
+            work = next(steps)
+        except StopIteration as end:
+            result: Result = end.value
+            return result
+        assert work is None, "these steps need no worker thread"
+
+
 def map_in_steps(handle: Callable[[Item], Result], items: Iterable[Item]) -> Steps[list[Result]]:
     """Return the results of `handle` for all items, with one step for each."""
     results = []

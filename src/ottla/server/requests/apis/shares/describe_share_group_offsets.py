@@ -34,6 +34,7 @@ from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics
+from ottla.server.requests.steps import Steps, at_once, map_in_steps
 
 _UNKNOWN: Final = -1
 Described = DescribeShareGroupOffsetsResponseGroup
@@ -41,14 +42,25 @@ Described = DescribeShareGroupOffsetsResponseGroup
 
 def describe_share_group_offsets(
     request: DescribeShareGroupOffsetsRequest, context: RequestContext
-) -> Deferred[DescribeShareGroupOffsetsResponse]:
-    described = all_of([_describe(group, context) for group in request.groups])
-    return described.then(lambda groups: DescribeShareGroupOffsetsResponse(groups=groups))
+) -> Steps[Deferred[DescribeShareGroupOffsetsResponse]]:
+    # A request for all partitions of a group is short, so repeating it must cost nothing.
+    keys = [group.group_id if group.topics is None else at for at, group in enumerate(request.groups)]
+    described = {}
+    for key, group in zip(keys, request.groups, strict=True):
+        if key not in described:
+            described[key] = yield from _describe(group, context)
+        yield
+
+    def respond(groups: list[Described]) -> DescribeShareGroupOffsetsResponse:
+        by_key = dict(zip(described, groups, strict=True))
+        return DescribeShareGroupOffsetsResponse(groups=[by_key[key] for key in keys])
+
+    return all_of(list(described.values())).then(respond)
 
 
 def _describe(
     requested: DescribeShareGroupOffsetsRequestGroup, context: RequestContext
-) -> Deferred[Described]:
+) -> Steps[Deferred[Described]]:
     group_id = requested.group_id
     if not context.image.features.get(SHARE_VERSION):
         return settled(Described(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
@@ -59,7 +71,8 @@ def _describe(
         if isinstance(group, ShareGroup):
             topics = {name: partitions for _, (name, partitions) in group.initialized.sorted_items()}
             visible = permitted_topics(Operation.DESCRIBE, topics, context)
-            return _topics(group_id, {name: topics[name] for name in topics if name in visible}, context)
+            steps = _topics(group_id, {name: topics[name] for name in topics if name in visible}, context)
+            return at_once(steps)
         error = group.error
         if error is ErrorCode.GROUP_ID_NOT_FOUND:
             return settled(Described(group_id=group_id))
@@ -67,25 +80,24 @@ def _describe(
 
     if requested.topics is None:
         return context.broker.groups.read(group_id, DescribeShareGroup(group_id)).and_then(describe_all)
-    return _topics(group_id, {each.topic_name: each.partitions for each in requested.topics}, context)
+    topics = {each.topic_name: each.partitions for each in requested.topics}
+    return (yield from _topics(group_id, topics, context))
 
 
 def _topics(
     group_id: str, topics: Mapping[str, Iterable[int]], context: RequestContext
-) -> Deferred[Described]:
-    visible = permitted_topics(Operation.DESCRIBE, topics, context)
-    described = all_of(
-        [
-            _topic(group_id, name, sorted(indexes), context, is_visible=name in visible)
-            for name, indexes in topics.items()
-        ]
-    )
-    return described.then(lambda found: Described(group_id=group_id, topics=found))
+) -> Steps[Deferred[Described]]:
+    visible, described = permitted_topics(Operation.DESCRIBE, topics, context), []
+    for name, indexes in topics.items():
+        topic = yield from _topic(group_id, name, sorted(indexes), context, is_visible=name in visible)
+        described.append(topic)
+        yield
+    return all_of(described).then(lambda found: Described(group_id=group_id, topics=found))
 
 
 def _topic(
     group_id: str, name: str, indexes: list[int], context: RequestContext, *, is_visible: bool
-) -> Deferred[DescribeShareGroupOffsetsResponseTopic]:
+) -> Steps[Deferred[DescribeShareGroupOffsetsResponseTopic]]:
     topic = context.image.topics.by_name(name)
     if topic is None or not is_visible:
         error = ErrorCode.NONE if is_visible else ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -99,8 +111,8 @@ def _topic(
             for index in indexes
         ]
         return settled(DescribeShareGroupOffsetsResponseTopic(topic_name=name, partitions=partitions))
-    found = all_of([_partition(group_id, topic, index, context) for index in indexes])
-    return found.then(
+    found = yield from map_in_steps(lambda index: _partition(group_id, topic, index, context), indexes)
+    return all_of(found).then(
         lambda partitions: DescribeShareGroupOffsetsResponseTopic(
             topic_name=name, topic_id=topic.id, partitions=partitions
         )
