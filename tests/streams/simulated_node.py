@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from ottla.client import Consumer, Producer, Topic
+from ottla.client import Admin, Consumer, Producer, Topic
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.offsets import delete_before
 from ottla.protocol.ids import TopicPartition
@@ -19,7 +19,7 @@ _SETTLE_S = 3
 
 
 class SimulatedNode:
-    """A running node. Topics have one partition."""
+    """A running node. Topics have one partition by default."""
 
     def __init__(self, world: SimWorld, producer: Producer) -> None:
         self.world, self.producer = world, producer
@@ -41,6 +41,10 @@ class SimulatedNode:
         for topic in topics:
             await self.producer.cluster.call(create_topic(topic, partitions))
         await self.producer.cluster.refresh(topics)
+
+    async def grow(self, *topics: str, partitions: int) -> None:
+        async with Admin(bootstrap_servers=SERVERS) as admin:
+            await admin.create_partitions(dict.fromkeys(topics, partitions))
 
     async def delete(self, topic: str) -> None:
         await self.producer.cluster.call(delete_topics([topic]))

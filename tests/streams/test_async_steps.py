@@ -118,3 +118,38 @@ def test_a_call_that_is_cancelled_from_within_fails_only_its_record() -> None:
     for number in (0, 1):
         driver.send(ORDERS, number, key="ana")
     assert driver.read(RESULTS) == [("ana", 1)]
+
+
+def test_calls_for_records_without_a_key_overlap() -> None:
+    app, service, lines = App("ward"), Service(), Topic("lines", value=int)
+    app.stream(lines).map_values_async(service.call, concurrency=8)
+    driver = BacklogDriver(app)
+    for number in range(50):
+        driver.send(lines, number)
+    driver.run()
+    assert service.most == 8
+
+
+def test_no_later_call_of_a_key_starts_after_one_that_ends_the_application() -> None:
+    calls = []
+
+    async def call(number: int) -> int:
+        calls.append(number)
+        return 1 // (number - 30)
+
+    app = App("ward")
+    app.stream(ORDERS).map_values_async(call).to(RESULTS)
+    with pytest.raises(ZeroDivisionError):
+        run_backlog(app, orders=100, keys=1)
+    assert calls[-1] == 30
+
+
+def test_a_function_can_return_one_of_several_types_or_none() -> None:
+    async def call(number: int) -> int | str | None:
+        return str(number)
+
+    app = App("ward")
+    table = app.stream(ORDERS).map_values_async(call).to_table("texts")
+    driver = TopologyTestDriver(app)
+    driver.send(ORDERS, 7, key="ana")
+    assert driver.query(table)["ana"] == "7"

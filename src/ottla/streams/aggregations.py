@@ -102,6 +102,8 @@ def _results(
         raise TopologyError(f"{name} has windows, which are deleted after their grace period. Leave out ttl.")
     store, window = _window_store(name, require_serde(key, name), require_serde(value, name), windows, emit)
 
+    if isinstance(windows, TimeWindows) and windows.advance and windows.advance != windows.size:
+        store = replace(store, advance_ms=milliseconds(windows.advance))
     if emit.on_close:
         store = replace(store, closing_delay_ms=windows.closing_delay_ms)
 

@@ -2,19 +2,20 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from datetime import datetime, timedelta
 from functools import partial
 from multiprocessing import parent_process
 from threading import get_ident
-from typing import Self, Unpack
+from typing import Final, Self, Unpack
 
 from ottla.client.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.topic import Key, Topic, Value
 from ottla.metrics.sensors import MetricName
+from ottla.streams.async_calls import has_running_loop
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
 from ottla.streams.error_messages import errors_as_messages
@@ -37,6 +38,7 @@ from ottla.streams.steps import read_stream
 from ottla.streams.table_steps import read_table
 from ottla.streams.topology import Topology
 
+_CANCELLED_STOP_S: Final = 5
 _log = logging.getLogger("ottla.streams")
 
 
@@ -145,11 +147,28 @@ class App:
         """
         if processes < 1:
             raise ValueError(f"processes is {processes}, but must be at least 1.")
-        with locked_state_directory(self.settings, self.topology.application_id) as directory:
+        if has_running_loop():
+            raise RuntimeError("An event loop runs in this thread, as in Jupyter. Use `async with app`.")
+        with self._started() as directory:
             if processes == 1:
                 asyncio.run(self._run_until_signal(directory))
             else:
                 Pool(partial(self._run_worker, directory), processes).run()
+
+    @contextmanager
+    def _started(self) -> Iterator[StateDirectory]:
+        """Lock the state directory and the topology while the application runs."""
+        topology = self.topology
+        if topology.is_running:
+            raise RuntimeError(
+                f"{topology.application_id} runs already. Create another App for a second member."
+            )
+        topology.is_running = True
+        try:
+            with locked_state_directory(self.settings, topology.application_id) as directory:
+                yield directory
+        finally:
+            topology.is_running = False
 
     def _run_worker(self, directory: StateDirectory, worker: int) -> None:
         if directory.path is None:  # only processes that share a folder have the same id
@@ -172,9 +191,7 @@ class App:
 
     async def __aenter__(self) -> Self:
         """Return when the tasks have their state and process records."""
-        directory = self._exit.enter_context(
-            locked_state_directory(self.settings, self.topology.application_id)
-        )
+        directory = self._exit.enter_context(self._started())
         runner = self._create_runner(directory)
         self._running = asyncio.create_task(runner.run())
         started = asyncio.create_task(runner.running.wait())
@@ -197,11 +214,18 @@ class App:
             )
 
     async def __aexit__(self, *error: object) -> None:
-        """Finish the current transaction and stop. Raises the error that ended the application, if any."""
+        """Finish the current transaction and stop. Raises the error that ended the application, if any.
+
+        If the caller was cancelled, a transaction that needs more than 5 seconds is aborted instead.
+        """
         assert self._runner is not None
         assert self._running is not None
         self._runner.stopped.set()
+        is_cancelled = bool(error) and error[0] is asyncio.CancelledError
         with self._exit:
+            if is_cancelled:
+                timer = asyncio.get_running_loop().call_later(_CANCELLED_STOP_S, self._running.cancel)
+                self._exit.callback(timer.cancel)
             await self._running
 
     def stop(self, *, leave_group: bool | None = None) -> None:

@@ -9,25 +9,37 @@ from ottla.streams.pipeline import Call
 from ottla.streams.task import Task
 
 
-async def finish_calls(task: Task) -> float:
+class CallsTimedOut(Exception):
+    """Calls were cancelled because they took too long. Their records are not at fault."""
+
+
+async def finish_calls(task: Task, timeout_s: float | None = None) -> float:
     """Run the calls of a task and its later stages, until it has processed all records that it has started.
 
-    Returns the seconds that one record needs for its calls: those of the longest call of each stage.
+    Returns the seconds that one record needs for its calls: those of the longest call of each stage. Raises
+    CallsTimedOut if the calls of a stage need more than `timeout_s`.
     """
     pipeline, latency_s = task.pipeline, 0.0
     while pipeline.queue:
         if calls := pipeline.calls():
-            latency_s += await _run_calls(calls, pipeline.concurrency)
+            try:
+                async with asyncio.timeout(timeout_s):
+                    latency_s += await _run_calls(calls, pipeline.concurrency, can_skip=task.can_skip_records)
+            except TimeoutError:
+                raise CallsTimedOut from None
         task.run_next_stage()
     return latency_s
 
 
-async def _run_calls(calls: Sequence[Call], concurrency: Mapping[str, int]) -> float:
-    """Run calls, those of one key one after the other. Returns the seconds of the longest call."""
+async def _run_calls(calls: Sequence[Call], concurrency: Mapping[str, int], *, can_skip: bool) -> float:
+    """Run calls, those of one key one after the other. Returns the seconds of the longest call.
+
+    Without `can_skip`, a call that fails ends the application, so it cancels the calls of later records.
+    """
     slots = {step: asyncio.Semaphore(limit) for step, limit in concurrency.items()}
     now_s, longest_s = asyncio.get_running_loop().time, 0.0
 
-    async def run(call: Call, previous: asyncio.Task[Any] | None) -> Any:
+    async def run(at: int, call: Call, previous: asyncio.Task[Any] | None) -> Any:
         nonlocal longest_s
         if previous is not None:
             await asyncio.wait([previous])
@@ -35,14 +47,19 @@ async def _run_calls(calls: Sequence[Call], concurrency: Mapping[str, int]) -> f
             began_s = now_s()
             try:
                 return await call.function()
+            except Exception:
+                for later in () if can_skip else running[at + 1 :]:
+                    later.cancel()
+                raise
             finally:
                 longest_s = max(longest_s, now_s() - began_s)
 
     last_of_key: dict[str, asyncio.Task[Any]] = {}
-    running = []
-    for call in calls:
+    running: list[asyncio.Task[Any]] = []
+    for at, call in enumerate(calls):
         key = repr(call.key)  # not all keys have a hash
-        last_of_key[key] = each = asyncio.create_task(run(call, last_of_key.get(key)))
+        previous = None if call.key is None else last_of_key.get(key)
+        last_of_key[key] = each = asyncio.create_task(run(at, call, previous))
         call.result = partial(_result_of, each)
         running.append(each)
     await asyncio.gather(*running, return_exceptions=True)
@@ -55,3 +72,12 @@ def _result_of(call: asyncio.Task[Any]) -> Any:
         return call.result()
     except asyncio.CancelledError as error:
         raise RuntimeError("The function of map_values_async was cancelled.") from error
+
+
+def has_running_loop() -> bool:
+    """Return whether an event loop runs in this thread."""
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True

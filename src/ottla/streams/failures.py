@@ -12,6 +12,7 @@ from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
 from ottla.streams.results import Change, Output
 from ottla.streams.state.task_state import StateFailed
+from ottla.streams.topology import TopologyError
 
 
 class WrongResult(TypeError):
@@ -83,6 +84,8 @@ def place_of(record: RawRecord) -> str:
 
 def loggable_traceback(error: BaseException) -> str:
     """Return an error with its traceback, but without a text that could quote a record."""
-    is_ours = isinstance(error, KafkaError | RegistryError | WrongResult | BufferFull | StateFailed)
+    is_ours = isinstance(
+        error, KafkaError | RegistryError | TopologyError | WrongResult | BufferFull | StateFailed
+    )
     text = f"{type(error).__name__}: {error}" if is_ours else describe_error(error)
     return "".join([f"{text}\n", *format_tb(error.__traceback__)]).rstrip()

@@ -7,6 +7,7 @@ from typing import Any, Final
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
+from ottla.client.core.cluster_view import ClusterView
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.extents import POSITION_LOST, Extent, find_extents, warn_if_incomplete
 from ottla.streams.group.tasks import TaskId
@@ -15,6 +16,7 @@ from ottla.streams.task import Task
 from ottla.streams.task_manager import StateFactory
 from ottla.streams.topology import Subtopology, Topology, TopologyError
 
+_POLL_MS: Final = 1_000
 _STALE: Final = "The global table of %s is read again, because its topic was deleted or truncated."
 _log = logging.getLogger("ottla.streams")
 
@@ -52,10 +54,16 @@ class GlobalTables:
             await self._update(consumer, timeout_ms=20)
         self.stores |= {name: store for task in self.tasks for name, store in task.stores.items()}
 
-    async def run(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
-        """Apply changes until cancelled."""
+    @property
+    def topics(self) -> list[str]:
+        return list(self._by_topic)
+
+    async def run(self, consumer: Consumer[bytes | None, bytes | None], view: ClusterView) -> None:
+        """Apply changes until cancelled. Also read new partitions, when they appear in `view`."""
         while self.tasks:
-            await self._update(consumer, timeout_ms=None)
+            await self._update(consumer, timeout_ms=_POLL_MS)
+            if sum(len(view.partitions_of(topic)) for topic in self._by_topic) > len(self._extents):
+                await self._seek(consumer)
 
     def close(self) -> None:
         self.stores.clear()
@@ -110,7 +118,7 @@ class GlobalTables:
             failures += 1
             await cluster.back_off(failures)
 
-    async def _update(self, consumer: Consumer[bytes | None, bytes | None], timeout_ms: int | None) -> None:
+    async def _update(self, consumer: Consumer[bytes | None, bytes | None], timeout_ms: int) -> None:
         try:
             records = await consumer.poll(timeout_ms=timeout_ms)
         except POSITION_LOST:

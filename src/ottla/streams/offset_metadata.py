@@ -16,6 +16,7 @@ STREAM_TIME: Final = ""
 _METADATA_MAX: Final = 4096
 """The default of `offset.metadata.max.bytes`."""
 _ID_SUFFIX: Final = "@id"
+_COUNT_SUFFIX: Final = "@partitions"
 _VERSION: Final = 2
 _COMPRESSED: Final = b"\x7f"
 """In place of the version, before compressed metadata. Java ignores versions that it does not know."""
@@ -35,14 +36,20 @@ class OffsetMetadata(NamedTuple):
     """The values of its `SavedTime`s in milliseconds, by name."""
     topic_ids: Mapping[str, int] = {}
     """The `short_id`s of its inputs and changelogs, by name. A topic that is created again has a new one."""
+    first_counts: Mapping[str, int] = {}
+    """How many partitions its inputs had when `auto_offset_reset` chose their offsets, by name."""
 
     @property
     def all_formats(self) -> dict[str, str]:
         return {**self.former_formats, **self.formats}
 
     def with_formats(self, formats: Mapping[str, str]) -> "OffsetMetadata":
-        """Return the metadata for a version of the application whose task has these stores."""
-        former = {name: format_ for name, format_ in self.all_formats.items() if name not in formats}
+        """Return the metadata for a version of the application whose task has these stores.
+
+        Names of the form `store/aggregation` do not stay, because a removed aggregation misses changes.
+        """
+        known = self.all_formats.items()
+        former = {name: format_ for name, format_ in known if name not in formats and "/" not in name}
         return self._replace(formats=formats, former_formats=former)
 
     def times_of(self, stores: Collection[str]) -> dict[str, int]:
@@ -55,12 +62,13 @@ class OffsetMetadata(NamedTuple):
         Results depend on the times. If even these alone are too long, the text is compressed.
         """
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
+        counts = {f"{topic}{_COUNT_SUFFIX}": count for topic, count in self.first_counts.items()}
         contents: list[tuple[Mapping[str, str], Mapping[str, int]]]
         contents = [(self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})]
         for is_compressed, (formats, numbers) in product((False, True), contents):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
-            data = _encode({**self.times, **names, **numbers})
+            data = _encode({**self.times, **counts, **names, **numbers})
             text = b64encode(_COMPRESSED + zlib.compress(data) if is_compressed else data).decode()
             if len(text) <= _METADATA_MAX:
                 break
@@ -77,6 +85,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
     formats: dict[str, str] = {}
     times: dict[str, int] = {}
     topic_ids: dict[str, int] = {}
+    counts: dict[str, int] = {}
     for text in texts:
         for name, number in _decode(text).items():
             store, is_format, format_ = name.partition("=")
@@ -84,9 +93,12 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
                 formats[store] = format_
             elif name.endswith(_ID_SUFFIX):
                 topic_ids[name.removesuffix(_ID_SUFFIX)] = number
+            elif name.endswith(_COUNT_SUFFIX):
+                topic = name.removesuffix(_COUNT_SUFFIX)
+                counts[topic] = min(number, counts.get(topic, number))
             else:
                 times[name] = max(number, times.get(name, number))
-    return OffsetMetadata(formats, {}, times, topic_ids)
+    return OffsetMetadata(formats, {}, times, topic_ids, counts)
 
 
 def _encode(numbers: dict[str, int]) -> bytes:

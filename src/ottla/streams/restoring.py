@@ -21,6 +21,7 @@ from ottla.streams.extents import POSITION_LOST, Extent, find_extents, warn_if_i
 from ottla.streams.group.tasks import Progress, TaskId
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import OffsetMetadata, decode_metadata
+from ottla.streams.partition_counts import find_absent
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.restore_progress import RestoreProgress
 from ottla.streams.sources import restore_if_decodable
@@ -50,7 +51,9 @@ class StateCopy:
 
     def __init__(self, topology: Topology, subtopology: Subtopology, id_: TaskId, state: TaskState) -> None:
         self.id, self.state, self.topology = id_, state, topology
-        self.inputs = [TopicPartition(topology.topic(topic), id_.partition) for topic in subtopology.topics]
+        self.all_inputs = [TopicPartition(topology.topic(each), id_.partition) for each in subtopology.topics]
+        self.absent: frozenset[TopicPartition] = frozenset()
+        """Those of `all_inputs` that do not exist. See `partition_counts.py`."""
         self._store_names = subtopology.stores
         self.stores = self._create_stores()
         """The stores by changelog partition."""
@@ -70,13 +73,22 @@ class StateCopy:
         self.first_ends: Mapping[TopicPartition, int] | None = None
         """The ends of the changelogs when the copy began to read them."""
 
+    @property
+    def inputs(self) -> list[TopicPartition]:
+        return [partition for partition in self.all_inputs if partition not in self.absent]
+
+    def set_absent(self, absent: frozenset[TopicPartition]) -> None:
+        """Leave out inputs, and the tables that are copies of them."""
+        self.absent = absent
+        self.stores, self.first_ends = self._create_stores(), None
+
     def replica(self, store: str) -> Replica | None:
         """Return a store for queries. None until it has reached `first_ends`, because keys may be missing."""
         if store not in self._store_names or self.first_ends is None:
             return None
         changelog = TopicPartition(self.topology.changelog(store), self.id.partition)
         offset = self.state.offsets.get(changelog, 0)
-        if offset < self.first_ends[changelog]:
+        if changelog in self.absent or offset < self.first_ends[changelog]:
             return None
         return Replica(self.stores[changelog], self.id.partition, {changelog: offset})
 
@@ -91,12 +103,11 @@ class StateCopy:
         self.stores, self.has_records, self.first_ends = self._create_stores(), False, None
 
     def _create_stores(self) -> dict[TopicPartition, Any]:
-        topology = self.topology
         return {
-            TopicPartition(topology.changelog(name), self.id.partition): topology.stores[name].create(
-                self.state.storage(name), log_nothing
-            )
+            changelog: self.topology.stores[name].create(self.state.storage(name), log_nothing)
             for name in self._store_names
+            for changelog in [TopicPartition(self.topology.changelog(name), self.id.partition)]
+            if changelog not in self.absent
         }
 
 
@@ -154,7 +165,7 @@ class Restorer:
         complete = [copy for copy in self.copies.values() if copy.start and self._is_restored(copy)]
         for copy in complete:
             self._report_progress(copy)
-            if copy.has_records and copy.start and not (copy.start.committed or copy.start.metadata.times):
+            if copy.has_records and copy.start and not copy.start.is_continued:
                 _log.warning(_NO_OFFSETS, copy.id, copy.topology.application_id)
         return [self.remove(copy.id) for copy in complete]
 
@@ -183,6 +194,9 @@ class Restorer:
 
     async def _start_reading(self, copy: StateCopy) -> None:
         """Find the offsets from which to read. For a task that starts here, also find the final limits."""
+        if (absent := await find_absent(self._cluster, copy.topology, copy.all_inputs)) != copy.absent:
+            self._unassign(copy)
+            copy.set_absent(absent)
         if copy.becomes_active:
             start = await self._start_offsets.find(copy.id, copy.inputs, list(copy.stores))
             _set_limits(copy, start.committed, start.metadata)

@@ -13,12 +13,14 @@ from ottla.client.background import Background
 from ottla.client.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
+from ottla.client.core.cluster_view import ClusterView
 from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
 from ottla.client.telemetry import Telemetry
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import uuid_text
+from ottla.streams.async_calls import CallsTimedOut
 from ottla.streams.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.extents import POSITION_LOST
 from ottla.streams.global_tables import GlobalTables
@@ -31,6 +33,7 @@ from ottla.streams.group.topology_message import topology_message
 from ottla.streams.limit_fetching import fetch_limits, refresh_limits
 from ottla.streams.metrics import StreamsMetrics
 from ottla.streams.offset_metadata import decode_metadata
+from ottla.streams.partition_counts import exists, refresh_regularly
 from ottla.streams.purging import purge_repartition_topics
 from ottla.streams.queries.locator import Locator
 from ottla.streams.queries.replicas import Replica
@@ -48,6 +51,7 @@ from ottla.streams.task_executor import TaskExecutor
 from ottla.streams.task_manager import StateFactory, TaskManager, open_state
 from ottla.streams.topic_limits import REFUSED_RECORD
 from ottla.streams.topology import Topology, TopologyError
+from ottla.streams.upgrades import check_is_processed, extend_changelogs, removed_repartitions
 
 _POLL_MS: Final = 100
 """How long to wait for records before `stopped` and new assignments are noticed."""
@@ -74,6 +78,10 @@ _ABORTED: Final = frozenset(
 _SAME_ID: Final = (
     "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
     "continues with a new id."
+)
+_CALLS_TIMED_OUT: Final = (
+    "Calls of map_values_async have not returned within max_poll_interval_ms=%d. They are cancelled, and "
+    "their records are processed again."
 )
 _log = logging.getLogger("ottla.streams")
 
@@ -124,6 +132,8 @@ class Runner:
         self.is_paused: Callable[[], bool] = lambda: False
         """While it returns True, tasks process no records and call no timers (KIP-834)."""
         self._transaction_began_s = -inf
+        self._removed_repartitions: set[str] = set()
+        """The topics to check before the first task starts. The previous version has stopped by then."""
         self._leaves_group: bool | None = None
         self.running = asyncio.Event()
         """Set when the first tasks have their state and process records."""
@@ -215,7 +225,8 @@ class Runner:
             stack.push_async_callback(background.stop)
             heartbeats.start(self._run_heartbeats(membership.run(lambda: self._leaves_group)))
             background.start(restorer.run())
-            background.start(self.global_tables.run(global_consumer))
+            background.start(self.global_tables.run(global_consumer, offsets_cluster.view))
+            background.start(refresh_regularly(offsets_cluster, self._topics_that_can_grow))
             if self._skipper is not None:
                 background.start(
                     refresh_limits(consumer.cluster, self._skipper.limits, self._settings.metadata_max_age_ms)
@@ -225,7 +236,7 @@ class Runner:
                 background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
             stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
-                await self._try_process(consumer, membership)
+                await self._try_process(consumer, membership, offsets_cluster.view)
 
     async def _connect(
         self, stack: AsyncExitStack
@@ -239,12 +250,25 @@ class Runner:
         telemetry.start()
         stack.push_async_callback(telemetry.close)
         committed = await consumers[0].cluster.call(fetch_offsets(self._topology.application_id, None))
-        check_formats(self._topology, decode_metadata(each.metadata for each in committed.values()))
+        metadata = decode_metadata(each.metadata for each in committed.values())
+        check_formats(self._topology, metadata)
+        await extend_changelogs(consumers[0].cluster, self._topology, metadata)
+        self._removed_repartitions = removed_repartitions(self._topology, committed)
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
             await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
         stack.callback(self.global_tables.close)
         await self.global_tables.restore(consumers[-1])
         return consumers, committed
+
+    def _topics_that_can_grow(self) -> set[str]:
+        """Return the topics whose new partitions the coordinator would not report."""
+        assert self._manager is not None, "set before"
+        return {*self.global_tables.topics, *(partition.topic for partition in self._manager.absent_inputs)}
+
+    async def _check_removed_repartitions(self) -> None:
+        for topic in sorted(self._removed_repartitions):
+            await check_is_processed(self._topology, topic, self._create_consumer)
+        self._removed_repartitions.clear()
 
     async def _purge(self, cluster: Cluster, manager: TaskManager) -> None:
         await self.running.wait()
@@ -261,8 +285,11 @@ class Runner:
             stopping.cancel()
             await asyncio.gather(working, stopping, return_exceptions=True)
 
-    async def _try_process(self, consumer: RawConsumer, membership: Membership) -> None:
-        """Process records until `stopped` is set. After an aborted transaction, restore the state."""
+    async def _try_process(self, consumer: RawConsumer, membership: Membership, view: ClusterView) -> None:
+        """Process records until `stopped` is set. After an aborted transaction, restore the state.
+
+        New partitions of the inputs appear in `view`.
+        """
         assert self._manager is not None, "set before"
         transactional_id = f"{self._topology.application_id}-{self._member_id}"
         producer = Producer(
@@ -282,7 +309,14 @@ class Runner:
                     background=background,
                     follows_abort=self._executor is not None and self._settings.is_exactly_once,
                 )
-                await self._process(membership, self._executor)
+                await self._process(membership, self._executor, view)
+        except asyncio.CancelledError as error:
+            if (running := asyncio.current_task()) is not None and running.cancelling():
+                raise
+            raise RuntimeError("A function of a step has raised CancelledError.") from error
+        except CallsTimedOut:
+            _log.warning(_CALLS_TIMED_OUT, self._settings.max_poll_interval_ms)
+            self._manager.restart()
         except POSITION_LOST as error:
             _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
             self._manager.restart()
@@ -291,7 +325,7 @@ class Runner:
                 skipper, topics = self._skipper, producer.cluster.view.topics
                 if skipper is None or not await fetch_limits(consumer.cluster, skipper.limits, topics):
                     raise
-            elif isinstance(error, ApiError) and error.code not in _ABORTED:
+            elif isinstance(error, ApiError) and not _can_repeat(error, producer.cluster.view):
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
             if isinstance(error, ApiError) and error.code in _FENCED:
@@ -308,7 +342,7 @@ class Runner:
             self._process_id = uuid_text(current_ports().entropy.uuid())
             membership.change_ids(self._process_id, self._member_id)
 
-    async def _process(self, membership: Membership, executor: TaskExecutor) -> None:
+    async def _process(self, membership: Membership, executor: TaskExecutor, view: ClusterView) -> None:
         manager = self._manager
         assert manager is not None, "set before"
         executor.set_tasks(manager.tasks.values())
@@ -316,6 +350,11 @@ class Runner:
             if self.failure is not None:
                 raise self.failure
             assigned = membership.assigned or manager.assigned
+            if assigned.active and self._removed_repartitions:
+                await self._unless_stopped(self._check_removed_repartitions())
+                continue
+            if any(exists(view, partition) for partition in manager.absent_inputs):
+                manager.restart()
             if assigned != manager.assigned:
                 manager.assign(assigned)
                 executor.set_tasks(manager.tasks.values())
@@ -351,3 +390,10 @@ class Runner:
             isolation_level="read_committed",
             allow_auto_create_topics=False,
         )
+
+
+def _can_repeat(error: ApiError, view: ClusterView) -> bool:
+    """Return whether to process the records again after this error. `view` is that of the producer."""
+    if error.code is ErrorCode.REQUEST_TIMED_OUT:  # the brokers are away, or say that a topic does not exist
+        return all(map(view.partitions_of, view.topics))
+    return error.code in _ABORTED

@@ -51,6 +51,8 @@ class TaskStart(NamedTuple):
     """Of inputs and changelogs."""
     must_commit: bool
     """Whether to commit even without records. Otherwise, the next start would skip records or warn again."""
+    is_continued: bool
+    """Whether the state belongs to committed offsets: of these inputs, or of those of an earlier version."""
 
 
 class StartOffsets:
@@ -87,6 +89,7 @@ class StartOffsets:
         committed = {each: found[each].offset for each in inputs if each in found and each not in recreated}
         new = [each for each in inputs if each not in committed and each not in recreated]
         chosen = await self._apply_reset(new, extents)
+        counts = {each.topic: len(self._cluster.view.partitions_of(each.topic)) for each in chosen}
         for partition in recreated:
             if partition in inputs:
                 _log.warning(_RECREATED, partition, task)
@@ -97,9 +100,10 @@ class StartOffsets:
         return TaskStart(
             offsets={partition: extents[partition].start for partition in inputs} | kept | chosen,
             committed=committed,
-            metadata=metadata._replace(topic_ids=ids),
+            metadata=metadata._replace(topic_ids=ids, first_counts={**metadata.first_counts, **counts}),
             extents=extents,
             must_commit=bool(recreated or chosen) or kept != committed,
+            is_continued=bool(committed or metadata.times) or task in self._former_inputs,
         )
 
     async def _with_moved_times(self, task: TaskId, metadata: OffsetMetadata) -> OffsetMetadata:
@@ -155,15 +159,28 @@ class StartOffsets:
     async def _apply_reset(
         self, new: Sequence[TopicPartition], extents: Mapping[TopicPartition, Extent]
     ) -> dict[TopicPartition, int]:
-        """Return the offsets that `auto_offset_reset` chooses. Tables and repartitions skip no records."""
+        """Return the offsets that `auto_offset_reset` chooses.
+
+        Tables, repartitions and partitions that were added after the first start skip no records.
+        """
         if self._reset == "earliest":
             return {}
         topology = self._topology
         complete = {*topology.table_topics, *map(topology.topic, topology.repartition_topics)}
         timestamp = LATEST if self._reset == "latest" else max(0, wall_ms() - milliseconds(self._reset))
-        wanted = {partition: timestamp for partition in new if partition.topic not in complete}
+        wanted = {
+            each: timestamp for each in new if each.topic not in complete and not await self._is_added(each)
+        }
         found = await wait_for_offsets(self._cluster, wanted)
         return {each: extents[each].end if offset < 0 else offset for each, offset in found.items()}
+
+    async def _is_added(self, partition: TopicPartition) -> bool:
+        """Return whether the tasks of other partitions have started before this partition existed."""
+        topic, number = partition
+        earlier = [TopicPartition(topic, index) for index in range(number)]
+        found, _ = await start_positions(self._cluster, self._topology.application_id, earlier)
+        counts = decode_metadata(each.metadata for each in found.values()).first_counts
+        return topic in counts and counts[topic] <= number
 
 
 def _former_inputs(
@@ -175,7 +192,8 @@ def _former_inputs(
     for partition, offset in committed.items():
         metadata = decode_metadata([offset.metadata])
         for subtopology, topics in inputs:
-            if partition.topic not in topics and metadata.times_of(subtopology.stores):
+            has_stores = metadata.times_of(subtopology.stores) or metadata.formats.keys() & subtopology.stores
+            if partition.topic not in topics and has_stores:
                 found.setdefault(TaskId(subtopology.id, partition.partition), []).append(partition)
     return found
 

@@ -88,6 +88,8 @@ class Task:
         """The next offset to process, for the inputs that have one. The caller of `process` updates it."""
         self.must_commit = False
         """Whether its first `offsets` must be committed even if no record arrives."""
+        self.absent_inputs: frozenset[TopicPartition] = frozenset()
+        """The partitions that it would read if their topics had more partitions."""
         self.stores = {name: self._create_store(name) for name in subtopology.stores}
         self._expirations = [
             self.pipeline.connect(0, self.pipeline.stage_of_store(name), store.expire)
@@ -110,7 +112,12 @@ class Task:
 
     def inputs(self) -> list[TopicPartition]:
         """Return the partitions that the task reads."""
-        return [TopicPartition(topic, self.partition) for topic in self._sources]
+        partitions = (TopicPartition(topic, self.partition) for topic in self._sources)
+        return [partition for partition in partitions if partition not in self.absent_inputs]
+
+    @property
+    def can_skip_records(self) -> bool:
+        return self._skipper is not None
 
     def changelogs(self) -> list[TopicPartition]:
         """Return the partitions from which its stores are restored. Some can be inputs."""

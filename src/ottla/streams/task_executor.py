@@ -63,6 +63,7 @@ class TaskExecutor:
         self._interval_s, self._wall_s = settings.commit_interval_ms / 1000, current_ports().wall_s
         self._metrics, self._now_s = metrics, asyncio.get_running_loop().time
         self._poll_records_max = settings.max_poll_records
+        self._calls_timeout_s = settings.max_poll_interval_ms / 1000
         self._polled_s = self._now_s()
         self._ends = InputEnds(consumer, background)
         self._idle_checks = IdleChecks(topology, consumer.cluster, background)
@@ -87,7 +88,7 @@ class TaskExecutor:
 
     def set_tasks(self, tasks: Iterable[Task]) -> None:
         before = self._feeders
-        self._feeders = {task: before.get(task) or TaskFeeder(task) for task in tasks}
+        self._feeders = {task: before.get(task) or TaskFeeder(task, self._calls_timeout_s) for task in tasks}
         self._turns = deque(self._feeders.values())
         self._by_input = {partition: each.waiting for each in self._turns for partition in each.task.inputs()}
         self._changed_tasks = {task: None for task in self._changed_tasks if task in self._feeders}
@@ -239,7 +240,7 @@ class TaskExecutor:
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         _warn_of_drops(task, dropped)
         has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
-        await finish_calls(task)
+        await finish_calls(task, self._calls_timeout_s)
         outputs, changes = task.take_results()
         if not (records or outputs or changes or has_closed_windows):
             return False

@@ -27,7 +27,8 @@ class TaskFeeder:
     must be chosen before they start. It begins at 1, and then follows the duration of the previous batch.
     """
 
-    def __init__(self, task: Task) -> None:
+    def __init__(self, task: Task, calls_timeout_s: float | None = None) -> None:
+        self._calls_timeout_s = calls_timeout_s
         self.task, self.waiting = task, WaitingRecords(task.inputs(), task.timestamp_of)
         self._now_s = asyncio.get_running_loop().time
         self._records_max = 1 if task.pipeline.concurrency else _BATCH_RECORDS_MAX
@@ -46,7 +47,7 @@ class TaskFeeder:
         remaining = iter(ready)
         self.task.process(_until(ends_s, self._now_s, remaining), now_ms)
         batch = ready[: len(ready) - length_hint(remaining)]
-        latency_s = await finish_calls(self.task)
+        latency_s = await finish_calls(self.task, self._calls_timeout_s)
         self.task.offsets |= self.waiting.remove(batch)  # after the calls: queries wait for these offsets
         self.has_backlog = len(batch) < len(ready) or len(ready) == self._records_max
         if batch and self.task.pipeline.can_overlap:

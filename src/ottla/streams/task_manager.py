@@ -7,6 +7,7 @@ from typing import Any
 
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import NO_TASKS, Progress, TaskId, Tasks
 from ottla.streams.restoring import Restorer, StateCopy
 from ottla.streams.settings import StreamsSettings
@@ -15,7 +16,7 @@ from ottla.streams.start_offsets import TaskStart
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
-from ottla.streams.stored_formats import disk_formats, store_formats
+from ottla.streams.stored_formats import committed_formats, disk_formats, kept_times
 from ottla.streams.task import Task
 from ottla.streams.topology import Subtopology, Topology
 
@@ -64,6 +65,11 @@ class TaskManager:
     def is_restoring(self) -> bool:
         """Whether an assigned task can't process records yet."""
         return self.assigned.active != self.tasks.keys()
+
+    @property
+    def absent_inputs(self) -> list[TopicPartition]:
+        """The partitions that the tasks would read if they existed."""
+        return [partition for task in self.tasks.values() for partition in task.absent_inputs]
 
     def progress(self) -> dict[TaskId, Progress]:
         """Return how much state the running tasks and the copies have. Other threads may call this."""
@@ -135,7 +141,10 @@ class TaskManager:
     def _create_task(self, copy: StateCopy, start: TaskStart) -> Task:
         subtopology, state = self._subtopologies[copy.id.subtopology], copy.state
         self._states[copy.id] = state
-        metadata = start.metadata.with_formats(store_formats(self._topology, subtopology))
+        metadata = start.metadata.with_formats(committed_formats(self._topology, subtopology))
+        metadata = metadata._replace(
+            times={**metadata.times, **kept_times(self._topology, subtopology.stores)}
+        )
         task = Task(
             self._topology,
             subtopology,
@@ -148,6 +157,7 @@ class TaskManager:
         )
         task.offsets.update(start.offsets)
         task.must_commit = start.must_commit
+        task.absent_inputs = copy.absent
         return task
 
     def _read_inputs(self) -> None:

@@ -168,6 +168,8 @@ class Store:
     """How long the store keeps earlier values of each key. None: it only has the latest values."""
     windows: str = ""
     """For results of windows: the kind of the windows, such as `TimeWindows`."""
+    advance_ms: int | None = None
+    """For results of time windows that overlap: how often a window starts."""
     closing_delay_ms: int | None = None
     """For final results of windows: how long after its end a window closes."""
     is_joined: bool = False
@@ -216,8 +218,8 @@ class Topology:
     """Whether tables are restored from the topics that they read, instead of changelogs."""
     table_topics: set[str] = field(default_factory=set)
     """The topics that are read as tables."""
-    grouped_copies: dict[str, set[str]] = field(default_factory=dict)
-    """For each aggregation of a table, the input topics from which the values to subtract are restored."""
+    grouped_stores: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """For each aggregation of a table, the stores with the values that it subtracts."""
     is_optimized: bool = False
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)
@@ -229,10 +231,21 @@ class Topology:
     timed_steps: set[str] = field(default_factory=set)
     """The steps that can have timers: the processors that users write."""
     has_idle_timers: bool = False
+    is_running: bool = False
     _index: int = 0
+
+    @property
+    def grouped_copies(self) -> dict[str, set[str]]:
+        """For each aggregation of a table, the input topics that restore the values to subtract."""
+        return {
+            name: set(filter(None, (self.stores[store].source_topic for store in stores)))
+            for name, stores in self.grouped_stores.items()
+        }
 
     def new_name(self, prefix: str, given: str | None = None) -> str:
         """Return `prefix` with the next number, or the `given` name, which uses a number too."""
+        if self.is_running:
+            raise TopologyError(f"{self.application_id} runs. Add all steps before you start it.")
         self._index += 1
         return given or f"{prefix}{self._index - 1:010}"
 

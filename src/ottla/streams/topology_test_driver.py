@@ -4,15 +4,18 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from contextvars import copy_context
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
+from weakref import finalize
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.topic import Key, Topic, Value
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
-from ottla.streams.async_calls import finish_calls
+from ottla.streams.async_calls import finish_calls, has_running_loop
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.views import StoreView
@@ -130,6 +133,7 @@ class TopologyTestDriver(Driver):
         topology, subtopologies = app.topology, app.topology.subtopologies()
         skipper = Skipper(topology, app.settings) if app.settings.can_skip_records else None
         self._tasks: list[Task] = []
+        self._loop: asyncio.AbstractEventLoop | None = None
         stores: dict[str, Any] = {}
         for subtopology in sorted(subtopologies, key=lambda each: not each.is_global):
             task = Task(
@@ -174,12 +178,23 @@ class TopologyTestDriver(Driver):
     def _results(self, task: Task) -> list[Output]:
         with _discarding_results_on_error(task):
             if task.pipeline.queue:
-                asyncio.run(finish_calls(task))
+                self._finish_calls(task)
         outputs, changes = task.take_results()
         task.state.commit({})
         return [*map(Output._make, outputs)] + [
             Output(partition.topic, 0, key, value, time) for partition, key, value, time in changes
         ]
+
+    def _finish_calls(self, task: Task) -> None:
+        """Run all calls of a test in one event loop, so that they can share connections and locks."""
+        if self._loop is None:
+            self._loop = asyncio.new_event_loop()
+            finalize(self, self._loop.close)
+        if not has_running_loop():
+            self._loop.run_until_complete(finish_calls(task))
+            return
+        with ThreadPoolExecutor(1) as thread:  # a thread can only run one loop
+            thread.submit(copy_context().run, self._loop.run_until_complete, finish_calls(task)).result()
 
     def query(
         self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None

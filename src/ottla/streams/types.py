@@ -3,7 +3,9 @@
 import sys
 from collections.abc import Callable
 from contextlib import suppress
+from functools import reduce
 from inspect import isasyncgenfunction, iscoroutinefunction, signature
+from operator import or_
 from types import FunctionType, UnionType
 from typing import Any, NamedTuple, Protocol, TypeVar, Union, get_args, get_origin, get_type_hints
 
@@ -131,8 +133,7 @@ def _returned(function: Callable[..., Any] | None, items: tuple[int, ...]) -> An
 
 def _serde(type_: Any) -> Serde[Any]:
     if get_origin(type_) in (Union, UnionType) and type(None) in get_args(type_):
-        (inner,) = (each for each in get_args(type_) if each is not type(None))
-        return nullable(inner)
+        return nullable(reduce(or_, (each for each in get_args(type_) if each is not type(None))))
     return serde_for(type_)
 
 

@@ -103,7 +103,5 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     def _aggregate(
         self, name: str, kind: str, aggregation: Aggregation, remove: Any, value: Format
     ) -> dsl.Table[K, Any]:
-        topology = self._step.topology
-        sources = (topology.stores[store].source_topic for store in self._stores)
-        topology.grouped_copies[name] = set(filter(None, sources))
+        self._step.topology.grouped_stores[name] = self._stores
         return dsl.Table(*aggregations.aggregate_table(self._step, name, kind, aggregation, remove, value))

@@ -35,7 +35,7 @@ def _subtopology(topology: Topology, subtopology: Subtopology, replicas: int) ->
             _topic(name, _REPARTITION, replicas, partitions) for name, partitions in internal
         ],
         state_changelog_topics=[
-            _topic(topology.changelog(store.name), _changelog_configs(store), replicas)
+            _topic(topology.changelog(store.name), changelog_configs(store), replicas)
             for store in stores
             if store.source_topic is None
         ],
@@ -57,7 +57,8 @@ def _joined_topics(topology: Topology, subtopology: Subtopology) -> Iterator[set
             yield topology.inputs(one) | topology.inputs(other)
 
 
-def _changelog_configs(store: Store) -> Mapping[str, str]:
+def changelog_configs(store: Store) -> Mapping[str, str]:
+    """Return the configuration that the changelog of a store needs."""
     if store.history_ms is not None:
         lag_ms = store.history_ms + _ADDITIONAL_RETENTION_MS
         return {"cleanup.policy": "compact", "min.compaction.lag.ms": str(lag_ms)}

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.topic import Topic
+from ottla.protocol.errors import GroupNotFound
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.errors import QueryFailed, Unavailable
 from ottla.streams.queries.key_query import KeyQuery, Result
@@ -99,7 +100,10 @@ async def fetch(
     )
 
     async def attempt() -> bytes:
-        members = (await cluster.call(describe_streams_group(application_id))).members
+        try:
+            members = (await cluster.call(describe_streams_group(application_id))).members
+        except GroupNotFound:  # the application has never run, or was reset
+            members = []
         endpoints = [Endpoint(*each.endpoint) for each in members if each.endpoint is not None]
         if not members and not waits_for_start:
             raise QueryFailed(f"{application_id} does not run. Start it, and try again.")

@@ -1,0 +1,129 @@
+"""A new version of an application loses no records and no state. If it can't continue, it is refused."""
+
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from ottla.client.core.admin.configs import describe_configs
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.streams import App, TimeWindows, Topic, TopologyError
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+
+PULSES, OUT = Topic("pulses", key=str, value=int), Topic("out", key=str, value=int)
+MINUTE, DAY = timedelta(minutes=1), timedelta(days=1)
+Steps = Callable[[App], object]
+
+
+def create(steps: Steps) -> App:
+    app = App("ward", bootstrap_servers=SERVERS)
+    steps(app)
+    return app
+
+
+def windows(emit: Any = "update", **options: timedelta) -> Steps:
+    chosen = TimeWindows(2 * MINUTE, **options)
+    return lambda app: app.stream(PULSES).group_by_key().windowed_by(chosen, emit=emit).count("beats")
+
+
+def table(history: timedelta | None = None) -> Steps:
+    return lambda app: app.table(PULSES, name="beats", history=history)
+
+
+def grouped(name: str) -> Steps:
+    return lambda app: app.table(PULSES, name="beats").group_by(str, key=str).count(name)
+
+
+def count(app: App) -> None:
+    app.stream(PULSES).group_by_key().count("beats").to(OUT)
+
+
+def spread_and_count(app: App) -> None:
+    app.stream(PULSES).repartition("spread").group_by_key().count("beats").to(OUT)
+
+
+async def run_version(node: SimulatedNode, steps: Steps) -> None:
+    await node.send(PULSES, ana=72)
+    await (await node.start(create(steps))).stop()
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        (table(DAY), table(MINUTE), "beats has a history of 86400000 ms"),
+        (windows(), windows(advance=MINUTE), "beats does not fit its stored state"),
+        (windows("close"), windows("update"), "beats has held back the results"),
+        (table(), grouped("wards"), "wards would subtract values of beats"),
+        (grouped("rooms"), grouped("wards"), "wards would subtract values of beats"),
+    ],
+    ids=["shorter history", "other advance", "no final results", "new group", "renamed group"],
+)
+def test_a_change_that_would_give_wrong_results_is_refused(old: Steps, new: Steps, reason: str) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await run_version(node, old)
+        with pytest.raises(TopologyError, match=reason):
+            await run_version(node, new)
+        node.processes.clear()
+        await run_version(node, old)
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "config"),
+    [
+        (windows(), windows(grace=9 * DAY - 2 * MINUTE), "retention.ms"),
+        (table(DAY), table(9 * DAY), "min.compaction.lag.ms"),
+    ],
+)
+def test_a_changelog_keeps_its_records_longer_if_its_step_does(old: Steps, new: Steps, config: str) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await run_version(node, old)
+        await run_version(node, new)
+        changelog = ConfigResource(ConfigResourceType.TOPIC, "ward-beats-changelog")
+        entries = (await node.producer.cluster.call(describe_configs([changelog])))[changelog]
+        assert {each.name: each.value for each in entries}[config] == "864000000"
+
+    with_a_node(check)
+
+
+def test_a_repartition_can_only_be_removed_when_its_records_are_processed() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await run_version(node, spread_and_count)
+        await node.send(Topic("ward-spread-repartition", key=str, value=int), ana=72)
+        with pytest.raises(TopologyError, match="ward-spread-repartition has records that were not"):
+            await node.start(create(count))
+        node.processes.clear()
+        await run_version(node, spread_and_count)
+        await run_version(node, count)
+        assert (await node.read(OUT))[-1] == ("ana", 4)
+
+    with_a_node(check)
+
+
+def test_a_step_that_moves_behind_a_repartition_does_not_advise_a_reset(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await run_version(node, count)
+        await run_version(node, spread_and_count)
+        assert await node.read(OUT) == [("ana", 1), ("ana", 2)]
+
+    with_a_node(check)
+    assert "reset" not in caplog.text
+
+
+def test_an_aggregation_of_a_table_cannot_return_after_it_has_missed_changes() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await run_version(node, grouped("wards"))
+        await run_version(node, table())
+        with pytest.raises(TopologyError, match="wards would subtract values of beats"):
+            await run_version(node, grouped("wards"))
+
+    with_a_node(check)
