@@ -1,7 +1,7 @@
 """Calls of asynchronous steps overlap, and nothing but their duration shows it."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -153,3 +153,29 @@ def test_a_function_can_return_one_of_several_types_or_none() -> None:
     driver = TopologyTestDriver(app)
     driver.send(ORDERS, 7, key="ana")
     assert driver.query(table)["ana"] == "7"
+
+
+@pytest.mark.parametrize("keeps_key", [True, False])
+def test_calls_get_each_state_of_an_object_that_a_generator_changes(*, keeps_key: bool) -> None:
+    def rows(count: int) -> Iterator[dict[str, int]]:
+        row = {}
+        for row["number"] in range(count):
+            yield row
+
+    async def call(row: dict[str, int]) -> int:
+        return row["number"]
+
+    app = App("ward")
+    orders = app.stream(ORDERS)
+    with_keys = orders.flat_map(lambda key, count: ((key, row) for row in rows(count)))
+    (orders.flat_map_values(rows) if keeps_key else with_keys).map_values_async(call).to(RESULTS)
+    driver = TopologyTestDriver(app)
+    driver.send(ORDERS, 3, key="ana")
+    assert driver.read(RESULTS) == [("ana", 0), ("ana", 1), ("ana", 2)]
+
+
+@pytest.mark.parametrize("setting", ["error_handler", "restore_listener"])
+def test_the_functions_in_the_settings_cannot_be_asynchronous(setting: str) -> None:
+    settings: Any = {setting: Service().call}
+    with pytest.raises(TypeError, match=f"{setting} is an `async def`"):
+        App("ward", **settings)

@@ -111,7 +111,7 @@ def test_a_query_of_an_unknown_table_names_the_tables() -> None:
 def test_a_query_of_an_application_that_does_not_run_fails_immediately(ottla_servers: str) -> None:
     pytest.importorskip("aiohttp")
     program = Program(ottla_servers)
-    assert "not found" in program.run("query", "word-counts", "hello").stderr
+    assert "does not run" in program.run("query", "word-counts", "hello").stderr
 
 
 @pytest.mark.parametrize(

@@ -122,3 +122,10 @@ def test_a_queried_table_is_printed_with_its_entries() -> None:
     driver = TopologyTestDriver(app)
     driver.send(WORDS, "a", key="k")
     assert str(driver.query(latest)) == "{'k': 'a'}"
+
+
+def test_a_function_that_chooses_only_the_name_of_a_topic_is_told_to_return_a_topic() -> None:
+    app, pulses = App("ward"), Topic("pulses", key=str, value=int)
+    app.stream(pulses).to(lambda _key, _value: "out")  # type: ignore[arg-type, return-value]
+    with pytest.raises(TypeError, match="'out' has no types"):
+        TopologyTestDriver(app).send(pulses, 72, key="ana")

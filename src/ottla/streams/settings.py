@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, fields
 from datetime import timedelta
+from inspect import iscoroutinefunction
 from typing import Any, Final, Literal, get_args
 
 from ottla.client.core.consumer.settings import ConsumerSettings
@@ -126,6 +127,9 @@ class StreamsSettings(ClientSettings):
         check_choice("compression_type", self.compression_type, get_args(Compression))
         if not isinstance(self.auto_offset_reset, timedelta):
             check_choice("auto_offset_reset", self.auto_offset_reset, ("earliest", "latest"))
+        for name in ("error_handler", "restore_listener"):
+            if iscoroutinefunction(getattr(self, name)):
+                raise TypeError(f"{name} is an `async def`, which is never awaited. Pass a plain function.")
         _ = self.addresses, self.endpoint  # both raise ValueError
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no folder. Leave out state_dir or state_store.")

@@ -57,8 +57,8 @@ def _write_to_chosen(sink: ChoosingSink, start: Callable[[Sink], RecordHandler])
 
     def write(key: Any, value: Any, timestamp: int) -> None:
         topic = sink.choose(key, value)
+        check_is_topic(topic)
         if topic.name not in sinks:
-            check_is_topic(topic)
             topic.register_blocking()
             sinks[topic.name] = start(
                 Sink(sink.name, (), topic.name, topic.key, topic.value, sink.partitioner)

@@ -25,6 +25,7 @@ class TaskContext:
         self.forward: RecordHandler = (
             children[0] if len(children) == 1 else partial(_forward_to_all, children)
         )
+        self.has_async_steps = bool(task.pipeline.concurrency)
         self.record = lambda: task.record
         late_steps = task.children(node, for_late_records=True)
         self.pass_late: RecordHandler = partial(_forward_to_all, late_steps)

@@ -52,6 +52,8 @@ class ProcessorContext(Protocol):
     """The partition of the task."""
     pass_late: RecordHandler
     """Passes a record that is too late to the child for such records. Does nothing if there is none."""
+    has_async_steps: bool
+    """Whether the task has asynchronous steps. Its children may then get a record after `forward` returns."""
     has_late_step: bool
     """Whether the processor has a child for late records."""
 

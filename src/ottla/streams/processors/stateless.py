@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any
 
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
-from ottla.streams.user_function import UserFunction, check_has_run, holds
+from ottla.streams.user_function import UserFunction, check_has_run, copy_of, holds
 
 
 def filter_records(predicate: UserFunction) -> ProcessorFactory:
@@ -67,7 +67,7 @@ def map_values_async(function: UserFunction) -> ProcessorFactory:
 
 def flat_map(function: Callable[[Any, Any], Iterable[tuple[Any, Any]]]) -> ProcessorFactory:
     def start(context: ProcessorContext) -> RecordHandler:
-        forward = context.forward
+        forward = _forward_yielded(context)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             for new_key, new_value in function(key, value):
@@ -82,7 +82,7 @@ def flat_map_values(function: UserFunction) -> ProcessorFactory:
     call, takes_key = function
 
     def start(context: ProcessorContext) -> RecordHandler:
-        forward = context.forward
+        forward = _forward_yielded(context)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             for new_value in call(key, value) if takes_key else call(value):
@@ -91,6 +91,13 @@ def flat_map_values(function: UserFunction) -> ProcessorFactory:
         return process
 
     return start
+
+
+def _forward_yielded(context: ProcessorContext) -> RecordHandler:
+    """Return `forward` for the results of a generator, which can change one object and yield it again."""
+    if not context.has_async_steps:
+        return context.forward
+    return lambda key, value, timestamp: context.forward(copy_of(key), copy_of(value), timestamp)
 
 
 def select_key(function: UserFunction) -> ProcessorFactory:
