@@ -29,6 +29,7 @@ from tests.system.fuzz.hostile_clients import (
     ADMINISTRATOR,
     CLIENTS,
     READER_AND_WRITER,
+    WITH_CERTIFICATES,
     WITHOUT_LOGIN,
     WITHOUT_PERMISSIONS,
     Client,
@@ -138,6 +139,10 @@ def test_consumers_that_stop_reading_use_bounded_memory_and_others_still_get_rec
 )
 def test_other_clients_do_not_wait_for_the_partitions_of(name: str, siege: Siege) -> None:
     assert list(sweep(siege, READER_AND_WRITER, only=name)) == []
+
+
+def test_denials_of_users_with_long_names_do_not_flood_the_log(siege: Siege) -> None:
+    assert list(sweep(siege, WITH_CERTIFICATES, only="read_share_group_state:0:pipelined")) == []
 
 
 @pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)

@@ -14,7 +14,7 @@ from ottla.server.core.security.authorizer import ANY_RESOURCE, StandardAuthoriz
 from ottla.server.requests import permission_log
 from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.request_metrics import RequestMetrics
-from ottla.server.runtime.limited_log import LimitedLog
+from ottla.server.runtime.limited_log import LimitedLog, shortened
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
@@ -152,7 +152,9 @@ class RequestContext:
         level = if_allowed if decision.is_allowed else if_denied
         if permission_log.LOG.isEnabledFor(level) and (
             permission_log.LOG.isEnabledFor(logging.DEBUG)  # the operator has asked for every decision
-            or self._services.denials.admits(self._services.clock.mono_ms())
+            or self._services.denials.admits(
+                self._services.clock.mono_ms(), self.session.principal.name, shortened(resource.name)
+            )
         ):
             permission_log.log_decision(
                 level, decision, self.session, operation, resource, self.title, references

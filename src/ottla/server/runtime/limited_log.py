@@ -29,12 +29,11 @@ class LimitedLog:
         self._write(logging.WARNING, now, text, arguments)
 
     def _write(self, level: int, now: Now, text: str, arguments: tuple[object, ...]) -> None:
-        if self.admits(now.mono_ms):
+        if self.admits(now.mono_ms, *arguments):
             self._logger.log(level, text, *arguments)
-            self._logged += len(ascii(arguments)) // _LINE_CHARACTERS
 
-    def admits(self, mono_ms: int) -> bool:
-        """Count a line, and return whether the caller may write it."""
+    def admits(self, mono_ms: int, *arguments: object) -> bool:
+        """Count a line with these arguments, and return whether the caller may write it."""
         period = mono_ms // self._period_ms
         if period != self._period:
             if self._omitted:
@@ -43,7 +42,7 @@ class LimitedLog:
         if self._logged >= self._lines_max:
             self._omitted += 1
             return False
-        self._logged += 1
+        self._logged += 1 + len(ascii(arguments)) // _LINE_CHARACTERS
         return True
 
 

@@ -31,7 +31,7 @@ from ottla.server.core.groups.offsets.fetch import FetchedOffset, FetchOffsets, 
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.steps import Steps
+from ottla.server.requests.steps import Steps, map_in_steps
 
 _GROUP_ERROR_FROM = 2
 _MANY_FROM = 8
@@ -47,7 +47,10 @@ def offset_fetch(
             groups.append(_fetch(group, request.require_stable, context))
             yield
         return all_of(groups).then(lambda fetched: OffsetFetchResponse(groups=fetched))
-    response = _fetch(_as_group(request), request.require_stable, context)
+    topics = None if request.topics is None else (yield from map_in_steps(_as_named, request.topics))
+    group = OffsetFetchRequestGroup(group_id=request.group_id, topics=topics)
+    response = _fetch(group, request.require_stable, context)
+    yield
     return response.then(_as_single)
 
 
@@ -150,15 +153,6 @@ def _error_group(group: OffsetFetchRequestGroup, error: ErrorCode, version: int)
 def _for_old_clients(error: ErrorCode) -> ErrorCode:
     """Replace COORDINATOR_NOT_AVAILABLE, which consumers before 3.9 don't retry."""
     return ErrorCode.NOT_COORDINATOR if error is ErrorCode.COORDINATOR_NOT_AVAILABLE else error
-
-
-def _as_group(request: OffsetFetchRequest) -> OffsetFetchRequestGroup:
-    """Return the group of a request before version 8, which has only one."""
-    topics = request.topics
-    return OffsetFetchRequestGroup(
-        group_id=request.group_id,
-        topics=None if topics is None else [_as_named(topic) for topic in topics],
-    )
 
 
 def _as_named(topic: Any) -> OffsetFetchRequestTopics:
