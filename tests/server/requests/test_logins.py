@@ -2,14 +2,12 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import suppress
 from types import MappingProxyType
 
 import pytest
 
 from ottla.net.channel import Channel, Disconnected
 from ottla.protocol.config_exception import ConfigException
-from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
@@ -50,16 +48,27 @@ def run(story: Callable[[Channel], Awaitable[None]], overrides: Mapping[str, str
     world.run(life())
 
 
-def test_a_client_without_a_login_is_disconnected_after_30_seconds_even_if_it_sends_requests() -> None:
+def test_a_client_may_take_minutes_for_its_login() -> None:
+    """Java's consumer continues its login only while the application polls."""
+
     async def story(channel: Channel) -> None:
-        opened_s = asyncio.get_running_loop().time()
-        while not channel.closed:
-            with suppress(Disconnected):
-                await channel.request(ApiVersionsRequest())
-            await asyncio.sleep(5)
-        assert 29 < asyncio.get_running_loop().time() - opened_s < 32
+        await asyncio.sleep(100)
+        await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
+        await asyncio.sleep(100)
+        response = await channel.request(SaslAuthenticateRequest(auth_bytes=b"\0ana\0secret"))
+        assert not response.error_code
 
     run(story)
+
+
+def test_a_client_without_a_login_is_disconnected_after_connections_max_idle_ms() -> None:
+    async def story(channel: Channel) -> None:
+        await asyncio.sleep(15)
+        assert not channel.closed
+        await asyncio.sleep(30)
+        assert channel.closed
+
+    run(story, {"connections.max.idle.ms": "20000"})
 
 
 def test_a_failed_login_costs_older_clients_as_much_time_as_others() -> None:
@@ -98,6 +107,7 @@ def test_no_other_request_is_handled_while_a_client_repeats_its_login() -> None:
     ("name", "value", "reason"),
     [
         ("sasl.enabled.mechanisms", "", "so clients could not log in to listener LOGIN"),
+        ("sasl.enabled.mechanisms", "OAUTHBEARER", "accepts no unsigned tokens"),
         ("plain.connections.max.reauth.ms", "an hour", "Not a number of type LONG"),
     ],
 )

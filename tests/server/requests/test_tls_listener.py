@@ -10,12 +10,12 @@ from functools import partial
 from typing import Any
 
 import pytest
+from cryptography import x509
 
 from ottla.net.tls.contexts import client_context, server_context
 from ottla.net.tls.issuing import Authority
 from ottla.net.tls.settings import TlsSettings
 from ottla.server.core.quotas.rate import Windows
-from ottla.server.requests import tls_listener
 from ottla.server.requests.admission import Admission
 from ottla.server.requests.connection_limits import ConnectionLimits
 from ottla.server.requests.connection_rates import ConnectionRates
@@ -25,11 +25,14 @@ from ottla.server.requests.tls_listener import TlsListener
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.sim.world import SimWorld
+from tests.support.odd_certificates import Holder, common_name
 
 NOW_MS = int(time.time() * 1000)
 LONG_AGO_MS = 631_152_000_000
 OURS, FOREIGN = Authority.create(NOW_MS), Authority.create(NOW_MS)
 TRUST = TlsSettings(truststore_certificates=OURS.certificate.decode())
+SUBJECT = x509.load_pem_x509_certificate(OURS.certificate).subject.public_bytes()
+NAMESAKE = Holder(common_name(b"ana"), Holder(SUBJECT, is_authority=True))
 AN_OPEN_REQUEST = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x07\xff\xff"
 HALF_A_HANDSHAKE = bytes.fromhex("16030100c2010000be0303")
 Port = int
@@ -49,7 +52,9 @@ def with_key(settings: TlsSettings, pem: bytes) -> TlsSettings:
     return settings._replace(keystore_key=key + end, keystore_certificate_chain=certificate)
 
 
-def listening(story: Callable[[Port], Coroutine[Any, Any, None]], per_address_max: int = 100) -> list[str]:
+def listening(
+    story: Callable[[Port], Coroutine[Any, Any, None]], per_address_max: int = 100, handshake_s: float = 600
+) -> list[str]:
     """Run `story` with the port of a listener that requires certificates. Return why handshakes failed."""
     failures: list[str] = []
     server = with_key(TRUST._replace(client_auth="required"), OURS.issue("node", ["127.0.0.1"], NOW_MS))
@@ -68,6 +73,7 @@ def listening(story: Callable[[Port], Coroutine[Any, Any, None]], per_address_ma
             tasks=tasks,
             sockets=SocketLimit(100, Clock()),
             memory=LoginMemory(Clock()),
+            handshake_s=handshake_s,
             admission=Admission(limits, rates, Clock()),
         )
         port = listener.listen("127.0.0.1", 0, 10)
@@ -110,9 +116,8 @@ def test_a_client_without_tls_is_disconnected(data: bytes) -> None:
     assert listening(partial(send, data))
 
 
-def test_a_client_that_does_not_finish_its_handshake_is_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tls_listener, "_HANDSHAKE_S", 0.3)
-    [reason] = listening(partial(send, HALF_A_HANDSHAKE))
+def test_a_client_that_does_not_finish_its_handshake_is_disconnected() -> None:
+    [reason] = listening(partial(send, HALF_A_HANDSHAKE), handshake_s=0.3)
     assert "handshake is taking longer" in reason
 
 
@@ -131,16 +136,18 @@ def test_a_client_that_disconnects_by_itself_is_no_failure(data: bytes) -> None:
     ("settings", "reason"),
     [
         (TRUST, "PEER_DID_NOT_RETURN_A_CERTIFICATE"),
-        (with_key(TRUST, FOREIGN.issue("ana", [], NOW_MS)), "CERTIFICATE_VERIFY_FAILED"),
-        (with_key(TRUST, OURS.issue("ana", [], LONG_AGO_MS)), "CERTIFICATE_VERIFY_FAILED"),
+        (with_key(TRUST, FOREIGN.issue("ana", [], NOW_MS)), "unable to get local issuer certificate"),
+        (with_key(TRUST, OURS.issue("ana", [], LONG_AGO_MS)), "certificate has expired"),
+        (with_key(TRUST, NAMESAKE.key_pem.encode() + NAMESAKE.certificate.encode()), "key identifier"),
     ],
-    ids=["none", "from a foreign authority", "expired"],
+    ids=["none", "from a foreign authority", "expired", "from another authority with the same subject"],
 )
 def test_a_client_with_an_invalid_certificate_is_disconnected(settings: TlsSettings, reason: str) -> None:
     async def story(port: Port) -> None:
         assert await greeting(port, settings) == b""
 
-    assert listening(story) == [reason]
+    [logged] = listening(story)
+    assert reason in logged
 
 
 def test_unfinished_handshakes_count_as_connections_of_their_address() -> None:

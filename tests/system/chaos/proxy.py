@@ -5,6 +5,7 @@ import threading
 from contextlib import suppress
 
 _CHUNK = 65_536
+_OPENING_S = 0.05
 
 
 class Proxies:
@@ -38,6 +39,7 @@ class Proxies:
     async def _close_all(self) -> None:
         for server in self._servers:
             server.close()
+        await asyncio.sleep(_OPENING_S)  # a task that is cancelled while it connects leaves its socket open
         tasks = asyncio.all_tasks() - {asyncio.current_task()}  # includes connections that are being opened
         for task in tasks:
             task.cancel()

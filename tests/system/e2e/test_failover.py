@@ -4,13 +4,16 @@ import re
 import signal
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
+from tests.system.chaos.proxy import Proxies
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
 
 
@@ -129,3 +132,22 @@ def test_without_detection_a_dead_broker_leads_until_its_session_times_out(tmp_p
         start = time.monotonic()
         wait_until(lambda: leaders(cluster, "orphaned"), "the other node to lead", equals={1}, timeout_s=30)
         assert time.monotonic() - start > 2.4
+
+
+def test_a_broker_is_not_fenced_when_the_proxy_for_its_clients_ends(tmp_path: Path) -> None:
+    public, private = free_ports(2)
+    cluster = OurCluster(tmp_path, controllers=1, brokers=1)
+    broker, log = cluster.nodes[1], cluster.nodes[101].output
+    broker.overrides = [
+        f"listeners=EXTERNAL://127.0.0.1:{private},PLAINTEXT://{broker.bootstrap}",
+        f"advertised.listeners=EXTERNAL://127.0.0.1:{public},PLAINTEXT://{broker.bootstrap}",
+        "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT",
+    ]
+    with ExitStack() as stack:
+        stack.callback(cluster.kill)
+        with closing(Proxies()) as proxies:
+            proxies.relay(public, private)
+            cluster.start()
+            wait_until(lambda: f"answers at 127.0.0.1:{public}" in log.read_text(), timeout_s=30)
+        wait_until(lambda: f"answers at {broker.bootstrap}" in log.read_text(), timeout_s=30)
+        assert "Fencing broker" not in log.read_text()

@@ -95,7 +95,7 @@ class MechanismFactory:
         from ottla.server.runtime.signing_keys import SigningKeys
 
         values = self._values
-        rules, url = token_rules(values), required_url(values)
+        url, rules = required_url(values), token_rules(values)
         clock = self._node.platform.clock
         refresh_ms = values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms")
         jaas = mechanism_text(values, "OAUTHBEARER", "sasl.jaas.config")

@@ -43,7 +43,7 @@ def required_url(values: BrokerValues) -> str:
         raise ConfigException(
             f'The OAuth validator for the broker requires "{key}" to be configured so that JWT '
             f'signatures can be verified, but it was not set. Set "{key}" to the OAuth/OIDC provider\'s JWKS '
-            "endpoint URL for this listener."
+            "endpoint URL for this listener. Unlike Apache Kafka, Ottla accepts no unsigned tokens."
         )
     return url
 

@@ -1,6 +1,7 @@
 """Binds the listeners, accepts connections, and closes those that are idle for too long."""
 
 import asyncio
+import math
 import ssl
 from collections import OrderedDict
 from collections.abc import Callable, Mapping
@@ -94,6 +95,7 @@ class Acceptor:
                 tasks=self._tasks,
                 sockets=self._sockets,
                 memory=self._login_memory,
+                handshake_s=self._idle_max_ms / 1_000 if self._idle_max_ms > 0 else math.inf,
                 admission=admission,
             )
             self._servers[encrypted] = listener

@@ -19,8 +19,6 @@ from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("org.apache.kafka.common.network.Selector")
 _HANDSHAKE, _API_VERSIONS, _AUTHENTICATE = 17, 18, 36
-_LOGIN_MS_MAX: Final = 30_000
-"""Clients wait no longer for a response by default (`request.timeout.ms`)."""
 _EARLY_REQUESTS_MAX: Final = 10
 """Clients need up to six: two for the versions, the handshake, and three messages of Kerberos."""
 _TEXT_CHARACTERS_MAX: Final = 500
@@ -41,15 +39,8 @@ class Logins:
         if self._security.mechanisms is not None:
             connection.login = SaslLogin(self._security.mechanisms)
             connection.frame_bytes_max = min(self._security.login_bytes_max, self._security.frame_bytes_max)
-            end = partial(self._give_up, connection)
-            connection.limit_session(self._services.deadlines.after(_LOGIN_MS_MAX, end))
         elif self._security.user_of_certificate is not None:
             self._log_in_with_certificate(connection, self._security.user_of_certificate)
-
-    def _give_up(self, connection: Connection) -> None:
-        """Disconnect a client that has not logged in, so that it can't hold a connection forever."""
-        self.log_failure(connection.client_host, "SASL", f"no login within {_LOGIN_MS_MAX} ms")
-        connection.transport.abort()
 
     def _log_in_with_certificate(
         self, connection: Connection, user_of_certificate: Callable[[bytes], str]

@@ -14,7 +14,8 @@ from ottla.server.requests.socket_limit import SocketLimit
 from ottla.server.runtime.loop.tasks import Tasks
 
 _log = logging.getLogger("kafka.network.Acceptor")
-_HANDSHAKE_S = 10.0
+_WRONG_SIGNATURE = 7
+"""X509_V_ERR_CERT_SIGNATURE_FAILURE. OpenSSL tries only one of the authorities with the issuer's name."""
 _PAUSE_S = 0.1
 """Pause after a failed accept, mostly because the process has too many open files."""
 
@@ -31,15 +32,18 @@ class TlsListener:
         tasks: Tasks,
         sockets: SocketLimit,
         memory: LoginMemory,
+        handshake_s: float,
         admission: Admission | None = None,
     ) -> None:
         """`log_failure` gets the address of a client, and why its handshake failed.
 
+        `handshake_s` must be long: Java's consumer continues a handshake only while the application polls.
         `admission` is None if the number of connections is not limited, as for controllers.
         """
         self._create_connection, self._context, self._tasks = create_connection, context, tasks
         self._log_failure, self._admission = log_failure, admission
         self._socket_limit, self._memory = sockets, memory
+        self._handshake_s = handshake_s
         self._sockets: list[socket.socket] = []
         self._accepting: list[asyncio.Task[None]] = []
 
@@ -100,13 +104,25 @@ class TlsListener:
     async def _shake_hands(self, accepted: socket.socket, client_host: str) -> None:
         try:
             await asyncio.get_running_loop().connect_accepted_socket(
-                self._create_connection, accepted, ssl=self._context(), ssl_handshake_timeout=_HANDSHAKE_S
+                self._create_connection,
+                accepted,
+                ssl=self._context(),
+                ssl_handshake_timeout=self._handshake_s,
             )
         except ConnectionResetError:
             return  # the client has disconnected, like the health checks of load balancers
         except OSError as error:  # also ssl.SSLError and a timeout
-            reason = getattr(error, "reason", None) or str(error) or "the client disconnected"
-            self._log_failure(client_host, reason)
+            self._log_failure(client_host, _reason(error))
+
+
+def _reason(error: OSError) -> str:
+    """Return why a handshake has failed."""
+    if not isinstance(error, ssl.SSLCertVerificationError):
+        return getattr(error, "reason", None) or str(error) or "the client disconnected"
+    reason = f"{error.reason}: {error.verify_message}"
+    if error.verify_code == _WRONG_SIGNATURE:
+        reason += ". If several authorities have one subject, certificates need an authority key identifier"
+    return reason
 
 
 def _addresses(host: str) -> list[tuple[str, socket.AddressFamily]]:

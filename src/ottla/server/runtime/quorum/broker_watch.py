@@ -2,6 +2,7 @@
 
 The controller then fences them immediately, instead of after `broker.session.timeout.ms`. If the broker is
 still alive, its next heartbeat unfences it. Brokers that this node could never connect to are not watched.
+A broker that still responds at another listener is alive: only a proxy in front of it has ended.
 """
 
 import asyncio
@@ -60,26 +61,32 @@ class BrokerWatch:
                 self._watched[now.id] = self._tasks.start(self._watch(now))
 
     async def _watch(self, broker: BrokerRegistration) -> None:
-        endpoint = await self._find(broker)
+        watched, *others = await self._find(broker)
+        _log_watched(broker, watched)
         while True:
             checked_ms = self._clock.mono_ms()
-            if not await self._wait_for_close(endpoint):
-                # Checked after each attempt, because this controller may have become active meanwhile.
-                if self._controller.is_active:
-                    self._controller.post(FenceDeadBroker(broker.id, broker.epoch, checked_ms))
-                await asyncio.sleep(_RETRY_S)
+            if await self._wait_for_close(watched):
+                continue
+            if responding := await self._responding(others):
+                watched, *others = responding
+                _log_watched(broker, watched)
+                continue
+            # Checked after each attempt, because this controller may have become active meanwhile.
+            if self._controller.is_active:
+                self._controller.post(FenceDeadBroker(broker.id, broker.epoch, checked_ms))
+            await asyncio.sleep(_RETRY_S)
 
-    async def _find(self, broker: BrokerRegistration) -> Endpoint:
-        """Return the first endpoint at which the broker responds."""
+    async def _find(self, broker: BrokerRegistration) -> list[Endpoint]:
+        """Wait until the broker responds, and return the endpoints at which it does."""
+        endpoints = [each for each in broker.endpoints if each.security_protocol in _WITHOUT_TLS]
         failures = 0
-        while True:
-            for endpoint in broker.endpoints:
-                if endpoint.security_protocol in _WITHOUT_TLS and await self._responds(endpoint):
-                    where = f"{endpoint.host}:{endpoint.port}"
-                    _log.info("Broker %d at epoch %d answers at %s.", broker.id, broker.epoch, where)
-                    return endpoint
+        while not (responding := await self._responding(endpoints)):
             failures += 1
             await asyncio.sleep(_SEARCH_BACKOFF.delay_s(failures, self._entropy))
+        return responding
+
+    async def _responding(self, endpoints: list[Endpoint]) -> list[Endpoint]:
+        return [endpoint for endpoint in endpoints if await self._responds(endpoint)]
 
     async def _responds(self, endpoint: Endpoint) -> bool:
         """Return whether a Kafka node responds, not only a proxy that accepts connections."""
@@ -111,6 +118,12 @@ class BrokerWatch:
         finally:
             channel.close()
         return True
+
+
+def _log_watched(broker: BrokerRegistration, endpoint: Endpoint) -> None:
+    _log.info(
+        "Broker %d at epoch %d answers at %s:%d.", broker.id, broker.epoch, endpoint.host, endpoint.port
+    )
 
 
 def _if_unfenced(broker: BrokerRegistration | None) -> BrokerRegistration | None:
