@@ -5,11 +5,15 @@ from typing import Any, NoReturn
 
 import pytest
 
+from ottla.protocol.errors import RequestTimedOut
 from ottla.streams import App, QueryFailed, Topic, TopologyError, TopologyTestDriver
 from ottla.streams.failures import loggable_traceback
+from ottla.testing import broker
 from tests.client.running import run
+from tests.streams.conftest import SETTINGS
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 from tests.streams.test_running import WordCount
+from tests.support.waiting import wait_until_async
 
 PULSES, OUT = Topic("pulses", key=str, value=int), Topic("out", key=str, value=int)
 
@@ -161,3 +165,19 @@ def test_a_driver_runs_all_calls_in_one_event_loop(*, is_async_test: bool) -> No
         check()
 
     run(check_in_loop) if is_async_test else check()
+
+
+@pytest.mark.integration
+def test_a_topic_that_the_cluster_does_not_create_is_no_outage(caplog: pytest.LogCaptureFixture) -> None:
+    async def work() -> None:
+        words = WordCount(kafka.bootstrap)
+        await words.create_input(partitions=1)
+        await words.send("hello")
+        app = App(words.id, bootstrap_servers=kafka.bootstrap, max_block_ms=1_000)
+        app.stream(words.lines).to(Topic("missing", value=str))
+        with pytest.raises(RequestTimedOut, match="Topic missing not present"):
+            async with app:
+                await wait_until_async(lambda: "has failed" in caplog.text)
+
+    with broker(**SETTINGS, auto_create_topics_enable="false") as kafka:
+        run(work)
