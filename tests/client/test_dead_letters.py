@@ -8,6 +8,7 @@ from pydantic import BaseModel
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, Topic
 from ottla.client.serde import RawBytes
+from ottla.protocol.errors import KafkaError
 from tests.client.running import run
 
 LARGE = Random(0).randbytes(2_000_000)
@@ -18,7 +19,13 @@ class Dose(BaseModel):
 
 
 def dead_letter_of(
-    servers: str, topic: str, value: bytes, *, in_transactions: bool, bytes_max: int = 1_000_000
+    servers: str,
+    topic: str,
+    value: bytes,
+    *,
+    in_transactions: bool,
+    bytes_max: int = 1_000_000,
+    error: type[Exception] = LookupError,
 ) -> ConsumerRecord[Any, Any]:
     """Process a record that fails and then a valid one. `bytes_max` is the dead-letter topic's limit."""
     dead, letters = f"{topic}.dead", []
@@ -37,7 +44,7 @@ def dead_letter_of(
 
             async def handle(record: ConsumerRecord[Any, Dose]) -> None:
                 if record.offset == 0:
-                    raise LookupError(record.value)
+                    raise error(record.value)
                 consumer.stop()
 
             if in_transactions:
@@ -140,3 +147,13 @@ def test_a_dead_letter_that_fails_again_is_not_copied_for_ever(ottla_servers: st
                 await consumer.process(fail, retry_delays_ms=(), dead_letter_topic=topic)
 
     run(work)
+
+
+@pytest.mark.parametrize(("base", "in_transactions"), [(Exception, False), (KafkaError, True)])
+def test_an_error_whose_text_fails_has_a_dead_letter(
+    ottla_servers: str, topic: str, base: type[Exception], in_transactions: bool
+) -> None:
+    error = type("Unprintable", (base,), {"__str__": lambda self: self.missing})
+    value = b'{"milligrams":5}'
+    letter = dead_letter_of(ottla_servers, topic, value, in_transactions=in_transactions, error=error)
+    assert ("__connect.errors.exception.class.name", b"Unprintable") in letter.headers

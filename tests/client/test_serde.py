@@ -66,3 +66,10 @@ def test_a_nullable_value_can_be_null() -> None:
     serde = nullable(int)
     assert (serde.serialize(None), serde.deserialize(None)) == (None, None)
     assert serde.deserialize(serde.serialize(7)) == 7
+
+
+@pytest.mark.parametrize(("type_", "value"), [(int, 72), (str, "ana"), (list[int], [72]), (int | str, "ana")])
+def test_a_type_with_none_also_allows_null_and_keeps_its_format(type_: Any, value: Any) -> None:
+    serde, data = serde_for(type_ | None), serde_for(type_).serialize(value)
+    assert (serde.serialize(value), serde.serialize(None)) == (data, None)
+    assert (serde.deserialize(data), serde.deserialize(None)) == (value, None)

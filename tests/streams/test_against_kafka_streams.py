@@ -4,12 +4,11 @@ import pytest
 
 from tests.streams.comparison.inputs import RECORDED_INPUTS, inputs
 from tests.streams.comparison.kafka_streams import run_kafka_streams
-from tests.streams.comparison.outputs import by_topology, output_of, recorded_outputs
+from tests.streams.comparison.outputs import COMPARED, by_topology, output_of, recorded_outputs
 from tests.streams.comparison.planted import BUGS, PlantedBug
-from tests.streams.comparison.topologies import TOPOLOGIES
 
 
-@pytest.mark.parametrize("name", TOPOLOGIES)
+@pytest.mark.parametrize("name", COMPARED)
 def test_a_topology_does_the_same_as_in_kafka_streams(name: str) -> None:
     assert output_of(name, RECORDED_INPUTS) == recorded_outputs()[name]
 
@@ -26,4 +25,4 @@ def test_the_comparison_finds_a_planted_bug(bug: PlantedBug) -> None:
 def test_kafka_streams_gives_the_same_results_for_other_inputs() -> None:
     records = list(inputs(seed=26, count=500))
     outputs = by_topology(run_kafka_streams(records).splitlines())
-    assert {name: output_of(name, records) for name in TOPOLOGIES} == outputs
+    assert {name: output_of(name, records) for name in COMPARED} == outputs

@@ -23,10 +23,13 @@ from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.storage import MemoryStorage
 from tests.client.running import run
 from tests.streams.comparison.with_faults import results_with_and_without_faults
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 from tests.support.waiting import wait_until_async
 
 PULSES, COUNTS = Topic("pulses", key=str, value=int), Topic("counts", key=str, value=int)
+BREATHS = Topic("breaths", key=str, value=int)
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
+DAY_MS = 24 * 60 * 60 * 1000
 
 
 def counting(windows: Any, **options: Any) -> tuple[TopologyTestDriver, Table[Windowed[str], int]]:
@@ -92,25 +95,88 @@ def test_a_session_that_was_closed_by_the_clock_is_not_part_of_a_later_one() -> 
     assert driver.read(COUNTS) == [("ana@0", 1), ("ana@5000", 1)]
 
 
-@pytest.mark.parametrize("held_back_by", ["emit", "suppress"])
-def test_joined_tables_end_with_both_final_values_if_one_input_is_behind(held_back_by: str) -> None:
-    app, breaths = App("ward"), Topic("breaths", key=str, value=int)
+def joining(held_back_by: str, windows: Any, *, is_stored: bool = False, **settings: Any) -> App:
+    """Return an application that joins final counts. The result has 100 for a pulse, and 1 for a breath."""
+    app = App("ward", **settings)
 
     def final_counts(topic: Topic[str, int]) -> Table[Windowed[str], int]:
-        groups, windows = app.stream(topic).group_by_key(), TimeWindows(10 * SECOND)
+        groups = app.stream(topic).group_by_key()
         if held_back_by == "emit":
             return groups.windowed_by(windows, emit="close").count(topic.name)
         return groups.windowed_by(windows).count(topic.name).suppress(f"final-{topic.name}")
 
-    joined = final_counts(PULSES).join(final_counts(breaths), lambda one, other: 100 * one + other)
+    pulses, breaths = final_counts(PULSES), final_counts(BREATHS)
+    if is_stored:
+        breaths = breaths.filter(bool, name="stored")
+    joined = pulses.outer_join(breaths, lambda one, other: 100 * (one or 0) + (other or 0))
     joined.to_stream().map(lambda window, counts: (str(window.start_ms), counts)).to(COUNTS)
+    return app
+
+
+@pytest.mark.parametrize("held_back_by", ["emit", "suppress"])
+def test_joined_tables_end_with_both_final_values_if_one_input_is_behind(held_back_by: str) -> None:
+    app = joining(held_back_by, TimeWindows(10 * SECOND))
     driver = TopologyTestDriver(app)
-    driver.send(breaths, 12, key="ana", timestamp_ms=0)
+    driver.send(BREATHS, 12, key="ana", timestamp_ms=0)
     for second in range(1, 61):
         driver.send(PULSES, 72, key="ana", timestamp_ms=1000 * (second - 1))
         if second > 20:
-            driver.send(breaths, 12, key="ana", timestamp_ms=1000 * (second - 20))
-    assert dict(driver.read(COUNTS)) == dict.fromkeys(["0", "10000", "20000", "30000"], 1010)
+            driver.send(BREATHS, 12, key="ana", timestamp_ms=1000 * (second - 20))
+    assert dict(driver.read(COUNTS)) == {
+        "0": 1010,
+        "10000": 1010,
+        "20000": 1010,
+        "30000": 1010,
+        "40000": 1000,
+    }
+
+
+@pytest.mark.parametrize("is_stored", [False, True])
+@pytest.mark.parametrize("windows", [TimeWindows(10 * SECOND), SessionWindows(SECOND)])
+@pytest.mark.parametrize("held_back_by", ["emit", "suppress"])
+def test_joined_tables_end_with_both_final_values_if_one_input_is_days_behind(
+    held_back_by: str, windows: Any, is_stored: bool
+) -> None:
+    driver = TopologyTestDriver(joining(held_back_by, windows, is_stored=is_stored))
+    for topic in (PULSES, BREATHS):
+        for day in (0, 3, 6, 9):
+            driver.send(topic, 72, key="ana", timestamp_ms=day * DAY_MS)
+    assert dict(driver.read(COUNTS)) == {str(day * DAY_MS): 101 for day in (0, 3, 6)}
+
+
+@pytest.mark.parametrize("windows", [TimeWindows(10 * SECOND), SessionWindows(SECOND)])
+def test_a_window_leaves_the_changelog_when_all_joined_tables_have_passed_it(windows: Any) -> None:
+    driver = TopologyTestDriver(joining("emit", windows))
+    for day in range(20):
+        for topic in (PULSES, BREATHS):
+            driver.send(topic, 72, key="ana", timestamp_ms=day * DAY_MS)
+    for topic in (PULSES, BREATHS):
+        latest = {each.key: each.value for each in driver.written[f"ward-{topic.name}-changelog"]}
+        assert 2 <= sum(value is not None for value in latest.values()) <= 4
+
+
+def test_a_joined_table_is_queried_at_once_although_its_windows_are_ages_apart() -> None:
+    app = App("ward")
+    counts = app.stream(PULSES).group_by_key().windowed_by(TimeWindows(SECOND)).count("counts")
+    counts.join(app.stream(BREATHS).group_by_key().windowed_by(TimeWindows(SECOND)).count("other"), max)
+    driver = TopologyTestDriver(app)
+    send(driver, 0, 10**18)
+    assert len(driver.query(counts)) == 2
+
+
+def test_a_restored_table_has_the_windows_that_a_joined_table_has_not_reached() -> None:
+    app = joining("emit", TimeWindows(10 * SECOND), bootstrap_servers=SERVERS, state_store="memory")
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, BREATHS.name, COUNTS.name)
+        start_ms = int(node.world.wall_s()) // 10 * 10_000 - 6 * DAY_MS
+        for topic in (PULSES, BREATHS):
+            for day in (0, 3):
+                await node.producer.send(topic, 72, key="ana", timestamp_ms=start_ms + day * DAY_MS)
+            await (await node.start(app)).stop()
+        assert dict(await node.read(COUNTS)) == {str(start_ms): 101}
+
+    with_a_node(check)
 
 
 def test_a_standby_replica_keeps_no_expired_windows_in_its_index() -> None:

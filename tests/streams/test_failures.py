@@ -186,3 +186,20 @@ def test_a_record_fails_if_its_processor_forwards_an_invalid_timestamp(timestamp
     driver = TopologyTestDriver(app)
     driver.send(NUMBERS, 1, key="ana")
     assert (len(driver.read(FAILED)), driver.read(TEXTS)) == (1, [])
+
+
+class Unprintable(Exception):
+    def __str__(self) -> str:
+        raise AttributeError("no text")
+
+
+def test_an_error_whose_text_fails_has_a_dead_letter() -> None:
+    def fail(_: int) -> str:
+        raise Unprintable
+
+    app = app_with_dead_letters()
+    app.stream(NUMBERS).map_values(fail).to(TEXTS)
+    driver = TopologyTestDriver(app)
+    driver.send(NUMBERS, 1, key="a")
+    (letter,) = driver.written[FAILED.name]
+    assert ("__streams.errors.exception", b"Unprintable") in letter.headers

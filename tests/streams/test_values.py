@@ -11,9 +11,11 @@ from typing import Any
 from uuid import uuid4
 
 import pytest
+from google.protobuf.struct_pb2 import ListValue, Struct, Value
 from pydantic import BaseModel, Field
 
 from ottla.client import Admin, Double, Integer, Producer, nullable
+from ottla.client.schemas import Protobuf, SchemaRegistry
 from ottla.streams import (
     App,
     Context,
@@ -210,6 +212,40 @@ def test_a_scan_remembers_a_value_while_the_processor_keeps_a_part_of_it() -> No
             each.append("called")
 
     assert sum(len(each.notes) for each in stored_after(notes, fill_or_change)) == 25
+
+
+@pytest.mark.parametrize(
+    ("type_", "fields", "part_of", "change"),
+    [
+        (
+            Struct,
+            {"fields": {"a": {}}},
+            lambda each: each.fields["a"],
+            lambda part: part.list_value.append(1),
+        ),
+        (Struct, {}, lambda each: each.fields, lambda part: part.get_or_create("a")),
+        (ListValue, {"values": [{}]}, lambda each: each.values[0], lambda part: part.list_value.append(1)),
+        (Value, {"list_value": {}}, lambda each: each.list_value.values, lambda part: part.add()),
+        (Value, {}, lambda each: each.list_value, lambda part: part.append(1)),
+    ],
+)
+def test_a_scan_remembers_a_message_while_the_processor_keeps_a_part_of_it(
+    type_: Any, fields: dict[str, Any], part_of: Callable[[Any], Any], change: Callable[[Any], object]
+) -> None:
+    messages = StateStore("messages", key=str, value=Protobuf(SchemaRegistry("mock://"), type_))
+    unchanged = type_(**fields)
+
+    def fill_or_change(context: Context[Any, Any], pulse: int) -> None:
+        store = context.store(messages)
+        if pulse == 1:
+            store.update((str(number), type_(**fields)) for number in range(1_100))
+            return
+        kept = [part_of(each) for number, each in enumerate(store.values()) if number % 100 == 0]
+        assert len(context.lent_values) <= 1_000
+        for each in kept:
+            change(each)
+
+    assert sum(each != unchanged for each in stored_after(messages, fill_or_change)) == 11
 
 
 @dataclass

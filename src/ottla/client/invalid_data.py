@@ -13,9 +13,17 @@ def describe_error(error: BaseException) -> str:
     The text of an error from other code can quote a record. So only its class and source line are returned.
     """
     if isinstance(error, InvalidData):
-        return str(error)
+        return text_of(error)
     places = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
     if not places:
         return type(error).__name__
     path, line = places[-1]
     return f"{type(error).__name__} ({path.rpartition('/')[2]}, line {line})"
+
+
+def text_of(error: BaseException) -> str:
+    """Return `str(error)`, which can quote a record. If that fails, return the text of a traceback."""
+    try:
+        return str(error)
+    except Exception:  # noqa: BLE001  # `__str__` is code of the user
+        return "<exception str() failed>"

@@ -1,7 +1,10 @@
 """Converts keys and values to bytes and back."""
 
+from functools import reduce
+from operator import or_
 from struct import Struct, error
-from typing import Any, Generic, Protocol, TypeVar, cast, get_args, runtime_checkable
+from types import NoneType, UnionType
+from typing import Any, Generic, Protocol, TypeVar, Union, cast, get_args, get_origin, runtime_checkable
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.json_serdes import (
@@ -178,12 +181,17 @@ _SIMPLE: dict[type, Serde[Any]] = {bytes: Bytes(), str: Text(), int: Long()}
 
 
 def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
-    """Return the serde for a type, or `given` itself if it is one. Raises TypeError."""
+    """Return the serde for a type, or `given` itself if it is one. Raises TypeError.
+
+    `Vital | None` is the same as `nullable(Vital)`.
+    """
     if not isinstance(given, type) and hasattr(given, "serialize"):
         return given
     type_ = cast(type[T], given)  # or list[int] and the like, which are not classes
     if type_ in _SIMPLE:
         return _SIMPLE[type_]
+    if get_origin(type_) in (Union, UnionType) and NoneType in get_args(type_):
+        return _Nullable(serde_for(reduce(or_, (each for each in get_args(type_) if each is not NoneType))))
     if is_dataclass_union(type_):
         return DataclassUnionJson(get_args(type_))
     return PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)

@@ -128,7 +128,8 @@ class BaseContext:
 
         Args:
             clock: The time of the clock "stream" is the latest timestamp of all records. It stops when no
-                records arrive.
+                records arrive. The function is called after each record that advances this time to or past
+                a multiple of `interval`. This can be the record whose `process` creates the timer.
 
         Example:
             ```

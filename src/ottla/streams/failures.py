@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.invalid_data import describe_error
+from ottla.client.invalid_data import describe_error, text_of
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
@@ -87,5 +87,5 @@ def loggable_traceback(error: BaseException) -> str:
     is_ours = isinstance(
         error, KafkaError | RegistryError | TopologyError | WrongResult | BufferFull | StateFailed
     )
-    text = f"{type(error).__name__}: {error}" if is_ours else describe_error(error)
+    text = f"{type(error).__name__}: {text_of(error)}" if is_ours else describe_error(error)
     return "".join([f"{text}\n", *format_tb(error.__traceback__)]).rstrip()

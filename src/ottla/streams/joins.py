@@ -17,13 +17,13 @@ from ottla.streams.state.windows import WindowStore
 from ottla.streams.steps import Step
 from ottla.streams.table_steps import keep_latest_values, latest_values_store
 from ottla.streams.table_values import Values
-from ottla.streams.topology import Processor, Sink, Source, Store, TopologyError
+from ottla.streams.topology import Processor, Sink, Source, Store, Topology, TopologyError
 from ottla.streams.types import Format, require_serde
 from ottla.streams.user_function import UserFunction
 from ottla.streams.windows import JoinWindows, grace_milliseconds, milliseconds
 
 _JOINED_WINDOWS_MS: Final = 24 * 60 * 60 * 1000
-"""How far one of two joined tables of windows can be behind the other."""
+"""How much longer joined tables keep their windows, for tables whose progress the task does not know."""
 
 
 def join_stream_with_table(
@@ -80,31 +80,18 @@ def join_streams(
     right = right.partitioned_by_key(f"{name}-right")
     topology, grace_ms = left.topology, grace_milliseconds(grace)
     before_ms, after_ms = milliseconds(within.before), milliseconds(within.after)
-    size_ms = before_ms + after_ms
     topology.copartitioned.append((left.name, right.name))
     for _ in range(5):
         topology.new_name("")  # Kafka Streams uses a number for each of the steps
     left_store = f"{name}{'-outer' * keeps_right}-this-join-store"
     right_store = f"{name}{'-outer' * keeps_left}-other-join-store"
-    key, left_value, right_value = (
-        require_serde(format_, name) for format_ in (left.key, left.value, right.value)
-    )
-    window_store = partial(
-        WindowStore,
-        key,
-        size_ms=size_ms,
-        retention_ms=size_ms + grace_ms,
-        keeps_duplicates=True,
-    )
     # In a self-join, the left side has stored each record when the right side gets it.
     has_one_store = topology.is_optimized and left.name == right.name and not keeps_left
-    stores = {left_store: left_value} if has_one_store else {left_store: left_value, right_store: right_value}
-    for store, value in stores.items():
-        topology.add_store(Store(store, partial(window_store, value), None, size_ms + grace_ms))
-    unmatched = None
-    if keeps_left:
-        unmatched = f"{name}-{'outer' if keeps_right else 'left'}-shared-join-store"
-        topology.add_store(Store(unmatched, partial(UnmatchedStore, key, left_value, right_value)))
+    stores = {left_store: left} if has_one_store else {left_store: left, right_store: right}
+    for store, stream in stores.items():
+        serdes = require_serde(left.key, name), require_serde(stream.value, name)
+        topology.add_store(_store_of_records(store, serdes, before_ms + after_ms, grace_ms))
+    unmatched = _add_unmatched_store(left, right, name, is_outer=keeps_right) if keeps_left else None
     join_both = stream_joining.StreamJoin(left_store, function, before_ms, after_ms, grace_ms, unmatched)
     shared = () if unmatched is None else (unmatched,)
 
@@ -124,6 +111,21 @@ def join_streams(
     merged = f"{name}-merge"
     topology.add(Processor(merged, sides, stateless.pass_through))
     return replace(left, name=merged)
+
+
+def _store_of_records(name: str, serdes: tuple[Serde[Any], Serde[Any]], size_ms: int, grace_ms: int) -> Store:
+    """Return the store for the records of one of two joined streams."""
+    retention_ms = size_ms + grace_ms
+    create = partial(WindowStore, *serdes, size_ms=size_ms, retention_ms=retention_ms, keeps_duplicates=True)
+    return Store(name, create, None, retention_ms)
+
+
+def _add_unmatched_store(left: Step, right: Step, name: str, *, is_outer: bool) -> str:
+    """Add the store for the records that have no match yet, and return its name."""
+    store = f"{name}-{'outer' if is_outer else 'left'}-shared-join-store"
+    serdes = (require_serde(format_, name) for format_ in (left.key, left.value, right.value))
+    left.topology.add_store(Store(store, partial(UnmatchedStore, *serdes)))
+    return store
 
 
 def join_by_foreign_key(
@@ -188,15 +190,23 @@ def _send_through_topic(steps: Sequence[Step], name: str, key: Serde[Any], value
     return Step(topology, f"{name}-source", key, value)
 
 
-def _keeping_joined_windows(store: Store) -> Store:
-    """Return a store whose closed windows stay, so that a table that is behind can still join them."""
-    if not store.windows or store.is_joined:
+def _keeping_windows_for(others: set[str], store: Store) -> Store:
+    """Return a store whose closed windows stay, so that other stores that are behind can still join them."""
+    if not store.windows:
         return store
-    assert store.retention_ms is not None, "windows expire"
-    assert isinstance(store.create, partial), "all steps create their stores in this way"
-    retention_ms = store.retention_ms + _JOINED_WINDOWS_MS
-    create = partial(store.create, retention_ms=retention_ms)
-    return replace(store, create=create, retention_ms=retention_ms, is_joined=True)
+    if not store.joined:
+        assert store.retention_ms is not None, "windows expire"
+        retention_ms = store.retention_ms + _JOINED_WINDOWS_MS
+        create = partial(store.create, retention_ms=retention_ms, is_joined=True)
+        store = replace(store, create=create, retention_ms=retention_ms)
+    return replace(store, joined=store.joined | others | {store.name})
+
+
+def _windows_behind(topology: Topology, step: str) -> set[str]:
+    """Return the stores of windows from which the values of a table come, in its own task."""
+    node = topology.nodes[step]
+    found = {store for store in node.stores if topology.stores[store].windows}
+    return found or {store for parent in node.parents for store in _windows_behind(topology, parent)}
 
 
 def join_tables(
@@ -215,8 +225,9 @@ def join_tables(
         without_late_changes(values.right, values.changes_of_right),
         values.left.require_stores(),
     )
+    windows = _windows_behind(topology, left.name) | _windows_behind(topology, right.name)
     for store in (*values.left.require_stores(), *values.right.require_stores()):
-        topology.stores[store] = _keeping_joined_windows(topology.stores[store])
+        topology.stores[store] = _keeping_windows_for(windows, topology.stores[store])
     stores = () if name is None else (name,)
     if name is not None:
         values.store = name

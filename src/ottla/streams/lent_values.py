@@ -4,7 +4,7 @@ A store has bytes, and decodes a new object for each read. So each object that a
 remembered until the end of its call, and is written again if it has changed.
 """
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
 from copy import deepcopy
 from enum import Enum
@@ -83,15 +83,37 @@ class LentValues(dict[Hashable, Loan]):
 
 def _is_in_use(loan: Loan) -> bool:
     """Return whether the processor still has the object, or a part of it, such as a list in a field."""
-    parts = [loan.value]
+    parts, outer_lists = [loan.value], []
     while parts:
         part = parts.pop()
         if type(part) in IMMUTABLE or isinstance(part, type | Enum) or (type(part) is tuple and not part):
             continue  # shared with unrelated objects
         if getrefcount(part) > _OWN_REFERENCES:
             return True
-        parts += get_referents(part)
+        if inner := _protobuf_parts(part):
+            outer_lists.append(inner)  # in place of the reference from an outer object
+        parts += inner or get_referents(part)
     return False
+
+
+def _protobuf_parts(outer: Any) -> list[Any]:
+    """Return the messages, lists and maps in a part of a Protobuf message. Empty for other objects.
+
+    Protobuf keeps its data in C, and has no references to the Python objects of these parts. But it returns
+    the same object for a part as long as that object exists. A part that is not set refers to its message.
+    """
+    if hasattr(outer, "ListFields"):
+        fields = outer.DESCRIPTOR.fields
+        inner = {field.number: value for field, value in outer.ListFields()}
+        empty = [getattr(outer, field.name) for field in fields if field.number not in inner]
+        return [*inner.values(), *filter(_is_protobuf_container, empty)]
+    if _is_protobuf_container(outer):
+        return list(outer.values() if isinstance(outer, Mapping) else outer)
+    return []
+
+
+def _is_protobuf_container(part: Any) -> bool:
+    return type(part).__module__ == "google._upb._message" and hasattr(part, "MergeFrom")
 
 
 def _has_changed(loan: Loan) -> bool:

@@ -95,7 +95,7 @@ class StateCopy:
     def keeps_all_keys(self, changelog: TopicPartition) -> bool:
         """Return whether a changelog must not lose records. Those of windows expire."""
         names = (name for name in self._store_names if self.topology.changelog(name) == changelog.topic)
-        return self.topology.stores[next(names)].retention_ms is None
+        return self.topology.stores[next(names)].changelog_retention_ms is None
 
     def clear(self, changelog_ids: str) -> None:
         """Delete the state, to restore it from the topics with these ids."""

@@ -169,24 +169,11 @@ class Runner:
 
     async def run(self) -> None:
         """Process records until `stopped` is set. Raises TopologyError if the topology can't run."""
-        application_id, ports = self._topology.application_id, current_ports()
         if not self._topology.nodes:
-            raise TopologyError(f"{application_id} reads no topic. Begin with `app.stream(topic)`.")
-        process_id, instance_id = self._process_id, self._settings.group_instance_id
-        if instance_id is not None:
-            instance_id = f"{instance_id}-{self._worker}"
-            if self._settings.state_store == "memory":
-                process_id = instance_id  # a new one would cause a rebalance
-        description = MemberDescription(
-            application_id,
-            self._member_id,
-            process_id,
-            topology_message(self._topology, self._settings.replication_factor),
-            describe_steps(self._topology),
-            self._settings.max_poll_interval_ms,
-            self.endpoint,
-            instance_id,
-        )
+            raise TopologyError(
+                f"{self._topology.application_id} reads no topic. Begin with `app.stream(topic)`."
+            )
+        description = self._describe_member()
         async with AsyncExitStack() as stack:
             stack.push(self._on_end)
             register_schemas(self._topology)
@@ -196,47 +183,74 @@ class Runner:
             (consumer, changelog_consumer, global_consumer), committed = connected
             offsets_cluster = Cluster(self._settings.addresses, self._settings)
             stack.push_async_callback(offsets_cluster.close)
-            self._restorer = restorer = Restorer(
-                changelog_consumer,
-                offsets_cluster,
-                StartOffsets(offsets_cluster, self._topology, self._settings.auto_offset_reset, committed),
-                self.metrics,
-                self._settings.restore_listener,
-            )
-            self._manager = TaskManager(
-                self._topology,
-                self._skipper,
-                self._create_state,
-                consumer,
-                restorer,
-                self.global_tables.stores,
-                lambda: int(ports.wall_s() * 1000),
-            )
+            self._restorer = restorer = self._create_restorer(changelog_consumer, offsets_cluster, committed)
+            self._manager = manager = self._create_manager(consumer, restorer)
             cluster = Cluster(self._settings.addresses, self._settings)
-            membership = Membership(cluster, description, self._manager.progress)
-            locator = Locator(self._topology, consumer.cluster, membership)
-            self.router = Router(self._topology, self._settings, locator, self.endpoint, self.replicas)
-            if self.endpoint is not None:
-                server = QueryServer(self._topology, self._settings, self.endpoint, self.router)
-                await stack.enter_async_context(server.running())
+            membership = Membership(cluster, description, manager.progress)
+            await self._serve_queries(stack, Locator(self._topology, consumer.cluster, membership))
             heartbeats, background = Background(self._on_error), Background(self._on_error)
             stack.push_async_callback(heartbeats.stop)  # other processes may then open the state
-            stack.callback(self._manager.close)
+            stack.callback(manager.close)
             stack.push_async_callback(background.stop)
             heartbeats.start(self._run_heartbeats(membership.run(lambda: self._leaves_group)))
             background.start(restorer.run())
             background.start(self.global_tables.run(global_consumer, offsets_cluster.view))
             background.start(refresh_regularly(offsets_cluster, self._topics_that_can_grow))
-            if self._skipper is not None:
-                background.start(
-                    refresh_limits(consumer.cluster, self._skipper.limits, self._settings.metadata_max_age_ms)
-                )
-            background.start(self._purge(consumer.cluster, self._manager))
-            if self._path is not None:
-                background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
+            self._start_maintenance(background, consumer.cluster, manager)
             stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, offsets_cluster.view)
+
+    def _describe_member(self) -> MemberDescription:
+        process_id, instance_id = self._process_id, self._settings.group_instance_id
+        if instance_id is not None:
+            instance_id = f"{instance_id}-{self._worker}"
+            if self._settings.state_store == "memory":
+                process_id = instance_id  # a new one would cause a rebalance
+        return MemberDescription(
+            self._topology.application_id,
+            self._member_id,
+            process_id,
+            topology_message(self._topology, self._settings.replication_factor),
+            describe_steps(self._topology),
+            self._settings.max_poll_interval_ms,
+            self.endpoint,
+            instance_id,
+        )
+
+    def _create_restorer(
+        self, consumer: RawConsumer, cluster: Cluster, committed: dict[TopicPartition, CommittedOffset]
+    ) -> Restorer:
+        offsets = StartOffsets(cluster, self._topology, self._settings.auto_offset_reset, committed)
+        return Restorer(consumer, cluster, offsets, self.metrics, self._settings.restore_listener)
+
+    def _create_manager(self, consumer: RawConsumer, restorer: Restorer) -> TaskManager:
+        ports = current_ports()
+        return TaskManager(
+            self._topology,
+            self._skipper,
+            self._create_state,
+            consumer,
+            restorer,
+            self.global_tables.stores,
+            lambda: int(ports.wall_s() * 1000),
+        )
+
+    async def _serve_queries(self, stack: AsyncExitStack, locator: Locator) -> None:
+        self.router = Router(self._topology, self._settings, locator, self.endpoint, self.replicas)
+        if self.endpoint is not None:
+            server = QueryServer(self._topology, self._settings, self.endpoint, self.router)
+            await stack.enter_async_context(server.running())
+
+    def _start_maintenance(self, background: Background, cluster: Cluster, manager: TaskManager) -> None:
+        """Refresh the limits of topics, purge repartition topics and delete unused state regularly."""
+        if self._skipper is not None:
+            background.start(
+                refresh_limits(cluster, self._skipper.limits, self._settings.metadata_max_age_ms)
+            )
+        background.start(self._purge(cluster, manager))
+        if self._path is not None:
+            background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
 
     async def _connect(
         self, stack: AsyncExitStack

@@ -6,6 +6,7 @@ from traceback import format_exception
 from typing import Final
 
 from ottla.client.core.producer.batch import EncodedRecord
+from ottla.client.invalid_data import text_of
 from ottla.client.serde import RegistryError
 from ottla.streams.failures import (
     BufferFull,
@@ -102,7 +103,7 @@ def _error_headers(failure: Failure) -> list[tuple[str, bytes]]:
     record, error = failure
     details = {
         "exception": type(error).__qualname__,
-        "message": str(error),
+        "message": text_of(error),
         "stacktrace": "".join(format_exception(error)),
         "topic": record.topic,
         "partition": str(record.partition),

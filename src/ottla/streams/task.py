@@ -39,6 +39,10 @@ from ottla.streams.topology import (
     Topology,
 )
 
+_Decoder = Callable[[bytes | None], Any]
+_StartedSource = tuple[_Decoder, _Decoder, Callable[..., int] | None, RecordHandler]
+"""The decoders of key and value, the extractor of timestamps, and the function that gets the records."""
+
 
 class Task:
     """One partition of a sub-topology, with its state.
@@ -76,7 +80,7 @@ class Task:
         """By name. Those of removed steps stay, like their state."""
         self._stream_time = self.saved_time(STREAM_TIME)
         """The latest timestamp of all records."""
-        self.initial_stream_time_ms = self._stream_time.ms
+        self._stream_timers.handled_ms = self._stream_time.ms
         self._outputs: list[EncodedRecord] = []
         self._changes: list[Change] = []
         self.record: RawRecord = self._placeholder("", None, None)
@@ -91,24 +95,38 @@ class Task:
         self.absent_inputs: frozenset[TopicPartition] = frozenset()
         """The partitions that it would read if their topics had more partitions."""
         self.stores = {name: self._create_store(name) for name in subtopology.stores}
-        self._expirations = [
-            self.pipeline.connect(0, self.pipeline.stage_of_store(name), store.expire)
-            for name, store in self.stores.items()
-            if isinstance(store, ExpiringStore)
-        ]
+        self._connect_joined_windows()
+        self._expirations = self._connect_expirations()
         self.global_stores = global_stores
         self._started: dict[str, RecordHandler] = {}
-        self._sources = {
-            topology.topic(topic): (node.key.deserialize, node.value.deserialize, node.timestamp, forward)
-            for node in subtopology.nodes
-            if isinstance(node, Source)
-            for forward in [TaskContext(self, node).forward]
-            for topic in node.topics
-        }
+        self._sources = self._start_sources()
         self.is_global, self._decoded_tables = subtopology.is_global, topology.decoded_tables(subtopology)
         extracting = {topic: each for topic, each in subtopology.sources.items() if each.timestamp}
         self.timestamp_of = partial(_timestamp_of, extracting) if extracting else None
         """Returns the timestamp by which an input record is ordered. None if no input has an extractor."""
+
+    def _connect_joined_windows(self) -> None:
+        for name, store in self.stores.items():
+            if joined := self._topology.stores[name].joined:
+                store.segments.joined = [self.stores[other].segments for other in joined]
+
+    def _connect_expirations(self) -> list[Callable[[int], None]]:
+        """Return the functions that delete expired keys when the stream time advances."""
+        return [
+            self.pipeline.connect(0, self.pipeline.stage_of_store(name), store.expire)
+            for name, store in self.stores.items()
+            if isinstance(store, ExpiringStore)
+        ]
+
+    def _start_sources(self) -> dict[str, _StartedSource]:
+        """Start all steps, and return the sources by topic."""
+        started: dict[str, _StartedSource] = {}
+        for node in self.subtopology.nodes:
+            if isinstance(node, Source):
+                forward = TaskContext(self, node).forward
+                source = node.key.deserialize, node.value.deserialize, node.timestamp, forward
+                started |= dict.fromkeys(map(self._topology.topic, node.topics), source)
+        return started
 
     def inputs(self) -> list[TopicPartition]:
         """Return the partitions that the task reads."""
@@ -160,6 +178,8 @@ class Task:
             if timer_stage or timers.next_ms <= stream_time.ms:  # a later stage can still add timers
                 self.headers = ()
                 run_timers(stream_time.ms)
+            else:
+                timers.handled_ms = stream_time.ms
 
     def _process(self, record: RawRecord) -> None:
         topic, _, _, timestamp, key_bytes, value_bytes, _, _, _, _ = record

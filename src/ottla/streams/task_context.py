@@ -55,13 +55,12 @@ class TaskContext:
     def call_every(
         self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
     ) -> Timer:
+        timers = self._task.timers[clock]
         if clock == "wall":
             first_ms = self._task.now_ms + interval_ms
-        else:  # the first multiple of the interval after the stream time at which the task started
-            first_ms = (self._task.initial_stream_time_ms // interval_ms + 1) * interval_ms
-        return self._task.timers[clock].add(
-            first_ms, interval_ms, partial(self._task.run_timer, self._name, function)
-        )
+        else:  # the first multiple of the interval after the stream time before the current record
+            first_ms = (timers.handled_ms // interval_ms + 1) * interval_ms
+        return timers.add(first_ms, interval_ms, partial(self._task.run_timer, self._name, function))
 
     def call_when_caught_up(self, interval_ms: int, function: TimerCallback) -> None:
         task = self._task

@@ -38,6 +38,8 @@ class Timers:
     """Functions to call at regular times, by one clock. Missed times are skipped."""
 
     def __init__(self) -> None:
+        self.handled_ms = -1
+        """The time up to which due timers have been called. A caller that skips `run` must set it."""
         self.call: Callable[[TimerCallback, int], object] = operator.call
         """Calls a function that is due. Metrics replace this, to measure the calls."""
         self._due: list[tuple[int, int, int, TimerCallback]] = []
@@ -57,6 +59,7 @@ class Timers:
 
     def run(self, now_ms: int) -> None:
         """Call all functions that are due."""
+        self.handled_ms = now_ms
         while self._due and self._due[0][0] <= now_ms:
             time_ms, number, interval_ms, function = heappop(self._due)
             if number in self._active:

@@ -174,8 +174,13 @@ class Store:
     """For results of time windows that overlap: how often a window starts."""
     closing_delay_ms: int | None = None
     """For final results of windows: how long after its end a window closes."""
-    is_joined: bool = False
-    """For results of windows: whether they stay longer, because another table is joined with them."""
+    joined: frozenset[str] = frozenset()
+    """For results of windows that are joined: the stores of windows in the join, including this one."""
+
+    @property
+    def changelog_retention_ms(self) -> int | None:
+        """How long the changelog must keep records. None: until they are deleted, as for joined windows."""
+        return None if self.joined else self.retention_ms
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,13 +3,11 @@
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from functools import reduce
 from inspect import isasyncgenfunction, iscoroutinefunction, signature
-from operator import or_
-from types import FunctionType, UnionType
-from typing import Any, NamedTuple, Protocol, TypeVar, Union, get_args, get_origin, get_type_hints
+from types import FunctionType
+from typing import Any, NamedTuple, Protocol, TypeVar, get_args, get_type_hints
 
-from ottla.client.serde import Serde, nullable, serde_for
+from ottla.client.serde import Serde, serde_for
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology import TopologyError
 from ottla.streams.user_function import ONLY_AWAITED_BY
@@ -52,11 +50,11 @@ def format_of(function: Callable[..., Any] | None, given: Any, step: str, part: 
     if function is not None:
         check_is_function(function, may_be_async=True)
     if given is not None:
-        return _serde(given)
+        return serde_for(given)
     returned = _returned(function, items)
     if returned is not None:
         with suppress(TypeError):  # raised for a type without a format, which the user may never write
-            return _serde(returned)
+            return serde_for(returned)
     return Unknown(f"{step} ({call_site()})", part)
 
 
@@ -129,12 +127,6 @@ def _returned(function: Callable[..., Any] | None, items: tuple[int, ...]) -> An
         arguments = get_args(hint)
         hint = arguments[item] if item < len(arguments) else None
     return hint
-
-
-def _serde(type_: Any) -> Serde[Any]:
-    if get_origin(type_) in (Union, UnionType) and type(None) in get_args(type_):
-        return nullable(reduce(or_, (each for each in get_args(type_) if each is not type(None))))
-    return serde_for(type_)
 
 
 def call_site() -> str:

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
+from itertools import count
 from typing import Any
 
 from ottla.client import Consumer, Producer
@@ -9,6 +10,7 @@ from ottla.client.consuming import group_offsets
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.producing.transaction_methods import TransactionMethods
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
@@ -34,6 +36,24 @@ def _slow_commits() -> Plant:
     return instead(TransactionMethods, "commit_transaction", commit_later)
 
 
+def _long_freezes() -> Plant:
+    """Harmless, but each fault of a process is then a freeze that lasts until its tasks have moved."""
+    inject = SimProcess.inject
+    return instead(SimProcess, "inject", lambda self, *_: inject(self, ProcessFault.FREEZE, 3 * SESSION_S))
+
+
+def _frequent_aborts() -> Plant:
+    """Harmless, but a process then often continues with its own state after an aborted transaction."""
+    write, numbers = TaskExecutor._write_changes, count(1)
+
+    async def write_or_abort(self: TaskExecutor) -> None:
+        await write(self)
+        if next(numbers) % 20 == 0:
+            raise ApiError(ErrorCode.TRANSACTION_ABORTABLE)
+
+    return instead(TaskExecutor, "_write_changes", write_or_abort)
+
+
 def _state_is_not_restored() -> Plant:
     return instead(Restorer, "_is_restored", lambda self, copy: True)
 
@@ -49,19 +69,15 @@ def _unstable_offsets_are_used() -> Plant:
     def fetch_unstable(group: str, partitions: Sequence[TopicPartition], **_: Any) -> Any:
         return fetch_offsets(group, partitions)
 
-    def freeze_until_tasks_have_moved(self: SimProcess, *_: Any) -> Any:
-        return inject(self, ProcessFault.FREEZE, 3 * SESSION_S)
-
-    inject = SimProcess.inject
     return all_of(
         instead(group_offsets, "fetch_offsets", fetch_unstable),
-        instead(SimProcess, "inject", freeze_until_tasks_have_moved),
+        _long_freezes(),
         _slow_commits(),
     )
 
 
 def _tasks_continue_after_an_aborted_transaction() -> Plant:
-    return all_of(instead(TaskManager, "restart", lambda self: None), _slow_commits())
+    return all_of(instead(TaskManager, "restart", lambda self: None), _frequent_aborts())
 
 
 def _state_is_stored_before_the_transaction_is_committed() -> Plant:
@@ -72,7 +88,7 @@ def _state_is_stored_before_the_transaction_is_committed() -> Plant:
         for task in self._changed_tasks:
             task.state.commit({})
 
-    return instead(TaskExecutor, "_process", process_and_store)
+    return all_of(instead(TaskExecutor, "_process", process_and_store), _frequent_aborts())
 
 
 def _offsets_are_not_committed() -> Plant:
@@ -80,7 +96,8 @@ def _offsets_are_not_committed() -> Plant:
 
 
 def _former_members_can_commit() -> Plant:
-    return instead(StreamsMember, "identity", property(lambda self: ConsumerGroupMetadata(GROUP)))
+    without_member = property(lambda self: ConsumerGroupMetadata(GROUP))
+    return all_of(instead(StreamsMember, "identity", without_member), _long_freezes())
 
 
 def _aborted_records_are_read() -> Plant:
@@ -105,10 +122,10 @@ BUGS = tuple(
         (_state_is_not_restored, 2),
         (_changes_of_state_are_not_written, 1),
         (_unstable_offsets_are_used, 5),
-        (_tasks_continue_after_an_aborted_transaction, 7),
-        (_state_is_stored_before_the_transaction_is_committed, 5),
+        (_tasks_continue_after_an_aborted_transaction, 1),
+        (_state_is_stored_before_the_transaction_is_committed, 1),
         (_offsets_are_not_committed, 1),
-        (_former_members_can_commit, 6),
+        (_former_members_can_commit, 1),
         (_aborted_records_are_read, 1),
         (_the_changelog_gets_the_first_change_of_each_key, 1),
         (_results_are_written_without_transactions, 1),

@@ -527,10 +527,11 @@ public class Topologies {
             config.put("bootstrap.servers", "unused:1");
             config.put("default.value.serde", Serdes.StringSerde.class);
             config.put("statestore.cache.max.bytes", "0");
-            config.put("topology.optimization", "reuse.ktable.source.topics");
+            String[] parts = name.split(" with ");
+            config.put("topology.optimization", parts.length > 1 ? parts[1] : "none");
             config.put("state.dir", Files.createTempDirectory("topologies").toString());
             StreamsBuilder builder = new StreamsBuilder();
-            TOPOLOGIES.get(name).accept(builder);
+            TOPOLOGIES.get(parts[0]).accept(builder);
             Topology topology = builder.build(config);
             System.out.println("== " + name);
             topology.describe().toString().lines().forEach(line -> System.out.println("| " + line));

@@ -9,8 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tests.streams.comparison.inputs import RECORDED_INPUTS, Input
-from tests.streams.comparison.outputs import RECORDED
-from tests.streams.comparison.topologies import TOPOLOGIES
+from tests.streams.comparison.outputs import COMPARED, RECORDED
 from tests.support.oracle.apache_kafka import KAFKA_LIB, jars
 
 _PROGRAM = Path(__file__).parent / "Topologies.java"
@@ -23,7 +22,7 @@ def run_kafka_streams(records: Iterable[Input]) -> str:
         inputs = Path(directory) / "inputs.tsv"
         inputs.write_text("".join(f"{record}\n" for record in records))
         classes = f"{KAFKA_LIB}/*:{jars('streams-test-utils')}/*"
-        arguments = [f"-Djava.io.tmpdir={directory}", "-cp", classes, str(_PROGRAM), str(inputs), *TOPOLOGIES]
+        arguments = [f"-Djava.io.tmpdir={directory}", "-cp", classes, str(_PROGRAM), str(inputs), *COMPARED]
         done = subprocess.run(["java", *_FLAGS, *arguments], capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stderr
     return done.stdout

@@ -14,11 +14,16 @@ from tests.streams.comparison.topologies import LEFT, RIGHT, TOPOLOGIES
 
 _NAMES = re.compile(r"(?<=stores: \[)[^]]+|(?<= (?:<--|-->) ).+")
 _FUNCTION = re.compile(r"(?<=extractor class: )[^)]+")
+_STORE_NUMBER = re.compile(r"(?<=left-STATE-STORE)-\d+|(?<=right-STATE-STORE)-\d+")
+"""Java adds a number to the store of a table without a name. Ottla only does so if it has no changelog."""
 _OWN_FORMATS = ("app-final-store-changelog", "app-late-Buffer-changelog")
 """Changelogs of `suppress` and of joins with a grace period, whose format is not that of Kafka Streams."""
 _NO_MATCH = ("__streams.no-match", b"")
 """The header of the responses in a join by foreign key that Kafka Streams does not send."""
 RECORDED = Path(__file__).parent / "outputs.txt"
+_REUSING = ("table_with_store", "table_join", "stream_table_join", "stream_versions_join", "foreign_key_join")
+COMPARED = [*TOPOLOGIES, *(f"{name} with reuse.ktable.source.topics" for name in _REUSING)]
+"""All topologies with default settings, and some with a `topology.optimization`."""
 
 
 def recorded_outputs() -> dict[str, list[str]]:
@@ -39,8 +44,8 @@ def by_topology(lines: Iterable[str]) -> dict[str, list[str]]:
 
 
 def _comparable(line: str) -> str:
-    """Leave out the names of functions, and sort stores and neighbours, whose order depends on hash codes."""
-    line = _FUNCTION.sub("", line)
+    """Leave out functions and numbers of stores. Sort stores and neighbours, which Java orders by hash."""
+    line = _STORE_NUMBER.sub("", _FUNCTION.sub("", line))
     names = _NAMES.search(line)
     return line.replace(names[0], ", ".join(sorted(names[0].split(", ")))) if names else line
 
@@ -52,7 +57,8 @@ def output_of(
 
     Without a `timing`, each record is processed at once, and the wall clock advances after it.
     """
-    app = App("app", **{"topology_optimization": "reuse.ktable.source.topics", **settings})
+    name, _, optimization = name.partition(" with ")
+    app = App("app", **({"topology_optimization": optimization} if optimization else {}) | settings)
     TOPOLOGIES[name](app)
     topics = {topic.name: topic for topic in (LEFT, RIGHT)}
     description = app.topology.describe()

@@ -7,7 +7,7 @@ from dataclasses import fields
 from typing import Any
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.invalid_data import describe_error
+from ottla.client.invalid_data import describe_error, text_of
 from ottla.client.producer import Producer
 from ottla.client.serde import RegistryError
 from ottla.net.client_settings import ClientSettings
@@ -80,7 +80,8 @@ def is_too_large(error: Exception) -> bool:
 
 def loggable(error: Exception) -> str:
     """Return a text about the error of a record or its handler, without the content of the record."""
-    return f"{type(error).__name__}: {error}" if isinstance(error, KafkaError) else describe_error(error)
+    is_ours = isinstance(error, KafkaError)
+    return f"{type(error).__name__}: {text_of(error)}" if is_ours else describe_error(error)
 
 
 def _error_headers(record: RawRecord, error: Exception) -> list[Header]:
@@ -89,7 +90,7 @@ def _error_headers(record: RawRecord, error: Exception) -> list[Header]:
         "partition": str(record.partition),
         "offset": str(record.offset),
         "exception.class.name": type(error).__name__,
-        "exception.message": str(error)[:_MESSAGE_CHARACTERS_MAX],
+        "exception.message": text_of(error)[:_MESSAGE_CHARACTERS_MAX],
     }
     return [(f"__connect.errors.{name}", text.encode(errors="replace")) for name, text in details.items()]
 

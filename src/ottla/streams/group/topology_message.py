@@ -62,9 +62,9 @@ def changelog_configs(store: Store) -> Mapping[str, str]:
     if store.history_ms is not None:
         lag_ms = store.history_ms + _ADDITIONAL_RETENTION_MS
         return {"cleanup.policy": "compact", "min.compaction.lag.ms": str(lag_ms)}
-    if store.retention_ms is None:
+    if store.changelog_retention_ms is None:
         return {"cleanup.policy": "compact"}
-    retention_ms = store.retention_ms + _ADDITIONAL_RETENTION_MS
+    retention_ms = store.changelog_retention_ms + _ADDITIONAL_RETENTION_MS
     return {"cleanup.policy": "compact,delete", "retention.ms": str(retention_ms)}
 
 

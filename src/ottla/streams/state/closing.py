@@ -68,20 +68,22 @@ class ClosingWindowStore(WindowStore[K, V]):
         log: ChangelogWriter,
         size_ms: int,
         retention_ms: int,
+        *,
+        is_joined: bool = False,
     ) -> None:
-        super().__init__(key, value, storage, log, size_ms, retention_ms)
+        super().__init__(key, value, storage, log, size_ms, retention_ms, is_joined=is_joined)
         self.index = WindowIndex(storage)
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         super().restore(key, value, timestamp)
         record_key, start_ms = split_window_key(key)
         self.index.update(record_key, start_ms, start_ms + self._size_ms, exists=value is not None)
-        self.index.remove_before(self._segments.first_live_ms + self._size_ms)
+        self.index.remove_before(self.segments.first_live_ms + self._size_ms)
 
     def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
         """Iterate over the windows of the index that end before this time."""
         for key, start_ms, _ in self.index.ending_before(time_ms):
-            stored = self._segments.get(start_ms, window_key(key, start_ms))
+            stored = self.segments.get(start_ms, window_key(key, start_ms))
             if stored is not None:
                 yield (
                     key + TIMESTAMP.pack(start_ms),
@@ -98,22 +100,29 @@ class ClosingSessionStore(SessionStore[K, V]):
     """A `SessionStore` with an index of its sessions by their end."""
 
     def __init__(
-        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter, retention_ms: int
+        self,
+        key: Serde[Any],
+        value: Serde[Any],
+        storage: Storage,
+        log: ChangelogWriter,
+        retention_ms: int,
+        *,
+        is_joined: bool = False,
     ) -> None:
         # One more millisecond: a session is still open in the millisecond in which it would expire.
-        super().__init__(key, value, storage, log, retention_ms + 1)
+        super().__init__(key, value, storage, log, retention_ms + 1, is_joined=is_joined)
         self.index = WindowIndex(storage)
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         super().restore(key, value, timestamp)
         self.index.update(*split_session_key(key), exists=value is not None)
-        self.index.remove_before(self._segments.first_live_ms)
+        self.index.remove_before(self.segments.first_live_ms)
 
     def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
         """Iterate over the sessions of the index that end before this time."""
         for key, start_ms, end_ms in self.index.ending_before(time_ms):
             session = session_key(key, start_ms, end_ms)
-            if (value := self._segments.get(end_ms, session)) is not None:
+            if (value := self.segments.get(end_ms, session)) is not None:
                 yield session, value, end_ms
 
     def reload(self) -> None:

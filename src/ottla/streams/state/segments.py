@@ -1,15 +1,19 @@
 """A map whose entries expire. Entries of a period are stored together, to delete them in one step."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import islice
 from struct import Struct
 from typing import Final
 
+from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
 
 _SEGMENT: Final = Struct(">q")
 _SEGMENT_MS_MIN = 60_000
 _LATEST: Final = b""
 """The key under which the latest time of all entries is stored. No entry has an empty key."""
+_DELETIONS_PER_CHANGE: Final = 2
+"""More than a change can add, so that deletions catch up, but never fill a transaction."""
 TIME_MAX: Final = 2**63 - 1
 
 
@@ -25,8 +29,13 @@ class Segments:
         """Read the latest time from the storage. Called again after changes were undone."""
         latest = self._storage.get(_LATEST)
         self._latest_ms = -1 if latest is None else int.from_bytes(latest)
-        self.first_live_ms = max(0, self._latest_ms - self._retention_ms + 1)
+        self.first_live_ms = self.first_needed_ms
         """Entries before this time have expired."""
+
+    @property
+    def first_needed_ms(self) -> int:
+        """Entries before this time are older than the retention."""
+        return max(0, self._latest_ms - self._retention_ms + 1)
 
     def get(self, time_ms: int, key: bytes) -> bytes | None:
         return self._storage.get(self._prefix(time_ms) + key) if time_ms >= self.first_live_ms else None
@@ -50,7 +59,7 @@ class Segments:
     ) -> Iterator[tuple[bytes, bytes]]:
         """Iterate from the key `start` to before `end` in each segment of this period, the oldest first."""
         first, last = max(from_ms, self.first_live_ms), min(to_ms, self._latest_ms)
-        for time_ms in range(first - first % self._segment_ms, last + 1, self._segment_ms):
+        for time_ms in self._starts(first - first % self._segment_ms, last):
             prefix = self._prefix(time_ms)
             after = self._prefix(time_ms + self._segment_ms) if end is None else prefix + end
             for key_bytes, value in self._storage.range(prefix + start, after):
@@ -59,9 +68,72 @@ class Segments:
     def is_live(self, time_ms: int) -> bool:
         return time_ms >= self.first_live_ms
 
+    def _starts(self, first_ms: int, last_ms: int) -> Iterable[int]:
+        """Return the starts of the segments that can have entries, from `first_ms` to `last_ms`."""
+        return range(first_ms, last_ms + 1, self._segment_ms)
+
     def _prefix(self, time_ms: int) -> bytes:
         return _SEGMENT.pack(time_ms // self._segment_ms)
 
     def _expire(self) -> None:
         for key_bytes, _ in self._storage.range(self._prefix(0), self._prefix(self.first_live_ms)):
             self._storage.delete(key_bytes)
+
+
+class JoinedSegments(Segments):
+    """The windows of a table that is joined with other tables of windows, which can be behind by any time.
+
+    An entry stays until it is older than the retention in all these tables. A changelog or a standby replica
+    can't know that time. So entries do not expire: the task deletes them, and logs the deletions.
+    """
+
+    def __init__(self, storage: Storage, retention_ms: int, log: ChangelogWriter) -> None:
+        super().__init__(storage, retention_ms)
+        self._log = log
+        self.joined: list[Segments] = [self]
+        """The segments of all joined tables. The task sets them."""
+
+    def reload(self) -> None:
+        super().reload()
+        self.first_live_ms, self._deleted_before = 0, self._prefix(0)
+
+    def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
+        if time_ms > self._latest_ms:
+            self._latest_ms = time_ms
+            self._storage.put(_LATEST, time_ms.to_bytes(8))
+        super().put(time_ms, key, value)
+
+    def log_and_clean(self, key: bytes, value: bytes | None, timestamp: int) -> None:
+        """Log a change, and delete some entries that none of the joined tables needs."""
+        self._log(key, value, timestamp)
+        end = self._prefix(min(each.first_needed_ms for each in self.joined))
+        if self._deleted_before < end:
+            old = list(islice(self._storage.range(self._deleted_before, end), _DELETIONS_PER_CHANGE))
+            for key_bytes, _ in old:
+                self._storage.delete(key_bytes)
+                self._log(key_bytes[_SEGMENT.size :], None, timestamp)
+            self._deleted_before = old[-1][0] if old else end
+
+    def _starts(self, first_ms: int, last_ms: int) -> Iterator[int]:
+        """Skip empty segments, because no retention limits their number."""
+        end = _SEGMENT.pack(last_ms // self._segment_ms + 1)
+        while entry := next(self._storage.range(self._prefix(first_ms), end), None):
+            start_ms = _SEGMENT.unpack_from(entry[0])[0] * self._segment_ms
+            yield start_ms
+            first_ms = start_ms + self._segment_ms
+
+
+class SegmentedStore:
+    """The common part of the stores of windows and of sessions."""
+
+    def __init__(self, storage: Storage, log: ChangelogWriter, retention_ms: int, *, is_joined: bool) -> None:
+        if is_joined:
+            joined = JoinedSegments(storage, retention_ms, log)
+            self.segments: Segments = joined
+            self._log: ChangelogWriter = joined.log_and_clean
+        else:
+            self.segments, self._log = Segments(storage, retention_ms), log
+
+    def reload(self) -> None:
+        """Read the latest time from the storage again. Called after changes were undone."""
+        self.segments.reload()

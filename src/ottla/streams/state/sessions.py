@@ -6,7 +6,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from ottla.client.serde import Serde
 from ottla.streams.state.key_value import ChangelogWriter, Timestamped
-from ottla.streams.state.segments import TIME_MAX, Segments
+from ottla.streams.state.segments import TIME_MAX, SegmentedStore
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.window_keys import Windowed
 
@@ -16,26 +16,29 @@ _SUFFIX: Final = Struct(">qq")
 """End and start of the session."""
 
 
-class SessionStore(Generic[K, V]):
+class SessionStore(SegmentedStore, Generic[K, V]):
     """Values by key, end and start of the session. They expire `retention_ms` after their end.
 
     In the changelog, keys have the format of Kafka Streams: key, end and start.
     """
 
     def __init__(
-        self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter, retention_ms: int
+        self,
+        key: Serde[Any],
+        value: Serde[Any],
+        storage: Storage,
+        log: ChangelogWriter,
+        retention_ms: int,
+        *,
+        is_joined: bool = False,
     ) -> None:
-        self._key, self._value, self._log = key, value, log
+        super().__init__(storage, log, retention_ms, is_joined=is_joined)
+        self._key, self._value = key, value
         self.formats = key, value
-        self._segments = Segments(storage, retention_ms)
-
-    def reload(self) -> None:
-        """Read the latest time from the storage again. Called after changes were undone."""
-        self._segments.reload()
 
     def get(self, session: Windowed[K]) -> Timestamped[V] | None:
         key, start_ms, end_ms = session
-        found = self._segments.get(end_ms, session_key(self._key.serialize(key) or b"", start_ms, end_ms))
+        found = self.segments.get(end_ms, session_key(self._key.serialize(key) or b"", start_ms, end_ms))
         return None if found is None else Timestamped(self._value.deserialize(found), end_ms)
 
     def put(self, session: Windowed[K], value: V | None, timestamp: int) -> None:
@@ -48,13 +51,13 @@ class SessionStore(Generic[K, V]):
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         """Apply a record of the changelog."""
         _, _, end_ms = split_session_key(key)
-        self._segments.put(end_ms, key, value)
+        self.segments.put(end_ms, key, value)
 
     def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
         """Iterate over all sessions that overlap this period."""
-        for key_bytes, value in self._segments.range(from_ms, TIME_MAX):
+        for key_bytes, value in self.segments.range(from_ms, TIME_MAX):
             key, start_ms, end_ms = split_session_key(key_bytes)
-            if from_ms <= end_ms and start_ms <= to_ms and self._segments.is_live(end_ms):
+            if from_ms <= end_ms and start_ms <= to_ms and self.segments.is_live(end_ms):
                 yield Windowed(self._key.deserialize(key), start_ms, end_ms), self._value.deserialize(value)
 
     def find(self, key: K, ends_from_ms: int, starts_to_ms: int) -> Iterator[tuple[Windowed[K], V]]:
@@ -64,9 +67,9 @@ class SessionStore(Generic[K, V]):
         """
         prefix = self._key.serialize(key) or b""
         start, end = prefix + _SUFFIX.pack(max(ends_from_ms, 0), 0), prefix + _SUFFIX.pack(TIME_MAX, TIME_MAX)
-        for key_bytes, value in self._segments.range(ends_from_ms, TIME_MAX, start, end):
+        for key_bytes, value in self.segments.range(ends_from_ms, TIME_MAX, start, end):
             _, start_ms, end_ms = split_session_key(key_bytes)
-            if len(key_bytes) == len(start) and start_ms <= starts_to_ms and self._segments.is_live(end_ms):
+            if len(key_bytes) == len(start) and start_ms <= starts_to_ms and self.segments.is_live(end_ms):
                 yield Windowed(key, start_ms, end_ms), self._value.deserialize(value)
 
 

@@ -6,7 +6,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from ottla.client.serde import Serde
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, Timestamped
-from ottla.streams.state.segments import TIME_MAX, Segments
+from ottla.streams.state.segments import TIME_MAX, SegmentedStore
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.window_keys import Windowed
 
@@ -18,7 +18,7 @@ _SUFFIX: Final = Struct(">qi")
 """Start of the window, and a number that distinguishes records with the same key and time."""
 
 
-class WindowStore(Generic[K, V]):
+class WindowStore(SegmentedStore, Generic[K, V]):
     """Values by key and start of the window. They expire `retention_ms` after it.
 
     In the changelog, keys have the format of Kafka Streams: key, start and number.
@@ -34,25 +34,23 @@ class WindowStore(Generic[K, V]):
         retention_ms: int,
         *,
         keeps_duplicates: bool = False,
+        is_joined: bool = False,
     ) -> None:
-        self._key, self._value, self._log, self._size_ms = key, value, log, size_ms
+        super().__init__(storage, log, retention_ms, is_joined=is_joined)
+        self._key, self._value, self._size_ms = key, value, size_ms
         self.formats = key, value
-        self._segments, self._keeps_duplicates = Segments(storage, retention_ms), keeps_duplicates
+        self._keeps_duplicates = keeps_duplicates
         self._number = 0
         if keeps_duplicates:
-            keys = (key_bytes for key_bytes, _ in self._segments.range(0, TIME_MAX))
+            keys = (key_bytes for key_bytes, _ in self.segments.range(0, TIME_MAX))
             self._number = max(
                 (_SUFFIX.unpack_from(key_bytes, len(key_bytes) - 12)[1] for key_bytes in keys), default=0
             )
 
-    def reload(self) -> None:
-        """Read the latest time from the storage again. Called after changes were undone."""
-        self._segments.reload()
-
     def get(self, window: Windowed[K]) -> Timestamped[V] | None:
         """Return the value of a window, in a store without duplicates."""
         key, start_ms, _ = window
-        found = self._segments.get(start_ms, window_key(self._key.serialize(key) or b"", start_ms))
+        found = self.segments.get(start_ms, window_key(self._key.serialize(key) or b"", start_ms))
         return None if found is None else self._read(found)
 
     def put(self, key: K, value: V | None, start_ms: int, timestamp: int) -> None:
@@ -72,7 +70,7 @@ class WindowStore(Generic[K, V]):
         This is faster than `get` and `put`. The store must not keep duplicates.
         """
         key_bytes = (self._key.serialize(key) or b"") + _SUFFIX.pack(start_ms, 0)
-        found = self._segments.get(start_ms, key_bytes)
+        found = self.segments.get(start_ms, key_bytes)
         new, latest = result = add(None if found is None else self._read(found), value, timestamp)
         value_bytes = None if new is None else self._value.serialize(new)
         self.restore(key_bytes, value_bytes, latest)
@@ -83,17 +81,17 @@ class WindowStore(Generic[K, V]):
         """Apply a record of the changelog."""
         start_ms, self._number = _SUFFIX.unpack_from(key, len(key) - _SUFFIX.size)
         if value is not None:
-            self._segments.put(start_ms, key, TIMESTAMP.pack(timestamp) + value)
+            self.segments.put(start_ms, key, TIMESTAMP.pack(timestamp) + value)
         elif not self._keeps_duplicates:
-            self._segments.put(start_ms, key, None)
+            self.segments.put(start_ms, key, None)
 
     def fetch(self, key: K, from_ms: int, to_ms: int) -> Iterator[tuple[int, Timestamped[V]]]:
         """Iterate over the windows of `key` that start in this time, with their start."""
         prefix = self._key.serialize(key) or b""
         start, end = prefix + _SUFFIX.pack(max(from_ms, 0), 0), prefix + _SUFFIX.pack(to_ms + 1, 0)
-        for key_bytes, value in self._segments.range(from_ms, to_ms, start, end):
+        for key_bytes, value in self.segments.range(from_ms, to_ms, start, end):
             start_ms = _start(key_bytes)
-            if len(key_bytes) == len(start) and self._segments.is_live(start_ms):  # not a longer key
+            if len(key_bytes) == len(start) and self.segments.is_live(start_ms):  # not a longer key
                 yield start_ms, self._read(value)
 
     def find(self, key: K, from_ms: int, to_ms: int) -> Iterator[tuple[Windowed[K], V]]:
@@ -105,8 +103,8 @@ class WindowStore(Generic[K, V]):
         """Iterate over all windows that start in this time, the earliest first."""
         found = sorted(
             (start_ms, key_bytes[: -_SUFFIX.size], key_bytes, value)  # duplicates stay in their order
-            for key_bytes, value in self._segments.range(from_ms, to_ms)
-            if from_ms <= (start_ms := _start(key_bytes)) <= to_ms and self._segments.is_live(start_ms)
+            for key_bytes, value in self.segments.range(from_ms, to_ms)
+            if from_ms <= (start_ms := _start(key_bytes)) <= to_ms and self.segments.is_live(start_ms)
         )
         for start_ms, key, _, value in found:
             window = Windowed(self._key.deserialize(key), start_ms, start_ms + self._size_ms)
