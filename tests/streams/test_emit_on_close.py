@@ -99,7 +99,7 @@ def joining(held_back_by: str, windows: Any, *, is_stored: bool = False, **setti
     """Return an application that joins final counts. The result has 100 for a pulse, and 1 for a breath."""
     app = App("ward", **settings)
 
-    def final_counts(topic: Topic[str, int]) -> Table[Windowed[str], int]:
+    def final_counts(topic: Topic[str, int]) -> Any:
         groups = app.stream(topic).group_by_key()
         if held_back_by == "emit":
             return groups.windowed_by(windows, emit="close").count(topic.name)

@@ -263,6 +263,19 @@ def test_a_change_that_leaves_an_object_equal_is_saved() -> None:
     assert [each.visits for each in stored_after(patients, visit)] == [2]
 
 
+def test_a_change_from_none_to_nan_fails_its_record() -> None:
+    temperatures, finished = StateStore("temperatures", key=str, value=list[float | None]), []
+
+    def change(context: Context[Any, Any], pulse: int) -> None:
+        found = context.store(temperatures).setdefault("ana", [None])
+        found[0] = None if pulse == 1 else math.nan
+        context.forward("ana", pulse)
+        finished.append(pulse)
+
+    assert stored_after(temperatures, change, lambda *_: None) == [[None]]
+    assert finished == [1]
+
+
 def test_a_new_order_of_a_dictionary_is_saved() -> None:
     recent = StateStore("recent", key=str, value=dict[int, int])
 

@@ -29,7 +29,9 @@ class Json(Generic[T]):
     def __init__(self, type_: type[T]) -> None:
         from msgspec.json import Decoder, Encoder
 
-        self._encode, self._decode = Encoder().encode, Decoder(type_).decode
+        self.serialize_unchecked = Encoder().encode
+        """Like `serialize`, but faster. The result may not read back equal."""
+        self._decode = Decoder(type_).decode
         self._flat = _flat_dataclass(type_)
         self._may_lack_defaults = isinstance(type_, type) and any(_defaults_and_objects(cast(type, type_)))
 
@@ -39,7 +41,7 @@ class Json(Generic[T]):
         if self._may_lack_defaults:
             _set_defaults(data)
         try:
-            encoded = self._encode(data)
+            encoded = self.serialize_unchecked(data)
             if self._flat is not None and type(data) is self._flat.class_:
                 # Cheaper than decoding. NaN and infinity are written as null.
                 _, values_of, types = self._flat

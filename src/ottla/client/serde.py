@@ -191,7 +191,8 @@ def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
     if type_ in _SIMPLE:
         return _SIMPLE[type_]
     if get_origin(type_) in (Union, UnionType) and NoneType in get_args(type_):
-        return _Nullable(serde_for(reduce(or_, (each for each in get_args(type_) if each is not NoneType))))
+        others = reduce(or_, (each for each in get_args(type_) if each is not NoneType))
+        return cast("Serde[T]", nullable(others))
     if is_dataclass_union(type_):
         return DataclassUnionJson(get_args(type_))
     return PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)

@@ -37,6 +37,9 @@ class _TaskAccess(Protocol):
     @property
     def partition(self) -> int: ...
 
+    @property
+    def only_writes(self) -> bool: ...
+
     def record(self) -> RawRecord: ...
 
     def store(self, name: str) -> Any: ...
@@ -191,7 +194,7 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
             timestamp = self.timestamp
         else:
             check_time(timestamp, "timestamp")
-        if self.lent_values:
+        if self.lent_values and not self._task.only_writes:
             value = self.lent_values.before_forward(value)
         if headers is None:
             self._task.forward(key, value, timestamp)
@@ -224,7 +227,7 @@ class ValuesContext(BaseContext, Generic[OutValue]):
                 "A timer has no record whose key `forward` could use. Use `process` instead of "
                 "`process_values`: its context has `forward(key, value)`."
             )
-        if self.lent_values:
+        if self.lent_values and not self._task.only_writes:
             value = self.lent_values.before_forward(value)
         if headers is None:
             self._task.forward(self.key, value, self.timestamp)

@@ -123,8 +123,8 @@ def _store_of_records(name: str, serdes: tuple[Serde[Any], Serde[Any]], size_ms:
 def _add_unmatched_store(left: Step, right: Step, name: str, *, is_outer: bool) -> str:
     """Add the store for the records that have no match yet, and return its name."""
     store = f"{name}-{'outer' if is_outer else 'left'}-shared-join-store"
-    serdes = (require_serde(format_, name) for format_ in (left.key, left.value, right.value))
-    left.topology.add_store(Store(store, partial(UnmatchedStore, *serdes)))
+    key, left_value, right_value = (require_serde(each, name) for each in (left.key, left.value, right.value))
+    left.topology.add_store(Store(store, partial(UnmatchedStore, key, left_value, right_value)))
     return store
 
 
@@ -196,6 +196,7 @@ def _keeping_windows_for(others: set[str], store: Store) -> Store:
         return store
     if not store.joined:
         assert store.retention_ms is not None, "windows expire"
+        assert isinstance(store.create, partial), "all steps create their stores in this way"
         retention_ms = store.retention_ms + _JOINED_WINDOWS_MS
         create = partial(store.create, retention_ms=retention_ms, is_joined=True)
         store = replace(store, create=create, retention_ms=retention_ms)

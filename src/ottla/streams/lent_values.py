@@ -10,7 +10,7 @@ from copy import deepcopy
 from enum import Enum
 from gc import get_referents
 from sys import getrefcount
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, Protocol, TypeVar
 
 from ottla.client.serde import Serde
 from ottla.streams.stored_types import stored_format_name
@@ -25,14 +25,17 @@ _REPEATABLE_FORMATS: Final = ("JSON", "JsonSchema", "Avro")
 """The formats that write the same bytes for two objects that were read from the same bytes."""
 
 
-class Loan(NamedTuple):
-    """An object that the processor has, a copy of what is stored, and how to read and write its key."""
+Loan = tuple[Any, bytes | None, Callable[[Any], bytes | None], "Lender", Any]
+"""An object that the processor has, its bytes when it was last stored, the function for these bytes, the
+store, and the key. It is a plain tuple, because each read and each write creates one."""
 
-    value: Any
-    stored: Any
-    format: Serde[Any]
-    read: Callable[[], Any]
-    write: Callable[[Any], None]
+
+class Lender(Protocol):
+    """A store whose objects a processor gets."""
+
+    value_format: Serde[Any]
+
+    def write(self, key: Any, value: Any) -> None: ...
 
 
 class LentValues(dict[Hashable, Loan]):
@@ -41,25 +44,31 @@ class LentValues(dict[Hashable, Loan]):
     def __init__(self) -> None:
         self._loans_max = _LOANS_MIN
 
-    def find(self, place: Hashable, stored: Any) -> Loan | None:
-        """Return the loan of a key whose value is `stored`, unless another step has replaced that value."""
-        loan = self.get(place)
-        return loan if loan is not None and _is_equal(loan.stored, stored, loan.format) else None
+    def find(self, place: Hashable, stored: Any) -> Any:
+        """Return the lent object of a key whose value is `stored`. None if that value has been replaced."""
+        value, data, _, lender, _ = self[place]
+        return (
+            value if _is_equal(lender.value_format.deserialize(data), stored, lender.value_format) else None
+        )
 
     def add(self, place: Hashable, loan: Loan) -> None:
-        """Remember a loan, unless its store has ignored the value, as it does in a closed window."""
-        self.pop(place, None)
+        """Remember a loan, in place of an earlier one."""
         if len(self) >= self._loans_max:
             self._forget_unused()
-        if _is_equal(loan.value, loan.stored, loan.format):
-            self[place] = loan
+        self[place] = loan
 
     def save(self) -> None:
         """Write the objects that have changed. Raises the errors of their serdes."""
-        for place, loan in list(self.items()):
-            if _has_changed(loan):
-                loan.write(loan.value)
-                self.add(place, loan._replace(stored=loan.read()))
+        for place, (value, data, encode, lender, key) in self.items():
+            try:
+                has_same_bytes = encode(value) == data
+            except (TypeError, ValueError):  # `write` raises a better error
+                has_same_bytes = False
+            if has_same_bytes and (data or b"").find(b"null") < 0:  # JSON also has null for NaN
+                continue
+            if _has_changed(value, data, lender.value_format, has_same_bytes=has_same_bytes):
+                lender.write(key, value)
+                self[place] = value, encode(value), encode, lender, key
 
     def before_forward(self, value: T) -> T:
         """Save the changes, because later steps can share a store. Return a copy of `value` for these steps.
@@ -68,6 +77,8 @@ class LentValues(dict[Hashable, Loan]):
         asynchronous step must not see what the processor does with them next.
         """
         self.save()
+        if type(value) in IMMUTABLE:
+            return value
         try:
             return deepcopy(value)
         except TypeError:  # it has a part that can't be copied, such as a lock or a connection
@@ -83,7 +94,7 @@ class LentValues(dict[Hashable, Loan]):
 
 def _is_in_use(loan: Loan) -> bool:
     """Return whether the processor still has the object, or a part of it, such as a list in a field."""
-    parts, outer_lists = [loan.value], []
+    parts, outer_lists = [loan[0]], []
     while parts:
         part = parts.pop()
         if type(part) in IMMUTABLE or isinstance(part, type | Enum) or (type(part) is tuple and not part):
@@ -116,13 +127,13 @@ def _is_protobuf_container(part: Any) -> bool:
     return type(part).__module__ == "google._upb._message" and hasattr(part, "MergeFrom")
 
 
-def _has_changed(loan: Loan) -> bool:
+def _has_changed(value: Any, data: bytes | None, format_: Serde[Any], *, has_same_bytes: bool) -> bool:
     """Return whether to write an object. `==` ignores the order of a dictionary, and can ignore fields."""
-    value, stored, format_, _, _ = loan
+    stored = format_.deserialize(data)
     if not _is_equal(value, stored, format_):
         return True
-    is_repeatable = stored_format_name(format_) in _REPEATABLE_FORMATS
-    return is_repeatable and format_.serialize(value) != format_.serialize(stored)
+    can_compare = not has_same_bytes and stored_format_name(format_) in _REPEATABLE_FORMATS
+    return can_compare and format_.serialize(value) != format_.serialize(stored)
 
 
 def _is_equal(first: Any, second: Any, format_: Serde[Any]) -> bool:

@@ -30,6 +30,8 @@ from ottla.streams.windows import milliseconds
 class _MockTask:
     """Keeps the current record, stores, timers and results of one processor."""
 
+    only_writes = False
+
     def __init__(self, stores: Sequence[ProcessorStore[Any]]) -> None:
         for each in stores:
             changelog_of("mock", each.definition).register_blocking()

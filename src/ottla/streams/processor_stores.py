@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any, Generic, Protocol, TypeVar
 
 from ottla.client.serde import Serde, serde_for
-from ottla.streams.lent_values import IMMUTABLE, LentValues, Loan
+from ottla.streams.lent_values import IMMUTABLE, LentValues
 from ottla.streams.state.expiring import key_value_store
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore
@@ -45,6 +45,12 @@ class _StoreMapping(MutableMapping[K, V]):
 
     def __init__(self, store: Any, context: StoreContext) -> None:
         self._store, self._context = store, context
+        self._key_format, self.value_format = store.formats
+        self._encode = getattr(self.value_format, "serialize_unchecked", self.value_format.serialize)
+
+    def get(self, key: K, default: Any = None) -> Any:
+        value = self._read(key)  # the inherited method would raise and catch a KeyError
+        return default if value is None else self._lent(key, value)
 
     def __getitem__(self, key: K) -> V:
         value = self._read(key)
@@ -56,11 +62,11 @@ class _StoreMapping(MutableMapping[K, V]):
         return self._read(key) is not None
 
     def __setitem__(self, key: K, value: V | None) -> None:
-        self._write(key, value)
+        self.write(key, value)
         if type(value) not in IMMUTABLE:
-            self._lend(key, value, self._read(key))
-        else:
-            self._end_loan(key)
+            self._lend(self._place(key), key, value)
+        elif self._context.lent_values:
+            self._context.lent_values.pop(self._place(key), None)
 
     def __delitem__(self, key: K) -> None:
         if key not in self:
@@ -84,31 +90,26 @@ class _StoreMapping(MutableMapping[K, V]):
         found = self._store.get(key)
         return None if found is None else found.value
 
-    def _write(self, key: K, value: V | None) -> None:
+    def write(self, key: K, value: V | None) -> None:
         self._store.put(key, value, self._context.timestamp)
 
     def _lent(self, key: K, stored: V) -> V:
         """Return the object for a value that was just read. In one call, it is always the same."""
         if type(stored) in IMMUTABLE:
             return stored
-        loan = self._context.lent_values.find(self._place(key), stored)
-        value: V = (loan or self._lend(key, self._read(key), stored)).value
-        return value
+        place, lent_values = self._place(key), self._context.lent_values
+        value: V | None = lent_values.find(place, stored) if place in lent_values else None
+        if value is not None:
+            return value
+        self._lend(place, key, stored)
+        return stored
 
-    def _lend(self, key: K, value: V | None, stored: V | None) -> Loan:
-        key = key if type(key) in IMMUTABLE else deepcopy(key)
-        loan = Loan(
-            value, stored, self._store.formats[1], partial(self._read, key), partial(self._write, key)
-        )
-        self._context.lent_values.add(self._place(key), loan)
-        return loan
-
-    def _end_loan(self, key: K) -> None:
-        if self._context.lent_values:
-            self._context.lent_values.pop(self._place(key), None)
+    def _lend(self, place: Hashable, key: K, value: V | None) -> None:
+        key, encode = key if type(key) in IMMUTABLE else deepcopy(key), self._encode
+        self._context.lent_values.add(place, (value, encode(value), encode, self, key))
 
     def _place(self, key: Any) -> Hashable:
-        return self._store, self._store.formats[0].serialize(key)
+        return self._store, self._key_format.serialize(key)
 
 
 class VersionedMapping(_StoreMapping[K, V]):
@@ -159,7 +160,7 @@ class _FixedWindows(WindowMapping[K, V]):
         super().__init__(store, context)
         self._size_ms = size_ms
 
-    def _write(self, key: Windowed[K], value: V | None) -> None:
+    def write(self, key: Windowed[K], value: V | None) -> None:
         self._check(key)
         self._store.put(key.key, value, key.start_ms, self._context.timestamp)
 
@@ -190,9 +191,9 @@ class DuplicateWindows(Generic[K, V]):
 
 
 class _Sessions(WindowMapping[K, V]):
-    def _write(self, key: Windowed[K], value: V | None) -> None:
+    def write(self, key: Windowed[K], value: V | None) -> None:
         self._check(key)
-        super()._write(key, value)
+        super().write(key, value)
 
 
 class StateStore(ProcessorStore[MutableMapping[K, V]]):

@@ -57,6 +57,7 @@ class _Checked:
     def __init__(self, store: str, serde: Serde[Any]) -> None:
         self.format_name = format_name(serde)
         self._store, self._deserialize, self.serialize = store, serde.deserialize, serde.serialize
+        self.serialize_unchecked = getattr(serde, "serialize_unchecked", serde.serialize)
 
     def deserialize(self, data: bytes | None) -> Any:
         try:

@@ -36,11 +36,12 @@ from ottla.streams.topology import (
     Sink,
     Source,
     Subtopology,
+    TimestampExtractor,
     Topology,
 )
 
 _Decoder = Callable[[bytes | None], Any]
-_StartedSource = tuple[_Decoder, _Decoder, Callable[..., int] | None, RecordHandler]
+_StartedSource = tuple[_Decoder, _Decoder, TimestampExtractor | None, RecordHandler]
 """The decoders of key and value, the extractor of timestamps, and the function that gets the records."""
 
 
@@ -75,7 +76,7 @@ class Task:
         self.pipeline: Pipeline = Pipeline(topology, subtopology, self)
         self.now_ms = now_ms
         self.headers: tuple[Header, ...] = ()
-        self._topology, self._metadata = topology, metadata or OffsetMetadata()
+        self.topology, self._metadata = topology, metadata or OffsetMetadata()
         self.saved_times = {name: SavedTime(ms) for name, ms in self._metadata.times.items()}
         """By name. Those of removed steps stay, like their state."""
         self._stream_time = self.saved_time(STREAM_TIME)
@@ -107,7 +108,7 @@ class Task:
 
     def _connect_joined_windows(self) -> None:
         for name, store in self.stores.items():
-            if joined := self._topology.stores[name].joined:
+            if joined := self.topology.stores[name].joined:
                 store.segments.joined = [self.stores[other].segments for other in joined]
 
     def _connect_expirations(self) -> list[Callable[[int], None]]:
@@ -125,7 +126,7 @@ class Task:
             if isinstance(node, Source):
                 forward = TaskContext(self, node).forward
                 source = node.key.deserialize, node.value.deserialize, node.timestamp, forward
-                started |= dict.fromkeys(map(self._topology.topic, node.topics), source)
+                started |= dict.fromkeys(map(self.topology.topic, node.topics), source)
         return started
 
     def inputs(self) -> list[TopicPartition]:
@@ -139,14 +140,14 @@ class Task:
 
     def changelogs(self) -> list[TopicPartition]:
         """Return the partitions from which its stores are restored. Some can be inputs."""
-        return [TopicPartition(self._topology.changelog(name), self.partition) for name in self.stores]
+        return [TopicPartition(self.topology.changelog(name), self.partition) for name in self.stores]
 
     def versioned_changelogs(self) -> list[TopicPartition]:
         """Return the changelogs that need all changes of a key, not only the last one."""
         return [
             changelog
             for name, changelog in zip(self.stores, self.changelogs(), strict=True)
-            if self._topology.stores[name].history_ms is not None
+            if self.topology.stores[name].history_ms is not None
         ]
 
     def saved_time(self, name: str) -> SavedTime:
@@ -328,7 +329,7 @@ class Task:
             assert not isinstance(node, Source), "sources have no parents"
             match node:
                 case Sink() | ChoosingSink():
-                    process = start_sink(node, self._topology, self, self._outputs.append)
+                    process = start_sink(node, self.topology, self, self._outputs.append)
                 case Processor():
                     process = node.start(TaskContext(self, node))
             self._started[node.name] = process
@@ -338,19 +339,17 @@ class Task:
         """Return the functions that get the results of a node, or its late records."""
         return [
             self.child(node, child.name)
-            for child in self._topology.children(node.name)
+            for child in self.topology.children(node.name)
             if (isinstance(child, Processor) and child.gets_late_records) == for_late_records
         ]
 
     def child(self, parent: Node, name: str) -> RecordHandler:
         stages = self.pipeline.stages
-        return self.pipeline.connect(
-            stages[parent.name], stages[name], self.start(self._topology.nodes[name])
-        )
+        return self.pipeline.connect(stages[parent.name], stages[name], self.start(self.topology.nodes[name]))
 
     def _create_store(self, name: str) -> Any:
-        store = self._topology.stores[name]
-        changelog = TopicPartition(self._topology.changelog(name), self.partition)
+        store = self.topology.stores[name]
+        changelog = TopicPartition(self.topology.changelog(name), self.partition)
         add = self._changes.append
 
         def log(key: bytes, value: bytes | None, timestamp: int) -> None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from ottla.protocol.records.records import Header
 from ottla.streams.timers import Timer, TimerCallback
-from ottla.streams.topology import Node, RecordHandler
+from ottla.streams.topology import Node, RecordHandler, Sink
 
 if TYPE_CHECKING:
     from ottla.streams.task import Task
@@ -26,6 +26,7 @@ class TaskContext:
             children[0] if len(children) == 1 else partial(_forward_to_all, children)
         )
         self.has_async_steps = bool(task.pipeline.concurrency)
+        self.only_writes = all(map(partial(_is_plain_sink, task, node), task.topology.children(node.name)))
         self.record = lambda: task.record
         late_steps = task.children(node, for_late_records=True)
         self.pass_late: RecordHandler = partial(_forward_to_all, late_steps)
@@ -65,6 +66,11 @@ class TaskContext:
     def call_when_caught_up(self, interval_ms: int, function: TimerCallback) -> None:
         task = self._task
         task.idle_timers.add(task.now_ms, interval_ms, partial(task.run_timer, self._name, function))
+
+
+def _is_plain_sink(task: "Task", parent: Node, child: Node) -> bool:
+    stages = task.pipeline.stages
+    return isinstance(child, Sink) and child.partitioner is None and stages[child.name] == stages[parent.name]
 
 
 def _forward_to_all(children: Sequence[Callable[..., None]], key: Any, value: Any, timestamp: int) -> None:

@@ -54,6 +54,8 @@ class ProcessorContext(Protocol):
     """Passes a record that is too late to the child for such records. Does nothing if there is none."""
     has_async_steps: bool
     """Whether the task has asynchronous steps. Its children may then get a record after `forward` returns."""
+    only_writes: bool
+    """Whether `forward` encodes each record at once, so that no other step gets its objects."""
     has_late_step: bool
     """Whether the processor has a child for late records."""
 
