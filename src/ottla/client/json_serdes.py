@@ -173,7 +173,8 @@ def _defaults_and_objects(class_: type) -> tuple[dict[str, Any], list[str]]:
     """Return the defaults of a dataclass, and the fields that may have other dataclasses."""
     found = fields(class_) if is_dataclass(class_) else ()
     defaults = {each.name: each.default for each in found if each.default is not MISSING}
-    return defaults, [each.name for each in found if each.type not in _SCALARS]
+    others = (*_SCALARS, list, dict, set)
+    return defaults, [each.name for each in found if (get_origin(each.type) or each.type) not in others]
 
 
 def _pydantic_fields(schema: Any) -> Iterator[tuple[str, dict[str, Any]]]:

@@ -6,17 +6,16 @@ remembered until the end of its call, and is written again if it has changed.
 
 from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
-from copy import deepcopy
 from enum import Enum
 from gc import get_referents
 from sys import getrefcount
 from typing import Any, Final, Protocol, TypeVar
 
 from ottla.client.serde import Serde
+from ottla.streams.copying import IMMUTABLE, fast_deepcopy
 from ottla.streams.stored_types import stored_format_name
 
 T = TypeVar("T")
-IMMUTABLE: Final = frozenset({type(None), bool, int, float, str, bytes})
 _LOANS_MIN: Final = 1_000
 """With more, objects are forgotten if the processor no longer has them. A scan then needs little memory."""
 _OWN_REFERENCES: Final = 3
@@ -77,10 +76,8 @@ class LentValues(dict[Hashable, Loan]):
         asynchronous step must not see what the processor does with them next.
         """
         self.save()
-        if type(value) in IMMUTABLE:
-            return value
         try:
-            return deepcopy(value)
+            return fast_deepcopy(value)
         except TypeError:  # it has a part that can't be copied, such as a lock or a connection
             return value
 

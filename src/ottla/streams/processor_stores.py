@@ -7,7 +7,8 @@ from functools import partial
 from typing import Any, Generic, Protocol, TypeVar
 
 from ottla.client.serde import Serde, serde_for
-from ottla.streams.lent_values import IMMUTABLE, LentValues
+from ottla.streams.copying import IMMUTABLE
+from ottla.streams.lent_values import LentValues
 from ottla.streams.state.expiring import key_value_store
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore
@@ -47,10 +48,6 @@ class _StoreMapping(MutableMapping[K, V]):
         self._store, self._context = store, context
         self._key_format, self.value_format = store.formats
         self._encode = getattr(self.value_format, "serialize_unchecked", self.value_format.serialize)
-
-    def get(self, key: K, default: Any = None) -> Any:
-        value = self._read(key)  # the inherited method would raise and catch a KeyError
-        return default if value is None else self._lent(key, value)
 
     def __getitem__(self, key: K) -> V:
         value = self._read(key)
@@ -110,6 +107,38 @@ class _StoreMapping(MutableMapping[K, V]):
 
     def _place(self, key: Any) -> Hashable:
         return self._store, self._key_format.serialize(key)
+
+
+class _KeyValueMapping(_StoreMapping[K, V]):
+    """A faster `_StoreMapping` for the most common store. Loans get the bytes that are read or written."""
+
+    def get(self, key: K, default: Any = None) -> Any:
+        store, lent_values = self._store, self._context.lent_values
+        key_bytes = self._key_format.serialize(key)
+        data = store.get_bytes(key_bytes)
+        value = None if data is None else self.value_format.deserialize(data)
+        if type(value) in IMMUTABLE:
+            return default if value is None else value
+        if (place := (store, key_bytes)) in lent_values or type(key) not in IMMUTABLE:
+            return self._lent(key, value)  # type: ignore[arg-type]  # None is immutable
+        lent_values.add(place, (value, data, self._encode, self, key))
+        return value
+
+    def __getitem__(self, key: K) -> V:
+        value: V | None = self.get(key)
+        if value is None:
+            raise KeyError(key)
+        return value
+
+    def __setitem__(self, key: K, value: V | None) -> None:
+        store, context, key_bytes = self._store, self._context, self._key_format.serialize(key)
+        data = None if value is None else self.value_format.serialize(value)
+        store.put_bytes(key_bytes, data, context.timestamp)
+        if type(value) not in IMMUTABLE:
+            key = key if type(key) in IMMUTABLE else deepcopy(key)
+            context.lent_values.add((store, key_bytes), (value, data, self._encode, self, key))
+        elif context.lent_values:
+            context.lent_values.pop((store, key_bytes), None)
 
 
 class VersionedMapping(_StoreMapping[K, V]):
@@ -209,7 +238,7 @@ class StateStore(ProcessorStore[MutableMapping[K, V]]):
     """
 
     def __init__(self, name: str, *, key: Type[K], value: Type[V], ttl: timedelta | None = None) -> None:
-        super().__init__(Store(name, key_value_store(*_serdes(key, value), ttl)), _StoreMapping)
+        super().__init__(Store(name, key_value_store(*_serdes(key, value), ttl)), _KeyValueMapping)
 
 
 class VersionedStateStore(ProcessorStore[VersionedMapping[K, V]]):

@@ -49,6 +49,16 @@ class KeyValueStore(Generic[K, V]):
         self.restore(key_bytes, value_bytes, timestamp)
         self._log(key_bytes, value_bytes, timestamp)
 
+    def get_bytes(self, key: bytes) -> bytes | None:
+        """Like `get`, for an encoded key and value."""
+        found = self._storage.get(key)
+        return None if found is None else found[8:]
+
+    def put_bytes(self, key: bytes, value: bytes | None, timestamp: int) -> None:
+        """Like `put`, for an encoded key and value."""
+        self.restore(key, value, timestamp)
+        self._log(key, value, timestamp)
+
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         """Apply a record of the changelog."""
         if value is None:

@@ -1,0 +1,48 @@
+"""Copies values. `deepcopy` takes longer for a small dataclass than all other work for its record."""
+
+from copy import deepcopy
+from dataclasses import is_dataclass
+from functools import cache
+from typing import Any, Final, TypeVar
+
+T = TypeVar("T")
+IMMUTABLE: Final = frozenset({type(None), bool, int, float, str, bytes})
+_COPY_HOOKS: Final = {
+    "__deepcopy__",
+    "__reduce__",
+    "__reduce_ex__",
+    "__getstate__",
+    "__setstate__",
+    "__slots__",
+}
+
+
+def fast_deepcopy(value: T) -> T:
+    """Like `deepcopy`, but a part that the value contains twice can become two equal parts."""
+    try:
+        copied: T = _copy(value)
+    except RecursionError:  # it contains itself
+        return deepcopy(value)
+    return copied
+
+
+def _copy(value: Any) -> Any:
+    class_: type = type(value)
+    if class_ in IMMUTABLE:
+        return value
+    if class_ is list:
+        return [each if type(each) in IMMUTABLE else _copy(each) for each in value]
+    if class_ is dict:
+        return {key: each if type(each) in IMMUTABLE else _copy(each) for key, each in value.items()}
+    if not _is_plain_dataclass(class_):
+        return deepcopy(value)
+    copied: object = object.__new__(class_)
+    copied.__dict__.update(_copy(value.__dict__))
+    return copied
+
+
+@cache
+def _is_plain_dataclass(class_: type) -> bool:
+    """Return whether objects of a class consist only of their `__dict__`."""
+    own = class_.__mro__[:-1]
+    return bool(own) and all(is_dataclass(each) and _COPY_HOOKS.isdisjoint(vars(each)) for each in own)
