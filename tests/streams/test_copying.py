@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ottla.streams.copying import fast_deepcopy
+from ottla.streams.copying import copy_of
 
 
 @dataclass(frozen=True)
@@ -23,7 +23,7 @@ class Slotted:
 )
 def test_a_copy_does_not_see_a_change_of_the_original(wrap: Any) -> None:
     pulses = [72]
-    copied = fast_deepcopy(wrap(pulses))
+    copied = copy_of(wrap(pulses))
     pulses.append(80)
     assert copied == wrap([72])
 
@@ -31,5 +31,5 @@ def test_a_copy_does_not_see_a_change_of_the_original(wrap: Any) -> None:
 def test_a_value_that_contains_itself_is_copied() -> None:
     cycle: list[Any] = []
     cycle.append(cycle)
-    copied = fast_deepcopy(cycle)
+    copied = copy_of(cycle)
     assert copied[0] is copied is not cycle

@@ -22,6 +22,11 @@ def create(steps: Steps) -> App:
     return app
 
 
+def joined_windows(app: App) -> None:
+    groups = app.stream(PULSES).group_by_key().windowed_by(TimeWindows(2 * MINUTE))
+    groups.count("beats").join(groups.count("other"), max)
+
+
 def windows(emit: Any = "update", **options: timedelta) -> Steps:
     chosen = TimeWindows(2 * MINUTE, **options)
     return lambda app: app.stream(PULSES).group_by_key().windowed_by(chosen, emit=emit).count("beats")
@@ -72,20 +77,23 @@ def test_a_change_that_would_give_wrong_results_is_refused(old: Steps, new: Step
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "config"),
+    ("old", "new", "config", "expected"),
     [
-        (windows(), windows(grace=9 * DAY - 2 * MINUTE), "retention.ms"),
-        (table(DAY), table(9 * DAY), "min.compaction.lag.ms"),
+        (windows(), windows(grace=9 * DAY - 2 * MINUTE), "retention.ms", "864000000"),
+        (table(DAY), table(9 * DAY), "min.compaction.lag.ms", "864000000"),
+        (windows(), joined_windows, "retention.ms", "-1"),
     ],
 )
-def test_a_changelog_keeps_its_records_longer_if_its_step_does(old: Steps, new: Steps, config: str) -> None:
+def test_a_changelog_keeps_its_records_longer_if_its_step_does(
+    old: Steps, new: Steps, config: str, expected: str
+) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await run_version(node, old)
         await run_version(node, new)
         changelog = ConfigResource(ConfigResourceType.TOPIC, "ward-beats-changelog")
         entries = (await node.producer.cluster.call(describe_configs([changelog])))[changelog]
-        assert {each.name: each.value for each in entries}[config] == "864000000"
+        assert {each.name: each.value for each in entries}[config] == expected
 
     with_a_node(check)
 

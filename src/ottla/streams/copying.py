@@ -17,12 +17,18 @@ _COPY_HOOKS: Final = {
 }
 
 
-def fast_deepcopy(value: T) -> T:
-    """Like `deepcopy`, but a part that the value contains twice can become two equal parts."""
+def copy_of(value: T) -> T:
+    """Return a deep copy of a result that the user's code can still change.
+
+    A part that the value contains twice can become two equal parts.
+    """
     try:
-        copied: T = _copy(value)
-    except RecursionError:  # it contains itself
-        return deepcopy(value)
+        try:
+            copied: T = _copy(value)
+        except RecursionError:  # it contains itself
+            return deepcopy(value)
+    except TypeError:  # it has a part that can't be copied, such as a lock or a connection
+        return value
     return copied
 
 

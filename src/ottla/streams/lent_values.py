@@ -12,7 +12,7 @@ from sys import getrefcount
 from typing import Any, Final, Protocol, TypeVar
 
 from ottla.client.serde import Serde
-from ottla.streams.copying import IMMUTABLE, fast_deepcopy
+from ottla.streams.copying import IMMUTABLE, copy_of
 from ottla.streams.stored_types import stored_format_name
 
 T = TypeVar("T")
@@ -76,10 +76,7 @@ class LentValues(dict[Hashable, Loan]):
         asynchronous step must not see what the processor does with them next.
         """
         self.save()
-        try:
-            return fast_deepcopy(value)
-        except TypeError:  # it has a part that can't be copied, such as a lock or a connection
-            return value
+        return copy_of(value)
 
     def _forget_unused(self) -> None:
         self._loans_max *= 2  # so that `save` does not come back here

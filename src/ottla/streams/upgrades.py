@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Mapping
+from math import inf
 from typing import Final
 
 from ottla.client.cluster import Cluster
@@ -19,6 +20,7 @@ from ottla.streams.stored_formats import kept_times
 from ottla.streams.topology import Topology, TopologyError
 
 _POLL_MS: Final = 100
+_UNLIMITED: Final = "-1"
 _UNPROCESSED: Final = (
     "The topic {} has records that were not processed, and this version no longer reads it. Run the previous "
     "version without new input until it has processed them. To give up these records, delete the topic."
@@ -39,7 +41,7 @@ async def extend_changelogs(cluster: Cluster, topology: Topology, metadata: Offs
             metadata.times.get(time, ms) < ms for time, ms in kept_times(topology, [name]).items()
         ):
             config = "retention.ms" if store.history_ms is None else "min.compaction.lag.ms"
-            topic, needed = topology.changelog(name), changelog_configs(store)[config]
+            topic, needed = topology.changelog(name), changelog_configs(store).get(config, _UNLIMITED)
             try:
                 await _raise_config(cluster, topic, config, needed)
             except KafkaError as error:
@@ -50,7 +52,8 @@ async def _raise_config(cluster: Cluster, topic: str, config: str, needed: str) 
     """Set a duration, unless it is longer already or has no limit. Raises KafkaError."""
     resource = ConfigResource(ConfigResourceType.TOPIC, topic)
     entries = (await cluster.call(describe_configs([resource])))[resource]
-    if any(each.name == config and 0 <= int(each.value or 0) < int(needed) for each in entries):
+    needed_ms = inf if needed == _UNLIMITED else int(needed)
+    if any(each.name == config and 0 <= int(each.value or 0) < needed_ms for each in entries):
         await cluster.call(alter_configs(resource, {config: needed}, ()))
 
 

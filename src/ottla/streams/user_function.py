@@ -1,11 +1,9 @@
 """The function that the user passes to a step, which gets the key of each record or does not."""
 
 from collections.abc import Callable
-from copy import deepcopy
 from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
-T = TypeVar("T")
 ONLY_AWAITED_BY: Final = "Only map_values_async awaits its function: let it fetch what later steps need."
 
 
@@ -27,14 +25,6 @@ class UserFunction(NamedTuple):
         """Return the opposite predicate."""
         call = self.call
         return self._replace(call=lambda *arguments: not holds(call(*arguments)))
-
-
-def copy_of(value: T) -> T:
-    """Return a copy of a result that the user's code can still change."""
-    try:
-        return deepcopy(value)
-    except TypeError:  # it has a part that can't be copied, such as a lock or a connection
-        return value
 
 
 def holds(result: object) -> bool:

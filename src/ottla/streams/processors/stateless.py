@@ -4,8 +4,9 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
+from ottla.streams.copying import copy_of
 from ottla.streams.topology import ProcessorContext, ProcessorFactory, RecordHandler
-from ottla.streams.user_function import UserFunction, check_has_run, copy_of, holds
+from ottla.streams.user_function import UserFunction, check_has_run, holds
 
 
 def filter_records(predicate: UserFunction) -> ProcessorFactory:
