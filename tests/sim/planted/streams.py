@@ -122,7 +122,7 @@ BUGS = tuple(
         (_state_is_not_restored, 2),
         (_changes_of_state_are_not_written, 1),
         (_unstable_offsets_are_used, 5),
-        (_tasks_continue_after_an_aborted_transaction, 1),
+        (_tasks_continue_after_an_aborted_transaction, 2),
         (_state_is_stored_before_the_transaction_is_committed, 4),
         (_offsets_are_not_committed, 1),
         (_former_members_can_commit, 2),
