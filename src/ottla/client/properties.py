@@ -48,7 +48,12 @@ def environment_properties(prefix: str = "KAFKA_") -> dict[str, str]:
         for name, value in os.environ.items()
         if name.startswith(prefix)
     }
-    return {key: value for key, value in found.items() if _is_known(key)}
+    return client_properties(found)
+
+
+def client_properties(properties: Mapping[str, str]) -> dict[str, str]:
+    """Return those of `properties` that configure a client."""
+    return {key: value for key, value in properties.items() if _is_known(key)}
 
 
 def with_properties(

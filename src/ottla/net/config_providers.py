@@ -19,20 +19,31 @@ _Provider = Callable[[str, str], str | None]
 _log = logging.getLogger("org.apache.kafka.common.config.AbstractConfig")
 
 
-def resolve_variables(properties: Mapping[str, str]) -> dict[str, str]:
+def resolve_variables(
+    properties: Mapping[str, str],
+    *,
+    providers: Mapping[str, str] | None = None,
+    allows: Callable[[Path], bool] | None = None,
+) -> dict[str, str]:
     """Return `properties` with the values from the providers that they name. Raises ConfigException.
 
     As in Kafka, a variable without a value stays as it is.
+
+    Args:
+        providers: The properties that define the providers. Default: `properties`.
+        allows: Given if `properties` are not trusted. A provider without its own limits then reads only the
+            paths that this function allows, and no environment variable.
     """
-    names = (name.strip() for name in properties.get(PROVIDERS, "").split(","))
-    providers = {
-        name: _provider(f"{PROVIDERS}.{name}", properties)
+    defining = properties if providers is None else providers
+    names = (name.strip() for name in defining.get(PROVIDERS, "").split(","))
+    by_name = {
+        name: _provider(f"{PROVIDERS}.{name}", defining, allows)
         for name in names
-        if f"{PROVIDERS}.{name}.class" in properties
+        if f"{PROVIDERS}.{name}.class" in defining
     }
 
     def value(variable: re.Match[str]) -> str:
-        provider = providers.get(variable["provider"])
+        provider = by_name.get(variable["provider"])
         if provider is None:
             return variable[0]
         found = provider(variable["path"] or "", variable["key"])
@@ -40,17 +51,19 @@ def resolve_variables(properties: Mapping[str, str]) -> dict[str, str]:
             _log.warning("%s is not replaced: it has no value, or its provider may not read it", variable[0])
         return variable[0] if found is None else found
 
-    return {key: _VARIABLE.sub(value, text) if providers else text for key, text in properties.items()}
+    return {key: _VARIABLE.sub(value, text) if by_name else text for key, text in properties.items()}
 
 
-def _provider(prefix: str, properties: Mapping[str, str]) -> _Provider:
+def _provider(prefix: str, properties: Mapping[str, str], allows: Callable[[Path], bool] | None) -> _Provider:
     class_name = properties[f"{prefix}.class"].strip()
     if class_name == f"{_PACKAGE}.EnvVarConfigProvider":
         from ottla.protocol.java_regex import compile_java
 
         key = f"{prefix}.param.allowlist.pattern"
         try:
-            return partial(_from_environment, compile_java(properties.get(key, ".*")))
+            return partial(
+                _from_environment, compile_java(properties.get(key, ".*" if allows is None else ""))
+            )
         except ValueError as error:
             raise invalid(key, properties[key], str(error)) from None
     readers = {
@@ -65,6 +78,8 @@ def _provider(prefix: str, properties: Mapping[str, str]) -> _Provider:
     def read(path: str, key: str) -> str | None:
         # Links are resolved, so that none leads out of the allowed paths.
         if not path or (allowed and not any(map(Path(path).resolve().is_relative_to, allowed))):
+            return None
+        if not allowed and allows is not None and not allows(Path(path)):
             return None
         return readers[class_name](Path(path), key)
 

@@ -1,0 +1,32 @@
+"""Kafka Connect for Python: write connectors that move data between Kafka and other systems."""
+
+from ottla.connect.api.connector import Sink, SinkTask, Source, SourceTask
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import Secret, setting
+from ottla.connect.api.transformation import Predicate, Transformation
+from ottla.protocol.config_exception import ConfigException
+
+__all__ = [
+    "ConfigException",
+    "ConnectError",
+    "Converter",
+    "DataError",
+    "Header",
+    "Predicate",
+    "Record",
+    "Retry",
+    "Schema",
+    "Secret",
+    "Sink",
+    "SinkRecord",
+    "SinkTask",
+    "Source",
+    "SourceRecord",
+    "SourceTask",
+    "Transformation",
+    "Type",
+    "setting",
+]

@@ -1,0 +1,180 @@
+"""The base classes of connectors, and what their tasks offer them.
+
+Each method that a connector overrides may be `async`, or plain. Plain methods may block: all of them run in
+one thread of the task.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
+from pathlib import Path
+from typing import ClassVar, Protocol, TypeAlias, TypeVar
+
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.records import Position, SinkRecord, SourceRecord
+from ottla.protocol.ids import TopicPartition
+
+Result = TypeVar("Result")
+MaybeAsync: TypeAlias = Awaitable[Result] | Result
+
+
+class Task(Protocol):
+    """One of the tasks that share the work of a connector."""
+
+    connector: str
+    """The name of the connector."""
+    id: int
+    """From 0 to `count` - 1."""
+    count: int
+
+    def allows(self, path: Path) -> bool:
+        """Return whether the worker allows a file. Settings of the type `Path` are checked already."""
+
+
+class SourceTask(Task, Protocol):
+    """Takes the records of a source, and knows where the source has to continue."""
+
+    def offset(self, partition: Position) -> Position | None:
+        """Return the `source_offset` of the last record of a source partition, or None if it had none."""
+
+    def offsets(self) -> list[tuple[Position, Position]]:
+        """Return all source partitions of the connector, each with its offset."""
+
+    async def enqueue(self, record: SourceRecord, on_durable: Callable[[], object] | None = None) -> None:
+        """Add a record to the buffer, and wait only if the buffer is full.
+
+        Args:
+            on_durable: Called when the record can't be lost any more, so that you can acknowledge it.
+        """
+
+    async def send(self, record: SourceRecord) -> None:
+        """Write a record, and return when it can't be lost any more. Concurrent calls share requests."""
+
+    async def advance(self, partition: Position, offset: Position | None) -> None:
+        """Move an offset without a record. None deletes the offset."""
+
+    def transaction(self) -> AbstractAsyncContextManager[None]:
+        """With exactly-once delivery, write all records of the `async with` block or none."""
+
+
+class SinkTask(Task, Protocol):
+    """Gives records to a sink."""
+
+    def reject(self, record: SinkRecord, reason: str) -> None:
+        """Report during `write` that the target will never take this record, as if it caused a `DataError`.
+
+        `reason` appears in logs, so it must not contain a part of the record.
+        """
+
+
+class Connector(Plugin, ABC):
+    """What sources and sinks have in common. Each task has its own instance, in a process of its own."""
+
+    split_interval_ms: ClassVar[int | None] = None
+    """How often `split` is called again, for example to find new tables. None: only after changes."""
+
+    @abstractmethod
+    def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
+        """Return one mapping for each task, with the keys in which it differs from the connector."""
+
+    def open(self) -> MaybeAsync[None]:
+        """Connect to the other system. Called once, before the task moves records."""
+        return None
+
+    def close(self) -> MaybeAsync[None]:
+        """Release what `open` has acquired. Called last, also after an error, unless `open` has failed."""
+        return None
+
+
+class Source(Connector):
+    """Reads records from another system. Override `poll`, or `run` if that system pushes its records.
+
+    Example:
+        ```python
+        class Counter(Source):
+            topic: str
+
+            async def poll(self) -> list[SourceRecord]:
+                last = self.task.offset({"counter": 0}) or {"number": 0}
+                offset = {"number": last["number"] + 1}
+                return [
+                    SourceRecord(
+                        topic=self.topic, value=offset, source_partition={"counter": 0}, source_offset=offset
+                    )
+                ]
+        ```
+    """
+
+    can_resume_exactly: ClassVar[bool] = False
+    """Whether the source continues exactly after a stored offset, which exactly-once delivery needs."""
+    poll_interval_ms: ClassVar[int] = 200
+    """The pause after a `poll` without records."""
+
+    @property
+    def task(self) -> SourceTask:
+        """The task that runs this instance. Available from `open` on."""
+        return self._task
+
+    @task.setter
+    def task(self, task: SourceTask) -> None:
+        self._task = task
+
+    def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
+        """By default a source has one task, because several would read the same records."""
+        return [{}]
+
+    def poll(self) -> MaybeAsync[Iterable[SourceRecord]]:
+        """Return the records after `self.task.offset(...)`, or none. Raise Retry if the system is away."""
+        raise NotImplementedError
+
+    async def run(self) -> None:
+        """Pass records to `self.task.send` or `enqueue` until cancelled. Replaces `poll`."""
+        raise NotImplementedError
+
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        """Raise ConnectError if an operator wants to set an offset that this source can't use (KIP-875)."""
+
+
+class Sink(Connector):
+    """Writes records to another system.
+
+    Example:
+        ```python
+        class Printer(Sink):
+            prefix: str = ">"
+
+            async def write(self, records: Sequence[SinkRecord]) -> None:
+                for record in records:
+                    print(self.prefix, record.value)
+        ```
+    """
+
+    @property
+    def task(self) -> SinkTask:
+        """The task that runs this instance. Available from `open` on."""
+        return self._task
+
+    @task.setter
+    def task(self, task: SinkTask) -> None:
+        self._task = task
+
+    def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
+        """By default a sink has `tasks.max` equal tasks, which share the partitions of its topics."""
+        return [{}] * tasks_max
+
+    @abstractmethod
+    def write(self, records: Sequence[SinkRecord]) -> MaybeAsync[None]:
+        """Write records to the target, or to a buffer that `flush` writes. Raise Retry if it is away."""
+
+    def flush(self) -> MaybeAsync[None]:
+        """Make all records of earlier `write` calls durable. Their offsets are committed afterwards."""
+        return None
+
+    def stored_offsets(
+        self, partitions: Sequence[TopicPartition]
+    ) -> MaybeAsync[Mapping[TopicPartition, int]]:
+        """Return the offset of the next record of newly assigned partitions, if the target stores offsets.
+
+        A sink that writes records and offsets in one transaction of its target gets each record exactly once.
+        """
+        return {}

@@ -1,0 +1,32 @@
+"""The errors of plugins. Their class decides what a task does next."""
+
+from ottla.client.invalid_data import describe_error
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import KafkaError
+
+
+class ConnectError(Exception):
+    """A failure that ends the task. The worker starts the task again after a back-off.
+
+    The text appears in the log and in the status of the task. It says what is wrong and what to do, and never
+    contains a part of a record. Of other exceptions, only the class and the source line appear there.
+    """
+
+
+class DataError(ConnectError):
+    """One record is wrong. With `errors.tolerance=all` it is skipped, or becomes a dead letter."""
+
+
+class Retry(ConnectError):
+    """The other system is away or busy. The call is repeated, and no record becomes a dead letter."""
+
+
+def explain(error: BaseException) -> str:
+    """Return a text about an error that is safe for logs and statuses."""
+    if isinstance(error, ConnectError | ConfigException | KafkaError):
+        return str(error)
+    if isinstance(error, OSError) and error.strerror:
+        return error.strerror if error.filename is None else f"{error.strerror}: {error.filename}"
+    if isinstance(error, ModuleNotFoundError):
+        return f"The Python package {error.name} is missing. Install it where the worker runs."
+    return describe_error(error)

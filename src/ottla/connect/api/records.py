@@ -1,0 +1,75 @@
+"""Records as connectors and transformations see them: with Python values instead of bytes."""
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple, Self
+
+from msgspec import Struct, structs
+
+from ottla.connect.api.schema import Schema
+
+Position = Mapping[str, Any]
+"""A source partition or a source offset. Its values are texts, numbers, booleans or None."""
+
+
+class Header(NamedTuple):
+    """A header of a record. Several headers may have the same key."""
+
+    key: str
+    value: Any
+    schema: Schema | None = None
+
+
+class Record(Struct, frozen=True, kw_only=True):
+    """What records of sources and of sinks have in common. A schema of None means that there is none."""
+
+    topic: str
+    value: Any
+    key: Any = None
+    value_schema: Schema | None = None
+    key_schema: Schema | None = None
+    partition: int | None = None
+    """The partition of the topic. If it is None, the key decides."""
+    timestamp_ms: int | None = None
+    headers: tuple[Header, ...] = ()
+
+    def replace(self, **changes: Any) -> Self:
+        """Return a copy with other values in some fields.
+
+        Example:
+            ```python
+            record.replace(topic="alerts", key=record.value["bed"])
+            ```
+        """
+        return structs.replace(self, **changes)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} of {self.topic}>"  # the content must not reach a log by accident
+
+
+class SourceRecord(Record, frozen=True, kw_only=True):
+    """A record that a source has read.
+
+    Example:
+        ```python
+        SourceRecord(topic="lines", value=line, source_partition={"file": name}, source_offset={"line": 7})
+        ```
+    """
+
+    source_partition: Position | None = None
+    """What the source reads in order, such as a file or a table."""
+    source_offset: Position | None = None
+    """Where the source continues after this record. It is stored when Kafka has the record."""
+    rejection: str | None = None
+    """Why the source could not read the record, without its content. `value` then has the original bytes.
+
+    The record is treated like one that causes a `DataError`.
+    """
+
+
+class SinkRecord(Record, frozen=True, kw_only=True):
+    """A record for a sink. Transformations may have changed its `topic` and `partition`."""
+
+    original_topic: str
+    original_partition: int
+    offset: int
+    """The offset in the original partition."""

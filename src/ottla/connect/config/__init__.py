@@ -1,0 +1,1 @@
+"""The configurations of workers and connectors, and the plugins that they name."""

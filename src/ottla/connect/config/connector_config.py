@@ -1,0 +1,92 @@
+"""The keys that every connector has, besides its own (`ConnectorConfig`)."""
+
+from collections.abc import Mapping
+from typing import Literal, NamedTuple
+
+from ottla.connect.api.connector import Connector, Sink, Source
+from ottla.connect.api.settings import Configurable, setting
+from ottla.connect.config.worker_config import WorkerConfig
+
+
+class ConnectorConfig(Configurable):
+    """The keys of sources and sinks."""
+
+    name: str
+    """The name of the connector, which is unique among the workers of a group."""
+    connector_class: str
+    """The class of the connector, such as `FileStreamSource` or `lab.LabSource`."""
+    tasks_max: int = setting(default=1, type="INT", at_least=1)
+    """The most tasks that share the work."""
+    tasks_max_enforce: bool = True
+    """Whether the connector fails if it wants more tasks than `tasks.max`."""
+    key_converter: str | None = setting(default=None, type="CLASS")
+    """The format of keys in Kafka. Default: that of the worker."""
+    value_converter: str | None = setting(default=None, type="CLASS")
+    """The format of values in Kafka. Default: that of the worker."""
+    header_converter: str | None = setting(default=None, type="CLASS")
+    """The format of headers in Kafka. Default: that of the worker."""
+    transforms: list[str] = setting(default=[])
+    """Names for the transformations, in their order. Each has the keys `transforms.NAME.*`."""
+    predicates: list[str] = setting(default=[])
+    """Names for the predicates that transformations use. Each has the keys `predicates.NAME.*`."""
+    errors_retry_timeout: int = 0
+    """For how many milliseconds a call that raises `Retry` is repeated before the task fails. -1: always."""
+    errors_retry_delay_max_ms: int = 60_000
+    """The longest pause between two attempts."""
+    errors_tolerance: Literal["none", "all"] = "none"
+    """`none`: a wrong record makes the task fail. `all`: it is skipped, or becomes a dead letter."""
+    errors_log_enable: bool = False
+    """Whether each wrong record is logged, with its place and the reason."""
+    errors_log_include_messages: bool = False
+    """Whether these log lines contain the records of sources. They may be private."""
+    errors_deadletterqueue_topic_name: str = ""
+    """The topic that gets the wrong records. Empty: none."""
+    errors_deadletterqueue_topic_replication_factor: int = setting(default=3, type="SHORT")
+    """Used if the topic for dead letters does not exist."""
+    errors_deadletterqueue_context_headers_enable: bool = False
+    """Whether dead letters have headers that say where they come from, and what is wrong."""
+
+
+class SourceConfig(ConnectorConfig):
+    """The keys of sources."""
+
+    topic_creation_groups: list[str] = setting(default=[])
+    """Names for rules by which topics are created. Each has the keys `topic.creation.NAME.*`."""
+    exactly_once_support: Literal["requested", "required"] = "requested"
+    """`required`: refuse the configuration unless worker and connector can deliver exactly once."""
+    transaction_boundary: Literal["poll", "interval", "connector"] = "poll"
+    """When a transaction ends: after each poll, after an interval, or when the connector decides."""
+    transaction_boundary_interval_ms: int | None = setting(default=None, at_least=0)
+    """The interval for `transaction.boundary=interval`. Default: `offset.flush.interval.ms`."""
+    offsets_storage_topic: str | None = None
+    """A topic for the offsets of this connector. Default: that of the workers."""
+
+
+class SinkConfig(ConnectorConfig):
+    """The keys of sinks."""
+
+    topics: list[str] = setting(default=[])
+    """The topics to read."""
+    topics_regex: str = ""
+    """A regular expression for the topics to read, instead of `topics`."""
+
+
+class Configured(NamedTuple):
+    """A connector with its settings."""
+
+    connector: Connector
+    config: ConnectorConfig
+    """A `SourceConfig` or a `SinkConfig`."""
+    properties: dict[str, str]
+    """All keys, with the values of config providers."""
+
+
+def configure_connector(properties: Mapping[str, str], worker: WorkerConfig) -> Configured:
+    """Create a connector from its stored properties. Raises ConfigException, and errors of its code."""
+    resolved = worker.resolve(properties)
+    connector_class = worker.plugins.find(Connector, ConnectorConfig.configured(resolved).connector_class)
+    config = (SourceConfig if issubclass(connector_class, Source) else SinkConfig).configured(resolved)
+    connector = connector_class.configured(resolved)
+    assert isinstance(connector, Source | Sink), "other connectors are abstract"
+    worker.check_paths(connector)
+    return Configured(connector, config, resolved)

@@ -1,0 +1,120 @@
+"""Finds the class that a configuration names: a built-in one, an entry point, or one in `plugin.path`.
+
+A configuration comes from the REST interface, so it can name only code that the operator has installed for
+Connect. It can't name any other module, or a function that such a module has merely imported.
+"""
+
+import logging
+import sys
+from collections.abc import Callable, Sequence
+from functools import cache
+from importlib import import_module
+from importlib.machinery import PathFinder
+from inspect import isabstract, iscoroutinefunction, isfunction
+from pathlib import Path
+from typing import Any, Final, TypeVar
+
+from ottla.connect import connectors, converters, transforms
+from ottla.connect.api.errors import explain
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.records import Record
+from ottla.connect.api.transformation import Transformation
+from ottla.protocol.config_exception import ConfigException
+
+ENTRY_POINTS: Final = "ottla.connect"
+"""The group of entry points in which installed packages name their plugins."""
+Kind = TypeVar("Kind", bound=Plugin)
+_log = logging.getLogger("ottla.connect")
+
+
+class UnknownPlugin(ConfigException):
+    """No class of the expected kind has this name, or its module can't be imported."""
+
+
+class Plugins:
+    """The plugins that a worker can use."""
+
+    def __init__(self, path: Sequence[str] = ()) -> None:
+        """`path` has the folders of `plugin.path`. Their modules are imported when they are first named."""
+        self._path = [str(Path(each).resolve()) for each in path]
+        self._imported: dict[str, type[Plugin]] = {}
+
+    def all(self, kind: Callable[..., Kind]) -> list[type[Kind]]:
+        """Return the plugins of a kind, such as `Source`. Of `plugin.path`, only those that are in use."""
+        found = [*_built_in(), *_installed(), *self._imported.values()]
+        return sorted(set(_of_kind(found, kind)), key=lambda each: each.class_name)
+
+    def find(self, kind: Callable[..., Kind], name: str) -> type[Kind]:
+        """Return a plugin by its full name, or by a short one such as `FileStreamSource`.
+
+        Raises UnknownPlugin.
+        """
+        for candidates in (_built_in, _installed, lambda: self._import(name)):
+            for plugin in _of_kind(candidates(), kind):
+                if name in _names(plugin, kind.__name__):
+                    return plugin
+        raise UnknownPlugin(f"Class {name} could not be found.")
+
+    def _import(self, name: str) -> list[type[Plugin]]:
+        module_name, _, attribute = name.rpartition(".")
+        if name not in self._imported and self._is_in_path(module_name):
+            sys.path += [each for each in self._path if each not in sys.path]
+            try:
+                found = getattr(import_module(module_name), attribute, None)
+            except (Exception, SystemExit) as error:  # noqa: BLE001  # a module can raise anything
+                reason = str(error) if isinstance(error, SyntaxError | ImportError) else explain(error)
+                raise UnknownPlugin(f"The module {module_name} can't be imported: {reason}") from None
+            if isfunction(found) and found.__module__ == module_name:
+                found = _as_transformation(name, found)
+            if isinstance(found, type) and issubclass(found, Plugin) and found.__module__ == module_name:
+                self._imported[name] = found
+        return [self._imported[name]] if name in self._imported else []
+
+    def _is_in_path(self, module_name: str) -> bool:
+        """Return whether importing this name would load a module of `plugin.path`, and no other."""
+        if not all(part.isidentifier() for part in module_name.split(".")):
+            return False
+        package = module_name.partition(".")[0]
+        PathFinder.invalidate_caches()  # the file may be new
+        others = [each for each in sys.path if str(Path(each).resolve()) not in self._path]
+        is_elsewhere = package in sys.stdlib_module_names or PathFinder.find_spec(package, others)
+        return PathFinder.find_spec(package, self._path) is not None and not is_elsewhere
+
+
+def _built_in() -> list[type[Plugin]]:
+    return [*connectors.PLUGINS, *converters.PLUGINS, *transforms.PLUGINS]
+
+
+@cache
+def _installed() -> list[type[Plugin]]:
+    from importlib.metadata import entry_points  # slow, and rarely needed by a task
+
+    found = []
+    for entry in entry_points(group=ENTRY_POINTS):
+        try:
+            loaded = entry.load()
+        except Exception as error:  # noqa: BLE001  # one broken package must not stop the worker
+            _log.error("The plugin %s can't be imported: %s", entry.value, explain(error))
+            continue
+        name = entry.value.replace(":", ".")
+        found.append(_as_transformation(name, loaded) if isfunction(loaded) else loaded)
+    return found
+
+
+def _of_kind(candidates: Sequence[Any], kind: Callable[..., Kind]) -> list[type[Kind]]:
+    classes: list[Any] = [each for each in candidates if isinstance(each, type)]
+    return [each for each in classes if kind in each.__mro__ and not isabstract(each)]
+
+
+def _names(plugin: type[Plugin], suffix: str) -> set[str]:
+    """Return the full names of a plugin, and Kafka's aliases: the simple name, with and without its kind."""
+    simple = plugin.class_name.rpartition(".")[2]
+    python_name = f"{plugin.__module__}.{plugin.__qualname__}"
+    return {plugin.class_name, python_name, simple, simple.removesuffix(suffix)}
+
+
+def _as_transformation(name: str, function: Callable[[Record], Record | None]) -> type[Transformation]:
+    if iscoroutinefunction(function):
+        raise UnknownPlugin(f"The transformation {name} must be a plain function, without `async`.")
+    described = {"class_name": name, "__module__": function.__module__, "__doc__": function.__doc__}
+    return type(function.__name__, (Transformation,), {**described, "apply": staticmethod(function)})

@@ -1,0 +1,140 @@
+"""The configuration of a worker, with the keys of Kafka's `connect-*.properties`."""
+
+from collections.abc import Mapping
+from dataclasses import field
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Literal, Self
+
+from ottla.client.properties import client_properties
+from ottla.connect.api.settings import Configurable, definitions, setting
+from ottla.connect.config.plugins import Plugins
+from ottla.net.config_providers import PROVIDERS, resolve_variables
+from ottla.protocol.config_exception import ConfigException, invalid
+
+_CONVERTERS = "org.apache.kafka.connect"
+
+
+class WorkerConfig(Configurable):
+    """The keys of all workers. A standalone worker has these, and no others."""
+
+    properties: dict[str, str] = field(init=False, default_factory=dict)
+    """All keys, also those with a prefix such as `producer.` or `value.converter.`."""
+    bootstrap_servers: list[str] = setting(default=["localhost:9092"])
+    """Brokers for the first connection."""
+    listeners: list[str] = setting(default=["http://localhost:8083"])
+    """Addresses of the REST interface. Beyond localhost they need TLS and a login."""
+    key_converter: str = f"{_CONVERTERS}.json.JsonConverter"
+    """The format of keys in Kafka, unless a connector has its own."""
+    value_converter: str = f"{_CONVERTERS}.json.JsonConverter"
+    """The format of values in Kafka, unless a connector has its own."""
+    header_converter: str = f"{_CONVERTERS}.storage.SimpleHeaderConverter"
+    """The format of headers in Kafka, unless a connector has its own."""
+    plugin_path: list[str] = setting(default=[])
+    """Folders with Python modules that configurations may name, as in `lab.LabSource`."""
+    allowed_paths: list[str] = setting(default=[])
+    """The folders and files that connectors and their config providers may read and write."""
+    offset_storage_file_filename: Path | None = None
+    """The file in which a standalone worker stores the offsets of sources."""
+    offset_flush_interval_ms: int = setting(default=60_000, at_least=1)
+    """How often tasks commit their offsets."""
+    offset_flush_timeout_ms: int = setting(default=5_000, at_least=1)
+    """How long a commit waits for records and offsets to be written. The next commit tries again."""
+    task_shutdown_graceful_timeout_ms: int = setting(default=5_000, at_least=0)
+    """How long a task may take to stop. Then its process is killed."""
+    task_restart_backoff_max_ms: int = setting(default=60_000, at_least=-1)
+    """The longest pause before a failed task starts again. The first pause is a second. -1: never restart."""
+    task_stuck_timeout_ms: int = setting(default=60_000, at_least=1)
+    """After this time in one step, the status of a task says that it is stuck."""
+    task_memory_max_bytes: int = setting(default=1_073_741_824, at_least=1)
+    """A task fails if its process uses more memory."""
+    topic_creation_enable: bool = True
+    """Whether sources with `topic.creation.*` keys create their topics (KIP-158)."""
+    topic_tracking_enable: bool = True
+    """Whether the worker records which topics each connector uses (KIP-558)."""
+    topic_tracking_allow_reset: bool = True
+    """Whether the REST interface may clear the topics of a connector."""
+
+    @classmethod
+    def configured(cls, properties: Mapping[str, str]) -> Self:
+        resolved = resolve_variables(properties)
+        config = super().configured(resolved)
+        config.properties = resolved
+        return config
+
+    @property
+    def is_exactly_once(self) -> bool:
+        """Whether sources write records and offsets in transactions (KIP-618)."""
+        return False
+
+    @cached_property
+    def plugins(self) -> Plugins:
+        return Plugins(self.plugin_path)
+
+    @property
+    def client(self) -> dict[str, Any]:
+        """The arguments of the worker's own clients. Those of connectors have keys with a prefix."""
+        return {"bootstrap_servers": self.bootstrap_servers, "properties": client_properties(self.properties)}
+
+    def allows(self, path: Path) -> bool:
+        """Return whether a path is in `allowed.paths`, also after following links."""
+        resolved = path.resolve()
+        return any(resolved.is_relative_to(Path(each).resolve()) for each in self.allowed_paths)
+
+    def check_paths(self, plugin: Configurable) -> None:
+        """Raise ConfigException if a setting of the type `Path` is outside of `allowed.paths`."""
+        for each in definitions(type(plugin)):
+            if isinstance(path := getattr(plugin, each.attribute), Path) and not self.allows(path):
+                raise invalid(each.key, path, "The worker does not allow it. Add its folder to allowed.paths")
+
+    def resolve(self, connector: Mapping[str, str]) -> dict[str, str]:
+        """Replace variables such as `${file:PATH:KEY}` with the worker's providers. Raises ConfigException.
+
+        A provider without its own limits reads only `allowed.paths`, and no environment variable.
+        """
+        if any(key.startswith(PROVIDERS) or f".{PROVIDERS}" in key for key in connector):
+            raise ConfigException(f"A connector can't define {PROVIDERS}. Define them in the worker.")
+        return resolve_variables(connector, providers=self.properties, allows=self.allows)
+
+
+class DistributedConfig(WorkerConfig):
+    """The keys of workers that share connectors."""
+
+    group_id: str
+    """The name of the group of workers. It must differ from those of consumer groups."""
+    config_storage_topic: str
+    """The topic with the configurations of connectors and tasks."""
+    offset_storage_topic: str
+    """The topic with the offsets of sources."""
+    status_storage_topic: str
+    """The topic with the statuses of connectors and tasks."""
+    config_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
+    """-1: the default of the brokers."""
+    offset_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
+    """-1: the default of the brokers."""
+    status_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
+    """-1: the default of the brokers."""
+    offset_storage_partitions: int = setting(default=25, type="INT", at_least=-1)
+    """-1: the default of the brokers."""
+    status_storage_partitions: int = setting(default=5, type="INT", at_least=-1)
+    """-1: the default of the brokers."""
+    session_timeout_ms: int = setting(default=10_000, type="INT", at_least=1)
+    """The group removes a worker that sends no heartbeat for this time, and that worker stops its tasks."""
+    heartbeat_interval_ms: int = setting(default=3_000, type="INT", at_least=1)
+    """How often a worker sends heartbeats."""
+    rebalance_timeout_ms: int = setting(default=60_000, type="INT", at_least=1)
+    """How long a rebalance waits for a worker."""
+    scheduled_rebalance_max_delay_ms: int = setting(default=30_000, type="INT", at_least=0)
+    """How long the tasks of a crashed worker wait for its return. Those of a stopped worker move at once."""
+    exactly_once_source_support: Literal["disabled", "preparing", "enabled"] = "disabled"
+    """`enabled`: sources write records and offsets in transactions. Set `preparing` on all workers first."""
+    rest_advertised_host_name: str | None = None
+    """The host name under which other workers reach this one. Default: that of the listener."""
+    rest_advertised_port: int | None = setting(default=None, type="INT")
+    """The port under which other workers reach this one. Default: that of the listener."""
+    rest_advertised_listener: Literal["http", "https"] | None = None
+    """The listener that other workers use. Default: the first one."""
+
+    @property
+    def is_exactly_once(self) -> bool:
+        return self.exactly_once_source_support == "enabled"

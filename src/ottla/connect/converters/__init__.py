@@ -1,0 +1,7 @@
+"""Converters between records and bytes, under the names of Kafka's classes."""
+
+from typing import Final
+
+from ottla.connect.api.plugin import Plugin
+
+PLUGINS: Final[list[type[Plugin]]] = []

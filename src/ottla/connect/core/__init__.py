@@ -1,0 +1,1 @@
+"""Decisions of a worker and its tasks, without I/O."""

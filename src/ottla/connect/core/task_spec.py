@@ -1,0 +1,48 @@
+"""What a worker and one of its tasks know about each other."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+
+class TaskId(NamedTuple):
+    """A task of a connector."""
+
+    connector: str
+    task: int
+
+    def __str__(self) -> str:
+        return f"{self.connector}-{self.task}"
+
+
+class TaskSpec(NamedTuple):
+    """All that a task needs to run. If it changes, the task is restarted."""
+
+    id: TaskId
+    count_of_tasks: int
+    properties: Mapping[str, str]
+    """The keys of the connector and of this task. Variables of config providers are not replaced yet."""
+    revision: int = 0
+    """The offset of the record that has committed these properties."""
+
+
+@dataclass(slots=True)
+class Progress:
+    """What a task has done since its start. The task updates it, and the worker reads it once a second."""
+
+    is_started: bool = False
+    """Whether the connector is open, and the clients are connected."""
+    records: int = 0
+    """Records that Kafka has acknowledged to a source, or that a sink has written."""
+    wrong_records: int = 0
+    """Records that were skipped, or became dead letters."""
+    lag: int | None = None
+    """Records that wait for a sink. None if unknown."""
+    last_error: str | None = None
+    """The last error that the task has survived, without the content of a record."""
+    step: str | None = None
+    """What the task waits for, such as "the sink's write". None while it only waits for new records."""
+    step_since_s: float = 0.0
+    """The time of the task's event loop at which `step` began. Repeated attempts are one step."""
+    topics: set[str] = field(default_factory=set)
+    """The topics that the task has read or written."""

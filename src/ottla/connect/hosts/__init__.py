@@ -1,0 +1,1 @@
+"""Runs the code of connectors in processes of their own, so that none harms another."""
