@@ -48,6 +48,12 @@ class WorkerConfig(Configurable):
     """After this time in one step, the status of a task says that it is stuck."""
     task_memory_max_bytes: int = setting(default=1_073_741_824, at_least=1)
     """A task fails if its process uses more memory."""
+    override_policy: Literal["All", "None", "Principal", "Allowlist"] = setting(
+        default="All", key="connector.client.config.override.policy"
+    )
+    """Which settings of its clients a connector may change, with keys such as `producer.override.acks`."""
+    override_allowlist: list[str] = setting(default=[], key="connector.client.config.override.allowlist")
+    """The settings that the policy `Allowlist` allows, such as `linger.ms`."""
     topic_creation_enable: bool = True
     """Whether sources with `topic.creation.*` keys create their topics (KIP-158)."""
     topic_tracking_enable: bool = True

@@ -1,0 +1,155 @@
+"""The settings of a connector's Kafka clients: defaults, the worker's keys, and the connector's overrides.
+
+Overrides come from the REST interface. So they can name only files in `allowed.paths`, and a connector that
+changes the address or the security of a client gets none of the worker's credentials for that client.
+"""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import unquote, urlsplit
+
+from ottla.client.properties import client_properties
+from ottla.connect.api.settings import with_prefix
+from ottla.connect.config.connector_config import Configured
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.net.config_providers import PROVIDERS, resolve_variables
+from ottla.net.sasl.jaas import parse_jaas
+from ottla.protocol.config_exception import ConfigException
+
+CLIENTS: Final = ("producer", "consumer", "admin")
+_FOREVER_MS: Final = str(2**31 - 1)
+_PRINCIPAL_KEYS: Final = ("security.protocol", "sasl.jaas.config", "sasl.mechanism")
+_CONNECTION: Final = ("bootstrap.servers", "security.protocol", "sasl.", "ssl.")
+"""Beginnings of the keys that decide who gets the credentials."""
+_CREDENTIALS: Final = ("sasl.", "ssl.key")
+_NO_CREDENTIALS: Final = ("sasl.mechanism", "sasl.kerberos.service.name")
+_FILES: Final = (".location", ".file", ".keytab", ".cache")
+"""Endings of the keys that name a file."""
+_OWN_LOGINS: Final = ("sasl.jaas.config", "sasl.username", "sasl.oauth.token")
+
+
+def admin_settings(configured: Configured, worker: WorkerConfig) -> dict[str, Any]:
+    """Return the arguments for the `Admin` of a connector. Raises ConfigException."""
+    defaults = {
+        **client_properties(worker.properties),
+        "client.id": f"connector-adminclient-{configured.config.name}",
+    }
+    return {"properties": _properties("admin", defaults, configured.properties, worker)}
+
+
+def producer_settings(
+    configured: Configured, worker: WorkerConfig, client_id: str, defaults: Mapping[str, str] | None = None
+) -> dict[str, Any]:
+    """Return the arguments for a `Producer`, which waits for brokers forever. Raises ConfigException."""
+    patient = dict.fromkeys(("max.block.ms", "delivery.timeout.ms", "default.api.timeout.ms"), _FOREVER_MS)
+    given = {**patient, "client.id": client_id, **(defaults or {})}
+    properties = _properties("producer", given, configured.properties, worker)
+    properties.pop("transactional.id", None)  # the worker must know it, to fence the task
+    return {"properties": properties}
+
+
+def consumer_settings(configured: Configured, worker: WorkerConfig, client_id: str = "") -> dict[str, Any]:
+    """Return the arguments for the `Consumer` of a sink. Raises ConfigException."""
+    defaults = {
+        "group.id": f"connect-{configured.config.name}",
+        "client.id": client_id,
+        "auto.offset.reset": "earliest",
+    }
+    properties = _properties("consumer", defaults, configured.properties, worker)
+    return {"properties": properties | {"enable.auto.commit": "false"}}  # it would commit before the flush
+
+
+def consumer_group(configured: Configured, worker: WorkerConfig) -> str:
+    """Return the group that has the offsets of a sink. Raises ConfigException."""
+    group: str = consumer_settings(configured, worker)["properties"]["group.id"].strip()
+    return group
+
+
+def override_errors(properties: Mapping[str, str], worker: WorkerConfig) -> dict[str, str]:
+    """Return the reason for each key such as `producer.override.acks` that the worker does not allow."""
+    errors = {}
+    for client in CLIENTS:
+        for key, text in with_prefix(properties, f"{client}.override.").items():
+            if reason := _refusal(_with_dots(key), text, worker):
+                errors[f"{client}.override.{key}"] = reason
+    return errors
+
+
+def _properties(
+    client: str, defaults: Mapping[str, str], connector: Mapping[str, str], worker: WorkerConfig
+) -> dict[str, str]:
+    for key, reason in override_errors(connector, worker).items():
+        raise ConfigException(f"{key}: {reason}")
+    given = {"bootstrap.servers": ",".join(worker.bootstrap_servers), **defaults}
+    given |= with_prefix(worker.properties, f"{client}.")
+    # Without the providers, the client can't replace variables in the overrides.
+    inherited = {
+        _with_dots(key): text
+        for key, text in resolve_variables(given).items()
+        if not key.startswith(PROVIDERS)
+    }
+    own = {_with_dots(key): text for key, text in with_prefix(connector, f"{client}.override.").items()}
+    if not any(key.startswith(_CONNECTION) and text != inherited.get(key) for key, text in own.items()):
+        return inherited | own
+    harmless = {
+        key: text
+        for key, text in inherited.items()
+        if key in _NO_CREDENTIALS or not key.startswith(_CREDENTIALS)
+    }
+    _check_own_login(client, harmless | own)
+    return harmless | own
+
+
+def _check_own_login(client: str, properties: Mapping[str, str]) -> None:
+    """Refuse settings with which a client would use the JAAS file or the Kerberos ticket of the worker."""
+    if "SASL" not in properties.get("security.protocol", "").upper():
+        return
+    has_login = any(properties.get(key, "").strip() for key in _OWN_LOGINS)
+    if has_login and properties.get("sasl.mechanism", "GSSAPI").strip().upper() == "GSSAPI":
+        options = _jaas_options(properties.get("sasl.jaas.config", ""))
+        ignores_jaas = "sasl.username" in properties or "sasl.oauth.token" in properties
+        has_login = bool(options.get("keyTab")) and not ignores_jaas
+    if not has_login:
+        raise ConfigException(
+            f"The connector changes the address or the security of its {client}, so it can't use the login "
+            f"of the worker. Set {client}.override.sasl.jaas.config, for Kerberos with a keyTab."
+        )
+
+
+def _refusal(key: str, text: str, worker: WorkerConfig) -> str | None:
+    policy = worker.override_policy
+    allowed = {"None": (), "Principal": _PRINCIPAL_KEYS, "Allowlist": worker.override_allowlist}
+    if policy in allowed and key not in allowed[policy]:
+        return (
+            f"The '{policy}' policy does not allow '{key}' to be overridden in the connector configuration."
+        )
+    if key.startswith(PROVIDERS):
+        return f"A connector can't define {PROVIDERS}. Define them in the worker."
+    try:
+        paths = _paths(key, text.strip())
+        # Kerberos reads `FILE:/etc/key` as an absolute path.
+        if not all(Path(each).is_absolute() and worker.allows(Path(each)) for each in paths if each):
+            return "The worker does not allow this file. Give an absolute path in allowed.paths."
+    except (ConfigException, ValueError):  # the text of the error could quote a password
+        return "The value is invalid."
+    return None
+
+
+def _paths(key: str, text: str) -> list[str]:
+    """Return the files that a client would read because of this key."""
+    if key == "sasl.jaas.config":
+        options = _jaas_options(text)
+        files = ("keytab", "ticketcache", ".location", ".file")
+        return [value for name, value in options.items() if name.lower().endswith(files)]
+    if key.endswith(".url") and (url := urlsplit(text)).scheme not in ("http", "https"):
+        return [url.path or "/", unquote(url.path)]
+    return [text] if key.endswith(_FILES) else []
+
+
+def _jaas_options(text: str) -> Mapping[str, str]:
+    return parse_jaas(text).options if text.strip() else {}
+
+
+def _with_dots(key: str) -> str:
+    return key.replace("_", ".")  # the client accepts both

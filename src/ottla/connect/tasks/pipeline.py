@@ -1,0 +1,246 @@
+"""Converters and transformations: from the records of a source to bytes, and from bytes to a sink."""
+
+from collections.abc import Callable, Mapping, Sequence
+from enum import StrEnum
+from typing import Any, Final, NamedTuple, TypeVar
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import ConnectError, DataError, explain
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
+from ottla.connect.api.settings import Configurable, setting, with_prefix
+from ottla.connect.api.transformation import Predicate, Transformation
+from ottla.connect.config.connector_config import Configured
+from ottla.connect.config.plugins import UnknownPlugin
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.protocol.config_exception import ConfigException, invalid
+from ottla.protocol.errors import KafkaError
+
+RawHeaders = Sequence[tuple[str, bytes | None]]
+Encoded = tuple[str, bytes | None, bytes | None, RawHeaders, int | None, int | None]
+"""Topic, value, key, headers, partition and timestamp. A NamedTuple takes several times as long to create."""
+Kind = TypeVar("Kind", bound=Plugin)
+AnyRecord = TypeVar("AnyRecord", bound=Record)
+_NOT_OF_THE_RECORD: Final = (ConnectError, ConfigException, KafkaError, OSError, MemoryError, ImportError)
+
+
+class Stage(StrEnum):
+    """Where a record has failed, with Kafka's names."""
+
+    TASK_POLL = "TASK_POLL"
+    TASK_PUT = "TASK_PUT"
+    TRANSFORMATION = "TRANSFORMATION"
+    KEY_CONVERTER = "KEY_CONVERTER"
+    VALUE_CONVERTER = "VALUE_CONVERTER"
+    HEADER_CONVERTER = "HEADER_CONVERTER"
+    KAFKA_PRODUCE = "KAFKA_PRODUCE"
+
+
+class StageError(ConnectError):
+    """A stage has failed for one record."""
+
+    def __init__(self, stage: Stage, class_name: str, cause: BaseException, label: str | None = None) -> None:
+        """`label` names the plugin in the text. Default: `class_name`."""
+        super().__init__(f"{stage} ({label or class_name}): {explain(cause)}")
+        self.stage, self.class_name, self.cause = stage, class_name, cause
+
+    @property
+    def is_wrong_record(self) -> bool:
+        """Whether the record is the reason, and not another system or the installation."""
+        if isinstance(self.cause, DataError) or self.stage is Stage.KAFKA_PRODUCE:
+            return True
+        return isinstance(self.cause, Exception) and not isinstance(self.cause, _NOT_OF_THE_RECORD)
+
+
+class Condition(Configurable):
+    """The keys that every transformation has."""
+
+    predicate: str | None = None
+    """The name of a predicate. The transformation applies only to the records that match it."""
+    negate: bool = setting(default=False)
+    """Whether the transformation applies to the other records instead."""
+
+
+class _Link(NamedTuple):
+    """A transformation in its chain."""
+
+    apply: Callable[[Any], Any]
+    test: Callable[[Record], bool] | None
+    is_negated: bool
+    class_name: str
+    alias: str
+
+
+class Pipeline:
+    """The converters and transformations of one task. It does no I/O of its own."""
+
+    def __init__(self, configured: Configured, worker: WorkerConfig) -> None:
+        """Raises ConfigException, and errors of the plugins' code."""
+        properties, config = configured.properties, configured.config
+        self.key_converter = create_converter("key", properties, worker)
+        self.value_converter = create_converter("value", properties, worker)
+        self.header_converter = create_converter("header", properties, worker)
+        self._source_class = configured.connector.class_name
+        predicates = {
+            alias: _create(Predicate, f"predicates.{alias}", properties, worker)
+            for alias in _unique("predicates", config.predicates)
+        }
+        self._chain = [
+            _link(alias, properties, predicates, worker) for alias in _unique("transforms", config.transforms)
+        ]
+
+    def encode(self, record: SourceRecord) -> Encoded | None:
+        """Return the record for Kafka, or None if a transformation has dropped it. Raises StageError."""
+        if record.rejection is not None:
+            raise StageError(Stage.TASK_POLL, self._source_class, DataError(record.rejection))
+        if self._chain:
+            transformed = self.transform(record)
+            if transformed is None:
+                return None
+            record = transformed
+        topic, headers = record.topic, record.headers
+        raw_headers = self._encode_headers(topic, headers) if headers else ()
+        try:
+            key = self.key_converter.serialize(topic, record.key_schema, record.key)
+            if key is not None and key.__class__ is not bytes:
+                raise _not_bytes(key)
+        except BaseException as error:
+            raise StageError(Stage.KEY_CONVERTER, self.key_converter.class_name, error) from error
+        try:
+            value = self.value_converter.serialize(topic, record.value_schema, record.value)
+            if value.__class__ is not bytes and value is not None:
+                raise _not_bytes(value)
+        except BaseException as error:
+            raise StageError(Stage.VALUE_CONVERTER, self.value_converter.class_name, error) from error
+        return topic, value, key, raw_headers, record.partition, record.timestamp_ms
+
+    def decode(self, raw: RawRecord) -> SinkRecord | None:
+        """Return the record for a sink, or None if a transformation has dropped it. Raises StageError."""
+        topic, partition, offset, timestamp_ms, raw_key, raw_value, headers, _, _, _ = raw
+        try:
+            key_schema, key = self.key_converter.deserialize(topic, raw_key)
+        except BaseException as error:
+            raise StageError(Stage.KEY_CONVERTER, self.key_converter.class_name, error) from error
+        try:
+            value_schema, value = self.value_converter.deserialize(topic, raw_value)
+        except BaseException as error:
+            raise StageError(Stage.VALUE_CONVERTER, self.value_converter.class_name, error) from error
+        record = SinkRecord(
+            topic=topic,
+            value=value,
+            key=key,
+            value_schema=value_schema,
+            key_schema=key_schema,
+            partition=partition,
+            timestamp_ms=timestamp_ms if timestamp_ms >= 0 else None,
+            headers=self.decode_headers(topic, headers) if headers else (),
+            original_topic=topic,
+            original_partition=partition,
+            offset=offset,
+        )
+        return self.transform(record) if self._chain else record
+
+    def transform(self, record: AnyRecord) -> AnyRecord | None:
+        """Apply the transformations. Returns None if one has dropped the record. Raises StageError."""
+        for apply, test, is_negated, class_name, alias in self._chain:
+            try:
+                if test is not None and bool(test(record)) is is_negated:
+                    continue
+                result = apply(record)
+            except BaseException as error:
+                raise StageError(Stage.TRANSFORMATION, class_name, error, f"transforms.{alias}") from error
+            if result is None:
+                return None
+            if result.__class__ is not record.__class__:
+                text = f"It has returned a {type(result).__name__}. Return record.replace(...), or None."
+                raise StageError(Stage.TRANSFORMATION, class_name, ConnectError(text), f"transforms.{alias}")
+            record = result
+        return record
+
+    def decode_headers(self, topic: str, headers: RawHeaders) -> tuple[Header, ...]:
+        """Raises StageError."""
+        try:
+            decoded = [(key, self.header_converter.deserialize(topic, data)) for key, data in headers]
+            return tuple(Header(key, value, schema) for key, (schema, value) in decoded)
+        except BaseException as error:
+            raise StageError(Stage.HEADER_CONVERTER, self.header_converter.class_name, error) from error
+
+    def _encode_headers(self, topic: str, headers: Sequence[Header]) -> RawHeaders:
+        serialize = self.header_converter.serialize
+        try:
+            return [(each.key, serialize(topic, each.schema, each.value)) for each in headers]
+        except BaseException as error:
+            raise StageError(Stage.HEADER_CONVERTER, self.header_converter.class_name, error) from error
+
+
+def create_converter(part: str, properties: Mapping[str, str], worker: WorkerConfig) -> Converter:
+    """Return a connector's converter for `key`, `value` or `header`. Raises ConfigException.
+
+    As in Kafka, the converter's settings come from where its class is named: the connector, or the worker.
+    """
+    key = f"{part}.converter"
+    is_own = bool(properties.get(key, "").strip())
+    name = properties[key] if is_own else getattr(worker, f"{part}_converter")
+    converter_class = _find(Converter, key, name, worker)
+    if converter_class.is_only_for_headers and part != "header":
+        raise invalid(key, name, "This class converts only headers")
+    settings = with_prefix(properties if is_own else worker.properties, f"{key}.")
+    converter = _configure(converter_class, key, {**settings, "converter.type": part})
+    if is_own:
+        worker.check_paths(converter)
+    return converter
+
+
+def _link(
+    alias: str, properties: Mapping[str, str], predicates: Mapping[str, Predicate], worker: WorkerConfig
+) -> _Link:
+    prefix = f"transforms.{alias}"
+    transformation = _create(Transformation, prefix, properties, worker)
+    condition = Condition.configured(with_prefix(properties, f"{prefix}."))
+    if condition.predicate and condition.predicate not in predicates:
+        raise invalid(f"{prefix}.predicate", condition.predicate, "Add this name to the key predicates")
+    if not condition.predicate and f"{prefix}.negate" in properties:
+        raise ConfigException(
+            f"Config '{prefix}.negate' was provided but there is no config '{prefix}.predicate' defining a "
+            "predicate to be negated."
+        )
+    test = predicates[condition.predicate].test if condition.predicate else None
+    return _Link(transformation.apply, test, condition.negate, transformation.class_name, alias)
+
+
+def _create(
+    kind: Callable[..., Kind], prefix: str, properties: Mapping[str, str], worker: WorkerConfig
+) -> Kind:
+    key = f"{prefix}.type"
+    if key not in properties:
+        raise ConfigException(f'Missing required configuration "{key}" which has no default value.')
+    plugin = _configure(
+        _find(kind, key, properties[key], worker), prefix, with_prefix(properties, f"{prefix}.")
+    )
+    worker.check_paths(plugin)
+    return plugin
+
+
+def _find(kind: Callable[..., Kind], key: str, name: str, worker: WorkerConfig) -> type[Kind]:
+    try:
+        return worker.plugins.find(kind, name.strip())
+    except UnknownPlugin as error:
+        raise invalid(key, name, str(error)) from None
+
+
+def _configure(plugin_class: type[Kind], prefix: str, settings: Mapping[str, str]) -> Kind:
+    try:
+        return plugin_class.configured(settings)
+    except ConfigException as error:
+        raise ConfigException(f"{prefix}: {error}") from None
+
+
+def _unique(key: str, aliases: list[str]) -> list[str]:
+    if len(set(aliases)) < len(aliases):
+        raise invalid(key, f"[{', '.join(aliases)}]", "Duplicate alias provided.")
+    return aliases
+
+
+def _not_bytes(result: object) -> ConnectError:
+    return ConnectError(f"It has returned a {type(result).__name__}. Return bytes, or None.")
