@@ -1,0 +1,194 @@
+"""The connectors and tasks in Kafka's configuration topic (`KafkaConfigBackingStore`).
+
+    connector-NAME          {"properties": {...}}, or null if it is deleted
+    target-state-NAME       {"state": "PAUSED", "state.v2": "STOPPED"}
+    task-NAME-0             {"properties": {...}}, valid only after the next commit
+    commit-NAME             {"tasks": 2}
+    tasks-fencing-NAME      {"task-count": 2}: the producers of earlier tasks are fenced (KIP-618)
+    restart-connector-NAME  {"include-tasks": true, "only-failed": false} (KIP-745)
+    logger-cluster-NAME     {"level": "DEBUG"} (KIP-976)
+
+The offset of a record is the revision of what it stores.
+"""
+
+import json
+from collections.abc import Mapping, Sequence
+from enum import StrEnum
+from typing import Any, NamedTuple
+
+from ottla.connect.core.entries import Entry, entry
+from ottla.connect.core.task_spec import TaskId, TaskSpec
+
+Properties = Mapping[str, str]
+
+
+class Target(StrEnum):
+    """The state that the operator wants. A stopped connector has no tasks, and a paused one keeps them."""
+
+    STARTED = "STARTED"
+    PAUSED = "PAUSED"
+    STOPPED = "STOPPED"
+
+
+class StoredConnector(NamedTuple):
+    """The configuration of a connector."""
+
+    properties: Properties
+    revision: int
+
+
+class TaskSet(NamedTuple):
+    """The committed configurations of a connector's tasks."""
+
+    tasks: tuple[Properties, ...]
+    connector: Properties
+    """The configuration of the connector from which they were made."""
+    revision: int
+
+
+class Fencing(NamedTuple):
+    """How many tasks may have transactional producers, and the revision of their `TaskSet`."""
+
+    task_count: int = 0
+    revision: int = -1
+
+
+class Restart(NamedTuple):
+    """A request to restart a connector. Only the workers that run at that time follow it."""
+
+    connector: str
+    include_tasks: bool = False
+    only_failed: bool = False
+
+
+class LoggerLevel(NamedTuple):
+    """A request to all running workers to change the level of a logger."""
+
+    logger: str
+    level: str
+
+
+class ConfigState:
+    """The result of all records so far."""
+
+    def __init__(self) -> None:
+        self.connectors: dict[str, StoredConnector] = {}
+        self.task_sets: dict[str, TaskSet] = {}
+        self.fencings: dict[str, Fencing] = {}
+        self._targets: dict[str, Target] = {}
+        self._uncommitted: dict[str, dict[int, Properties]] = {}
+
+    def target(self, connector: str) -> Target:
+        return self._targets.get(connector, Target.STARTED)
+
+    def task_ids(self, connector: str | None = None) -> list[TaskId]:
+        """Return the tasks of one connector, or of all."""
+        names = sorted(self.task_sets) if connector is None else {connector} & self.task_sets.keys()
+        return [TaskId(name, task) for name in names for task in range(len(self.task_sets[name].tasks))]
+
+    def spec(self, task: TaskId) -> TaskSpec | None:
+        """Return None if the task does not exist, or was made for an earlier configuration."""
+        found = self.task_sets.get(task.connector)
+        if found is None or task.task >= len(found.tasks):
+            return None
+        if found.connector != self.connectors[task.connector].properties:
+            return None
+        return TaskSpec(task, len(found.tasks), {**found.connector, **found.tasks[task.task]}, found.revision)
+
+    def is_fenced(self, connector: str) -> bool:
+        """Return whether no task of an earlier `TaskSet` can commit a transaction."""
+        found = self.task_sets.get(connector)
+        return found is None or self.fencings.get(connector, Fencing()).revision == found.revision
+
+    def apply(self, offset: int, key: bytes, value: bytes | None) -> Restart | LoggerLevel | None:
+        """Apply a record, and return the request in it. Raises ValueError if it is malformed."""
+        kind, name = _split_key(key.decode())
+        match kind, json.loads(value or b"null"):
+            case "connector", None:
+                for by_name in (self.connectors, self.task_sets, self._uncommitted):
+                    by_name.pop(name, None)
+            case "connector", {"properties": dict(properties)}:
+                self.connectors[name] = StoredConnector(_texts(properties), offset)
+            case "target-state", None:
+                self._targets.pop(name, None)
+            case "target-state", {"state.v2": str(state)} | {"state": str(state)}:
+                self._targets[name] = Target(state)
+            case "restart-connector", dict(fields):
+                return Restart(name, bool(fields.get("include-tasks")), bool(fields.get("only-failed")))
+            case "logger-cluster", {"level": str(level)}:
+                return LoggerLevel(name, level)
+            case _, fields:
+                self._apply_to_tasks(offset, kind, name, fields)
+        return None
+
+    def _apply_to_tasks(self, offset: int, kind: str, name: str, fields: object) -> None:
+        match kind, fields:
+            case "task", {"properties": dict(properties)}:
+                connector, _, task = name.rpartition("-")
+                self._uncommitted.setdefault(connector, {})[int(task)] = _texts(properties)
+            case "commit", {"tasks": int(count)}:
+                self._commit(offset, name, count)
+            case "tasks-fencing", {"task-count": int(count), **more}:
+                current = self.task_sets[name].revision if name in self.task_sets else -1
+                known = self.fencings.get(name, Fencing())
+                if more.get("revision", current) == current:
+                    self.fencings[name] = Fencing(count, current)
+                else:  # a former leader has fenced for an earlier set
+                    self.fencings[name] = known._replace(task_count=max(count, known.task_count))
+            case "session", _:
+                pass  # Java's workers sign their internal requests with it
+            case _:
+                raise ValueError("its format is unknown")
+
+    def _commit(self, offset: int, name: str, count: int) -> None:
+        """Replace the tasks. Compaction can remove a part of a set: the leader then writes a new one."""
+        tasks = self._uncommitted.pop(name, {})
+        if name in self.connectors and all(task in tasks for task in range(count)):
+            committed = tuple(tasks[task] for task in range(count))
+            self.task_sets[name] = TaskSet(committed, self.connectors[name].properties, offset)
+        else:
+            self.task_sets.pop(name, None)
+
+
+def connector_entry(name: str, properties: Properties) -> Entry:
+    return entry(f"connector-{name}", {"properties": dict(properties)})
+
+
+def removal_entries(name: str) -> list[Entry]:
+    return [entry(f"connector-{name}", None), entry(f"target-state-{name}", None)]
+
+
+def target_entry(name: str, target: Target) -> Entry:
+    """Return the record of a target state. Workers before Kafka 3.5 know only the first field."""
+    older = Target.PAUSED if target is Target.STOPPED else target
+    return entry(f"target-state-{name}", {"state": older, "state.v2": target})
+
+
+def task_entries(name: str, tasks: Sequence[Properties]) -> list[Entry]:
+    entries = [entry(f"task-{name}-{task}", {"properties": dict(each)}) for task, each in enumerate(tasks)]
+    return [*entries, entry(f"commit-{name}", {"tasks": len(tasks)})]
+
+
+def fencing_entry(name: str, tasks: TaskSet) -> Entry:
+    """Return the record that lets `tasks` start. With `revision`, a late one can't let later tasks start."""
+    return entry(f"tasks-fencing-{name}", {"task-count": len(tasks.tasks), "revision": tasks.revision})
+
+
+def request_entry(request: Restart | LoggerLevel) -> Entry:
+    if isinstance(request, LoggerLevel):
+        return entry(f"logger-cluster-{request.logger}", {"level": request.level})
+    fields = {"include-tasks": request.include_tasks, "only-failed": request.only_failed}
+    return entry(f"restart-connector-{request.connector}", fields)
+
+
+def _split_key(key: str) -> tuple[str, str]:
+    for kind in ("target-state", "tasks-fencing", "restart-connector", "logger-cluster"):
+        if key.startswith(f"{kind}-"):
+            return kind, key.removeprefix(f"{kind}-")
+    kind, _, name = key.partition("-")
+    return kind, name
+
+
+def _texts(properties: Mapping[str, Any]) -> dict[str, str]:
+    """Leave out the keys whose value is null, which Java's workers store."""
+    return {key: str(value) for key, value in properties.items() if value is not None}

@@ -1,0 +1,31 @@
+"""Lets the loops of a worker wait for a condition on its state."""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+
+
+class Changes:
+    """Each loop compares what is wanted with what exists, acts, and waits here for the next difference."""
+
+    def __init__(self) -> None:
+        self._event = asyncio.Event()
+
+    def notify(self) -> None:
+        """Called after any change of the state."""
+        self._event.set()
+        self._event.clear()
+
+    async def until(self, condition: Callable[[], object], timeout_s: float | None = None) -> bool:
+        """Wait until `condition` holds. Return False if the time is over first."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                while not condition():
+                    await self._event.wait()
+                return True
+        return False
+
+
+def now_ms() -> int:
+    """Return the monotonic time of the event loop."""
+    return int(asyncio.get_running_loop().time() * 1000)

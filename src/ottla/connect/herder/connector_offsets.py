@@ -1,0 +1,104 @@
+"""Lets operators read and change the offsets of a connector (KIP-875)."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final
+
+from ottla.client import Admin
+from ottla.connect.core.config_state import Properties, Target
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.herder import jobs
+from ottla.connect.herder.errors import BadRequest, Unavailable
+from ottla.connect.herder.source_offsets import SourceOffsets
+from ottla.connect.herder.worker_state import WorkerState
+from ottla.protocol.errors import GroupNotFound
+from ottla.protocol.ids import TopicPartition
+
+_STOP_S: Final = 30
+_TOPIC, _PARTITION, _OFFSET = "kafka_topic", "kafka_partition", "kafka_offset"
+
+
+class ConnectorOffsets:
+    """Offsets of sinks have the shape of those of sources, with the fields `kafka_topic` and so on.
+
+    All methods raise ConnectError if the connector's code fails, and KafkaError.
+    """
+
+    def __init__(self, worker: WorkerState, sources: SourceOffsets) -> None:
+        self._worker, self._sources = worker, sources
+
+    async def read(self, name: str, properties: Properties) -> list[SourceOffset]:
+        clients = await self._worker.host.call(jobs.find_clients, properties)
+        if clients.group is None:
+            return await self._sources.load(name, properties)
+        async with Admin(**clients.settings) as admin:
+            committed = await admin.fetch_group_offsets(clients.group)
+        return [
+            SourceOffset({_PARTITION: each.partition, _TOPIC: each.topic}, {_OFFSET: committed[each].offset})
+            for each in sorted(committed)
+        ]
+
+    async def change(self, name: str, properties: Properties, offsets: Sequence[SourceOffset] | None) -> None:
+        """Set or delete these offsets, or delete all for None. Raises BadRequest and Unavailable."""
+        await self._wait_until_stopped(name)
+        clients = await self._worker.host.call(jobs.find_clients, properties)
+        if clients.group is not None:
+            async with Admin(**clients.settings) as admin:
+                return await _change_in_group(admin, clients.group, offsets)
+        if offsets is None:
+            offsets = [each._replace(offset=None) for each in await self._sources.load(name, properties)]
+        await self._worker.host.call(jobs.check_offsets, properties, offsets)
+        return await self._sources.store(name, properties, offsets)
+
+    async def _wait_until_stopped(self, name: str) -> None:
+        """Wait until no task can commit any more, which would undo the change."""
+        worker = self._worker
+        if worker.configs.target(name) is not Target.STOPPED:
+            raise BadRequest(
+                "Connectors must be in the STOPPED state before their offsets can be modified. This can be "
+                "done for the specified connector by issuing a 'PUT' request to the "
+                f"'/connectors/{name}/stop' endpoint"
+            )
+
+        def has_stopped() -> bool:
+            is_idle = worker.plan is not None and not worker.plan.has_tasks_of(name)
+            return is_idle and not worker.configs.task_ids(name) and not worker.needs_fencing(name)
+
+        if not await worker.changes.until(has_stopped, _STOP_S):
+            raise Unavailable(f"The tasks of connector {name} have not stopped yet. Try again.")
+
+
+async def _change_in_group(admin: Admin, group: str, offsets: Sequence[SourceOffset] | None) -> None:
+    if offsets is None:
+        with suppress(GroupNotFound):
+            await admin.delete_group(group)
+        return
+    parsed = dict(map(_sink_offset, offsets))
+    if numbers := {partition: offset for partition, offset in parsed.items() if offset is not None}:
+        await admin.alter_group_offsets(group, numbers)
+    if deleted := [partition for partition in parsed if partition not in numbers]:
+        await admin.delete_group_offsets(group, deleted)
+
+
+def _sink_offset(given: SourceOffset) -> tuple[TopicPartition, int | None]:
+    partition, offset = given
+    if partition is None or not partition.keys() >= {_TOPIC, _PARTITION}:
+        raise BadRequest(
+            f"The partition for a sink connector offset must contain the keys '{_TOPIC}' and '{_PARTITION}'"
+        )
+    if partition[_TOPIC] is None:
+        raise BadRequest("Kafka topic names must be valid strings and may not be null")
+    if offset is not None and _OFFSET not in offset:
+        raise BadRequest(f"The offset for a sink connector should either be null or contain the key '{_OFFSET}'")
+    index = _number(partition[_PARTITION], "partition", 2**31)
+    number = None if offset is None else _number(offset[_OFFSET], "offset", 2**63)
+    return TopicPartition(str(partition[_TOPIC]), index), number
+
+
+def _number(given: object, kind: str, limit: int) -> int:
+    if (text := str(given)).isascii() and text.isdigit() and len(text) < 20 and int(text) < limit:
+        return int(text)
+    raise BadRequest(
+        f"Failed to parse the following Kafka {kind} value in the provided offsets: '{given}'. "
+        f"{kind.title()} values for sink connectors need to be integers."
+    )

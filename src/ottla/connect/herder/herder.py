@@ -1,0 +1,240 @@
+"""The herder: starts and stops the parts of a worker, and takes the requests of operators.
+
+A request only appends to the configuration log. The other parts each compare that state with what exists, and
+remove the difference: `leader.py` for the configurations of tasks, `rebalancing.py` for their places,
+`supervisor.py` for their processes, and `status_writer.py` for their statuses.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from functools import partial
+from typing import Final
+
+from ottla.client import Admin
+from ottla.client.background import Background
+from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
+from ottla.connect.core import config_state
+from ottla.connect.core.assignment import Plan
+from ottla.connect.core.config_state import LoggerLevel, Properties, Restart, Target
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.status_state import State, Status, Subject, topic_removal_entry
+from ottla.connect.core.task_spec import TaskId
+from ottla.connect.herder.connector_offsets import ConnectorOffsets
+from ottla.connect.herder.errors import AlreadyExists, NotFound, OtherWorker, Unavailable
+from ottla.connect.herder.group_member import GroupMember
+from ottla.connect.herder.leader import Leader
+from ottla.connect.herder.loggers import LEVELS, Loggers
+from ottla.connect.herder.rebalancing import Alone, Rebalancing
+from ottla.connect.herder.source_offsets import SourceOffsets, TaskOffsets
+from ottla.connect.herder.status_writer import StatusWriter
+from ottla.connect.herder.supervisor import Supervisor
+from ottla.connect.herder.worker_state import WorkerState
+from ottla.connect.hosts.host import Host
+from ottla.connect.storage.logs import logs_of
+from ottla.protocol.errors import KafkaError
+
+_REBALANCE_S: Final = 15
+"""How long a request waits for the worker to become a member."""
+_FAREWELL_S: Final = 5
+
+
+class Herder:
+    """One worker. Its requests raise the errors of `errors.py`, and KafkaError if the brokers are away.
+
+    `state` has the connectors and statuses as far as this worker has read them. `refresh` reads the rest.
+    """
+
+    def __init__(self, config: WorkerConfig, host: Host) -> None:
+        """Raises ConfigException."""
+        self.state = state = WorkerState(config=config, host=host, logs=logs_of(config))
+        self.loggers = Loggers(host)
+        self.cluster_id: str | None = None
+        self.is_started = False
+        """Whether the logs are read."""
+        self.failure: asyncio.Future[Exception] = asyncio.get_running_loop().create_future()
+        """Gets the error after which the worker must end."""
+        self._background, self._writing = Background(self._on_error), asyncio.Lock()
+        self._sources = SourceOffsets(state)
+        self._offsets = ConnectorOffsets(state, self._sources)
+        self.supervisor = Supervisor(state, partial(TaskOffsets, self._sources, state), self._background)
+        self._leader = Leader(state, self._background)
+
+    @asynccontextmanager
+    async def running(self, url: str) -> AsyncIterator[None]:
+        """Read the logs, join the group and run tasks. At the end, stop the tasks and leave.
+
+        `url` is the address of the REST interface for other workers. Raises ConnectError and KafkaError.
+        """
+        state = self.state
+        state.url = url
+        async with AsyncExitStack() as stack:
+            admin = await stack.enter_async_context(Admin(**state.config.client))
+            self.cluster_id = (await admin.describe_cluster()).cluster_id
+            await stack.enter_async_context(self._sources.reading())
+            await stack.enter_async_context(state.logs.statuses.reading(self._apply_status))
+            await stack.enter_async_context(state.logs.configs.reading(self._apply_config))
+            stack.push_async_callback(self._background.stop)
+            await stack.enter_async_context(self._member(admin))
+            self.is_started = True
+            yield
+
+    @asynccontextmanager
+    async def _member(self, admin: Admin) -> AsyncIterator[None]:
+        state, config = self.state, self.state.config
+        delay_ms = config.scheduled_rebalance_max_delay_ms if isinstance(config, DistributedConfig) else 0
+        rebalancing = Rebalancing(state, self.supervisor, delay_ms)
+        group: GroupMember | Alone = Alone(state, rebalancing)
+        if isinstance(config, DistributedConfig):
+            group = GroupMember(config, admin.cluster, state, rebalancing)
+        writer = StatusWriter(state, self.supervisor, self._leader)
+        membership = self._background.start(group.run())
+        for work in (self.supervisor.run(), self._leader.run(), writer.run()):
+            self._background.start(work)
+        try:
+            yield
+        finally:
+            tasks, connectors = state.assigned, tuple(self._leader.connectors)
+            membership.cancel()
+            rebalancing.give_up()
+            await state.changes.until(lambda: not self.supervisor.tasks or self.failure.done())
+            with suppress(TimeoutError, KafkaError):  # the group then waits for the session to end
+                async with asyncio.timeout(_FAREWELL_S):
+                    await writer.write_stopped(tasks, connectors)
+                    await group.leave()
+
+    # --- requests that any worker takes ----------------------------------------------------------
+
+    async def refresh(self) -> None:
+        """Read all changes of configurations that any worker has confirmed so far."""
+        await self.state.logs.configs.read_to_end()
+
+    def properties_of(self, name: str) -> Properties:
+        if name not in self.state.configs.connectors:
+            raise NotFound(f"Connector {name} not found")
+        return self.state.configs.connectors[name].properties
+
+    async def set_target(self, name: str, target: Target) -> None:
+        """Pause, stop or resume a connector. Its tasks follow soon."""
+        async with self._writing:
+            await self.refresh()
+            if name not in self.state.configs.connectors:
+                raise NotFound(f"Unknown connector {name}")
+            await self.state.logs.configs.append([config_state.target_entry(name, target)])
+
+    async def restart(self, request: Restart) -> list[Subject]:
+        """Restart a connector, and its tasks if requested. Return those that restart."""
+        await self.refresh()
+        if request.connector not in self.state.configs.connectors:
+            raise NotFound(f"Unknown connector: {request.connector}")
+        statuses = self.state.statuses.statuses
+        restarting = [each for each in self._subjects(request) if _restarts(request, statuses.get(each))]
+        await self.state.logs.configs.append([config_state.request_entry(request)])
+        return restarting
+
+    async def read_offsets(self, name: str) -> list[SourceOffset]:
+        await self.refresh()
+        return await self._offsets.read(name, self.properties_of(name))
+
+    async def reset_topics(self, name: str) -> None:
+        """Forget which topics a connector has used."""
+        await self.state.logs.statuses.read_to_end()
+        topics = sorted(self.state.statuses.topics.get(name, ()))
+        await self.state.logs.statuses.append([topic_removal_entry(topic, name) for topic in topics])
+
+    async def set_cluster_log_level(self, request: LoggerLevel) -> None:
+        await self.state.logs.configs.append([config_state.request_entry(request)])
+
+    # --- requests that raise OtherWorker ---------------------------------------------------------
+
+    async def check_leader(self) -> None:
+        """Raise OtherWorker unless this worker is the leader."""
+        plan = await self._plan()
+        if not self.state.is_leader:
+            raise OtherWorker(plan.leader_url)
+
+    async def put_connector(
+        self, name: str, properties: Properties, *, may_replace: bool, target: Target | None = None
+    ) -> bool:
+        """Store a valid configuration. Return whether the connector is new."""
+        async with self._leading():
+            is_new = name not in self.state.configs.connectors
+            if not (is_new or may_replace):
+                raise AlreadyExists(f"Connector {name} already exists")
+            # The target comes first, so that a paused connector never runs.
+            entries = [config_state.target_entry(name, target)] if target is not None else []
+            await self.state.logs.configs.append([*entries, config_state.connector_entry(name, properties)])
+            return is_new
+
+    async def delete_connector(self, name: str) -> None:
+        """Delete a connector. As in Kafka, its offsets stay."""
+        async with self._leading():
+            self.properties_of(name)
+            await self.state.logs.configs.append(config_state.removal_entries(name))
+
+    async def change_offsets(self, name: str, offsets: Sequence[SourceOffset] | None) -> None:
+        """Set offsets of a stopped connector, or delete all for None. Also raises ConnectError."""
+        await self.check_leader()
+        await self.refresh()
+        await self._offsets.change(name, self.properties_of(name), offsets)
+
+    async def restart_task(self, task: TaskId) -> None:
+        await self.refresh()
+        if task.connector not in self.state.configs.connectors:
+            raise NotFound(f"Unknown connector: {task.connector}")
+        if task not in self.state.configs.task_ids(task.connector):
+            raise NotFound(f"Unknown task: {task}")
+        owner = (await self._plan()).owner_of(task)
+        if task in self.state.assigned and task in self.supervisor.tasks:
+            self.supervisor.tasks[task].restart()
+        elif owner is None or task in self.state.assigned:
+            raise Unavailable(f"Task {task} has no worker, because a rebalance is expected. Try again.")
+        else:
+            raise OtherWorker(owner.url)
+
+    @asynccontextmanager
+    async def _leading(self) -> AsyncIterator[None]:
+        await self.check_leader()
+        async with self._writing:
+            await self.refresh()
+            yield
+
+    async def _plan(self) -> Plan:
+        await self.state.changes.until(lambda: self.state.plan, _REBALANCE_S)
+        if self.state.plan is None:
+            raise Unavailable("The worker is not a member of its group. Check its connection to the brokers.")
+        return self.state.plan
+
+    # --- records ---------------------------------------------------------------------------------
+
+    def _apply_status(self, _: int, key: bytes, value: bytes | None) -> None:
+        self.state.statuses.apply(key, value)
+        self.state.changes.notify()
+
+    def _apply_config(self, offset: int, key: bytes, value: bytes | None) -> None:
+        match self.state.configs.apply(offset, key, value):
+            case Restart() as request if self.is_started:
+                self._restart_here(request)
+            case LoggerLevel(logger, level) if self.is_started and level in LEVELS:
+                self.loggers.set(logger, level)
+        self.state.changes.notify()
+
+    def _restart_here(self, request: Restart) -> None:
+        for subject in self._subjects(request):
+            tasks, connectors = self.supervisor.tasks, self._leader.connectors
+            here = tasks.get(subject) if isinstance(subject, TaskId) else connectors.get(subject)
+            if here is not None and _restarts(request, here.status):
+                here.restart()
+
+    def _subjects(self, request: Restart) -> list[Subject]:
+        tasks = self.state.configs.task_ids(request.connector) if request.include_tasks else []
+        return [request.connector, *tasks]
+
+    def _on_error(self, error: Exception) -> None:
+        if not self.failure.done():
+            self.failure.set_result(error)
+        self.state.changes.notify()
+
+
+def _restarts(request: Restart, status: Status | None) -> bool:
+    return not request.only_failed or (status is not None and status.state is State.FAILED)

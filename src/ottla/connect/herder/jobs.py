@@ -1,0 +1,65 @@
+"""Calls of a connector's code outside of its tasks. A host runs each in a process of its own."""
+
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+from typing import Any, NamedTuple
+
+from ottla.connect.api.calling import Caller
+from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.config.connector_config import SourceConfig, configure_connector
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.tasks.clients import admin_settings, consumer_group
+
+
+class Split(NamedTuple):
+    """The tasks that a connector wants."""
+
+    tasks: tuple[dict[str, str], ...]
+    again_ms: int | None
+    """When the connector wants to be asked again."""
+
+
+class Clients(NamedTuple):
+    """How a worker reaches the offsets of a connector, with the permissions of that connector."""
+
+    settings: dict[str, Any]
+    group: str | None
+    """The consumer group of a sink."""
+    offsets_topic: str | None
+    """The topic of a source that has its own."""
+
+
+async def split(worker: WorkerConfig, properties: Mapping[str, str]) -> Split:
+    """Return the configurations of a connector's tasks."""
+    connector, config, _ = configure_connector(properties, worker)
+    with closing(Caller()) as caller:
+        parts = list(await caller.call(connector.split, config.tasks_max))
+    if len(parts) > config.tasks_max and config.tasks_max_enforce:
+        raise ConnectError(
+            f"The connector {config.name} has generated {len(parts)} tasks, which is greater than "
+            f"{config.tasks_max}, the maximum number of tasks it is configured to create."
+        )
+    common = {**properties, "task.class": f"{connector.class_name.removesuffix('Connector')}Task"}
+    tasks = tuple({**common, **{str(key): str(value) for key, value in part.items()}} for part in parts)
+    return Split(tasks, connector.split_interval_ms)
+
+
+async def find_clients(worker: WorkerConfig, properties: Mapping[str, str]) -> Clients:
+    configured = configure_connector(properties, worker)
+    settings = admin_settings(configured, worker)
+    if isinstance(configured.config, SourceConfig):
+        return Clients(settings, None, configured.config.offsets_storage_topic)
+    return Clients(settings, consumer_group(configured, worker), None)
+
+
+async def check_offsets(
+    worker: WorkerConfig, properties: Mapping[str, str], offsets: Sequence[SourceOffset]
+) -> None:
+    """Raise ConnectError if a source can't continue at these offsets."""
+    connector = configure_connector(properties, worker).connector
+    assert isinstance(connector, Source), "the offsets of sinks are numbers"
+    for partition, offset in offsets:
+        if offset is not None:
+            connector.check_offset(partition, offset)

@@ -1,0 +1,134 @@
+"""The work of the group's leader: it writes the configurations of tasks, and fences earlier tasks."""
+
+import asyncio
+import logging
+
+from ottla.client import Admin
+from ottla.client.background import Background
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.config.worker_config import DistributedConfig
+from ottla.connect.core.config_state import Fencing, Properties, Target, fencing_entry, task_entries
+from ottla.connect.core.status_state import State, Status
+from ottla.connect.herder import jobs
+from ottla.connect.herder.worker_state import WorkerState
+from ottla.protocol.errors import KafkaError
+
+_STATES = {Target.STARTED: State.RUNNING, Target.PAUSED: State.PAUSED, Target.STOPPED: State.STOPPED}
+_KAFKA_RETRY_S = 1.0
+_log = logging.getLogger("ottla.connect")
+
+
+class LedConnector:
+    """Keeps the tasks of one connector in step with its configuration."""
+
+    def __init__(self, name: str, worker: WorkerState) -> None:
+        self._name, self._worker = name, worker
+        self.status: Status | None = None
+        self._restarts = 0
+        self._tasks_revision: int | None = None
+        """The revision of the tasks that this leader has checked or written."""
+
+    def restart(self) -> None:
+        self._restarts += 1
+        self._set(State.RESTARTING)
+
+    async def lead(self) -> None:
+        """Return when the connector is deleted, or this worker is no longer the leader."""
+        failures = 0
+        while (inputs := self._inputs()) is not None:
+            work = asyncio.create_task(self._update())
+            work.add_done_callback(lambda _: self._worker.changes.notify())
+            try:
+                await self._worker.changes.until(lambda: work.done() or self._inputs() != inputs)  # noqa: B023
+                if not work.done():
+                    continue
+                pause_s, failures = work.result(), 0
+                self._set(_STATES[self._worker.configs.target(self._name)])
+            except (ConnectError, KafkaError) as error:
+                failures += 1
+                pause_s = _KAFKA_RETRY_S if isinstance(error, KafkaError) else self._worker.backoff_s(failures)
+                _log.error("Connector %s has failed: %s", self._name, error)
+                self._set(State.FAILED, str(error))
+                self._tasks_revision = self._stored_revision()
+            finally:
+                work.cancel()
+                await asyncio.wait([work])
+            await self._worker.changes.until(
+                lambda: self._inputs() != inputs or self._stored_revision() != self._tasks_revision,  # noqa: B023
+                pause_s,
+            )
+
+    def _inputs(self) -> object | None:
+        configs = self._worker.configs
+        if not self._worker.is_leader or self._name not in configs.connectors:
+            return None
+        return configs.connectors[self._name], configs.target(self._name), self._restarts
+
+    def _stored_revision(self) -> int | None:
+        stored = self._worker.configs.task_sets.get(self._name)
+        return None if stored is None else stored.revision
+
+    async def _update(self) -> float | None:
+        """Store the tasks that the connector wants. Return the seconds after which to ask it again."""
+        configs, name = self._worker.configs, self._name
+        properties, target = configs.connectors[name].properties, configs.target(name)
+        split = await self._split(properties) if target is Target.STARTED else jobs.Split((), None)
+        stored = configs.task_sets.get(name)
+        is_current = stored is not None and (stored.tasks, stored.connector) == (split.tasks, properties)
+        if target is not Target.PAUSED and not is_current:
+            _log.info("Connector %s has %d tasks", name, len(split.tasks))
+            await self._worker.logs.configs.append(task_entries(name, split.tasks))
+            if (stored := configs.task_sets.get(name)) is None or stored.tasks != split.tasks:
+                return 0  # a former leader has written too
+        self._tasks_revision = self._stored_revision()
+        if self._worker.needs_fencing(name):
+            await self._fence(properties)
+        return None if split.again_ms is None else split.again_ms / 1000
+
+    async def _split(self, properties: Properties) -> jobs.Split:
+        timeout_s = self._worker.config.task_stuck_timeout_ms / 1000
+        try:
+            async with asyncio.timeout(timeout_s):
+                return await self._worker.host.call(jobs.split, properties)
+        except TimeoutError:
+            raise ConnectError(f"The connector has not made its tasks within {timeout_s:g} s.") from None
+
+    async def _fence(self, properties: Properties) -> None:
+        """Abort the transactions of earlier tasks, and let the current ones start (KIP-618)."""
+        worker, name = self._worker, self._name
+        assert isinstance(worker.config, DistributedConfig), "only these support exactly-once sources"
+        tasks, earlier = worker.configs.task_sets[name], worker.configs.fencings.get(name, Fencing())
+        if earlier.task_count:
+            clients = await worker.host.call(jobs.find_clients, properties)
+            async with Admin(**clients.settings) as admin:
+                for task in range(earlier.task_count):
+                    await admin.fence_producer(f"{worker.config.group_id}-{name}-{task}")
+        await worker.logs.configs.append([fencing_entry(name, tasks)])
+
+    def _set(self, state: State, trace: str | None = None) -> None:
+        self.status = self._worker.status(self._name, state, trace)
+        self._worker.changes.notify()
+
+
+class Leader:
+    """All connectors, while this worker is the leader."""
+
+    def __init__(self, worker: WorkerState, background: Background) -> None:
+        self._worker, self._background = worker, background
+        self.connectors: dict[str, LedConnector] = {}
+
+    async def run(self) -> None:
+        while True:
+            await self._worker.changes.until(self._new_connectors)
+            for name in self._new_connectors():
+                self.connectors[name] = LedConnector(name, self._worker)
+                self._background.start(self._lead(name))
+
+    def _new_connectors(self) -> list[str]:
+        names = self._worker.configs.connectors if self._worker.is_leader else ()
+        return [name for name in names if name not in self.connectors]
+
+    async def _lead(self, name: str) -> None:
+        await self.connectors[name].lead()
+        del self.connectors[name]
+        self._worker.changes.notify()

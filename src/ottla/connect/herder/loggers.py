@@ -1,0 +1,45 @@
+"""The levels of the loggers of a worker and its tasks (KIP-495, KIP-976)."""
+
+import logging
+from typing import Final, NamedTuple
+
+from ottla.client.ports import wall_ms
+from ottla.connect.hosts.host import Host
+
+ROOT: Final = "root"
+LEVELS: Final = {"ALL": 1, "TRACE": 5, "DEBUG": 10, "INFO": 20, "WARN": 30, "ERROR": 40, "FATAL": 50, "OFF": 60}
+
+
+class Level(NamedTuple):
+    """The level of a logger, with Log4j's name."""
+
+    level: str
+    last_modified: int | None
+    """Milliseconds since 1970. None if no operator has changed the level."""
+
+
+class Loggers:
+    """The loggers whose levels were set. All others inherit theirs."""
+
+    def __init__(self, host: Host) -> None:
+        self._host = host
+        self._modified_ms: dict[str, int | None] = {ROOT: None, "ottla.client": None, "ottla.connect": None}
+
+    def all(self) -> dict[str, Level]:
+        return {name: Level(_level_of(name), self._modified_ms[name]) for name in sorted(self._modified_ms)}
+
+    def set(self, namespace: str, level: str) -> list[str]:
+        """Set a level of `LEVELS` for a logger and those below it, and return their names."""
+        self._modified_ms.setdefault(namespace, None)
+        names = [name for name in self._modified_ms if namespace == ROOT or name.startswith(namespace)]
+        changed = [name for name in names if _level_of(name) != level]
+        self._modified_ms.update(dict.fromkeys(changed, wall_ms()))
+        for name in names:
+            logging.getLogger(name).setLevel(LEVELS[level])
+            self._host.set_log_level(name, LEVELS[level])
+        return sorted(names)
+
+
+def _level_of(name: str) -> str:
+    number = logging.getLogger(name).getEffectiveLevel()
+    return next((level for level, each in LEVELS.items() if each >= number), "OFF")

@@ -1,0 +1,90 @@
+"""A worker's part in a rebalance, whether its group has other workers or not."""
+
+import logging
+from collections.abc import Sequence
+
+from ottla.connect.core.assignment import Assignor, Plan, Share
+from ottla.connect.core.status_state import State
+from ottla.connect.core.task_spec import TaskId
+from ottla.connect.herder.changes import now_ms
+from ottla.connect.herder.supervisor import Supervisor
+from ottla.connect.herder.worker_state import WorkerState
+
+_log = logging.getLogger("ottla.connect")
+
+
+class Rebalancing:
+    """Reports the tasks that this worker holds, makes the plan if it is the leader, and follows the plan."""
+
+    def __init__(self, worker: WorkerState, supervisor: Supervisor, delay_ms: int) -> None:
+        self._worker, self._supervisor = worker, supervisor
+        self._assignor = Assignor(worker.url, delay_ms)
+        self._reported: tuple[TaskId, ...] = ()
+        self._known_tasks: list[TaskId] = []
+        """All tasks at the time of the last rebalance."""
+        self._previous: Plan | None = None
+
+    def report(self, member_id: str) -> Share:
+        """Return this worker with the tasks that it runs, may start, or has not stopped yet."""
+        self._reported = tuple(sorted({*self._worker.assigned, *self._supervisor.tasks}))
+        self._known_tasks = self._worker.configs.task_ids()
+        return Share(member_id, self._worker.url, self._reported)
+
+    async def make_plan(self, members: Sequence[Share]) -> Plan:
+        """Raises KafkaError."""
+        await self._worker.logs.configs.read_to_end()
+        await self._worker.logs.statuses.read_to_end()
+        self._known_tasks = self._worker.configs.task_ids()
+        return self._assignor.plan(
+            members, self._known_tasks, previous=self._previous, has_stopped=self._has_stopped, now_ms=now_ms()
+        )
+
+    def follow(self, plan: Plan, member_id: str, *, generation: int, is_leader: bool) -> None:
+        worker = self._worker
+        worker.assigned = next(share.tasks for share in plan.shares if share.member_id == member_id)
+        worker.plan = self._previous = plan
+        worker.generation, worker.is_leader = generation, is_leader
+        names = ", ".join(map(str, worker.assigned))
+        _log.info("Joined group at generation %d and got assignment: [%s]", generation, names)
+        worker.changes.notify()
+
+    def give_up(self) -> None:
+        """Stop all tasks and leading, because other workers may take over."""
+        self._worker.plan, self._worker.assigned, self._worker.is_leader = None, (), False
+        self._worker.changes.notify()
+
+    def is_due(self) -> bool:
+        """Return whether this worker needs another plan."""
+        worker, deadline_ms = self._worker, self.deadline_ms
+        stopping = set(self._reported) - set(worker.assigned)
+        return (
+            worker.plan is None
+            or (bool(stopping) and stopping.isdisjoint(self._supervisor.tasks))
+            or worker.configs.task_ids() != self._known_tasks
+            or (deadline_ms is not None and deadline_ms <= now_ms())
+        )
+
+    @property
+    def deadline_ms(self) -> int | None:
+        """When the tasks of a crashed worker have waited long enough."""
+        return self._assignor.deadline_ms if self._worker.is_leader else None
+
+    def _has_stopped(self, task: TaskId) -> bool:
+        status = self._worker.statuses.statuses.get(task)
+        return status is None or status.state is State.UNASSIGNED
+
+
+class Alone:
+    """The group of a standalone worker."""
+
+    def __init__(self, worker: WorkerState, rebalancing: Rebalancing) -> None:
+        self._worker, self._rebalancing = worker, rebalancing
+
+    async def run(self) -> None:
+        while True:
+            plan = await self._rebalancing.make_plan([self._rebalancing.report("")])
+            self._rebalancing.follow(plan, "", generation=self._worker.generation + 1, is_leader=True)
+            await self._worker.changes.until(self._rebalancing.is_due)
+
+    async def leave(self) -> None:
+        pass

@@ -1,0 +1,88 @@
+"""The offsets of sources: in the workers' log, and in a topic of the connector if it has one (KIP-618)."""
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
+
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.config.worker_config import DistributedConfig
+from ottla.connect.core.config_state import Properties
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.task_spec import TaskSpec
+from ottla.connect.herder import jobs
+from ottla.connect.herder.worker_state import WorkerState
+from ottla.connect.storage.logs import log_topic
+from ottla.connect.storage.offset_store import OffsetStore
+from ottla.connect.storage.topic_log import TopicLog
+from ottla.protocol.errors import KafkaError
+
+_KEY = "offsets.storage.topic"
+
+
+class SourceOffsets:
+    """Reads and writes the offsets of all sources. Those in a connector's own topic have priority."""
+
+    def __init__(self, worker: WorkerState) -> None:
+        self._worker, self.shared = worker, OffsetStore(worker.logs.offsets)
+        self._own: dict[tuple[str, str], OffsetStore | None] = {}
+        """By connector and topic."""
+        self._opening, self._stack = asyncio.Lock(), AsyncExitStack()
+
+    @asynccontextmanager
+    async def reading(self) -> AsyncIterator[None]:
+        async with self.shared.reading(), self._stack:
+            yield
+
+    async def load(self, name: str, properties: Properties) -> list[SourceOffset]:
+        offsets = await self.shared.load(name)
+        if (own := await self._own_store(name, properties)) is not None:
+            offsets |= await own.load(name)
+        return list(offsets.values())
+
+    async def store(self, name: str, properties: Properties, offsets: Sequence[SourceOffset]) -> None:
+        """Write the shared log first, or an offset that is deleted in the other could return from there."""
+        await self.shared.store(name, offsets)
+        if (own := await self._own_store(name, properties)) is not None:
+            await own.store(name, offsets)
+
+    async def _own_store(self, name: str, properties: Properties) -> OffsetStore | None:
+        config = self._worker.config
+        if _KEY not in properties or not isinstance(config, DistributedConfig):
+            return None
+        async with self._opening:
+            if (key := (name, properties[_KEY])) not in self._own:
+                clients, store = await self._worker.host.call(jobs.find_clients, properties), None
+                if clients.offsets_topic:
+                    topic = replace(log_topic(config, "offset"), name=clients.offsets_topic, key=_KEY)
+                    store = OffsetStore(TopicLog(topic, clients.settings))
+                    await self._stack.enter_async_context(store.reading())
+                self._own[key] = store
+            return self._own[key]
+
+
+class TaskOffsets:
+    """The `OffsetStorage` of one run of a task."""
+
+    def __init__(self, offsets: SourceOffsets, worker: WorkerState, spec: TaskSpec) -> None:
+        self._offsets, self._worker, self._spec = offsets, worker, spec
+
+    async def load(self) -> list[SourceOffset]:
+        worker, spec = self._worker, self._spec
+        try:
+            await worker.logs.configs.read_to_end()
+            if worker.configs.spec(spec.id) != spec or spec.id not in worker.assigned:
+                raise ConnectError("The task was replaced while it started.")
+            return await self._offsets.load(spec.id.connector, spec.properties)
+        except KafkaError as error:
+            raise ConnectError(f"The offsets can't be read: {error}") from None
+
+    async def store(self, offsets: Sequence[SourceOffset]) -> None:
+        name = self._spec.id.connector
+        try:
+            if self._worker.config.is_exactly_once:
+                await self._offsets.shared.store(name, offsets)
+            else:
+                await self._offsets.store(name, self._spec.properties, offsets)
+        except KafkaError as error:
+            raise ConnectError(f"The offsets can't be stored: {error}") from None

@@ -1,0 +1,96 @@
+"""Makes the stored statuses equal to what this worker knows.
+
+Each worker writes the statuses of its own tasks. The leader writes those of connectors and of tasks without a
+worker, and deletes those that are left over. If a late write replaces a status, its worker writes it again.
+"""
+
+import asyncio
+import logging
+
+from ottla.client.ports import wall_ms
+from ottla.connect.core.entries import Entry
+from ottla.connect.core.status_state import (
+    State,
+    Status,
+    Subject,
+    status_entry,
+    topic_entry,
+    topic_removal_entry,
+)
+from ottla.connect.core.task_spec import TaskId
+from ottla.connect.herder.leader import Leader
+from ottla.connect.herder.supervisor import Supervisor
+from ottla.connect.herder.worker_state import WorkerState
+from ottla.protocol.errors import KafkaError
+
+_PAUSE_S = 0.02
+"""Between two writes, so that two workers that disagree for a moment write little."""
+_RETRY_S = 1.0
+_log = logging.getLogger("ottla.connect")
+
+
+class StatusWriter:
+    """Writes only differences, so nothing piles up while the brokers are away."""
+
+    def __init__(self, worker: WorkerState, supervisor: Supervisor, leader: Leader) -> None:
+        self._worker, self._supervisor, self._leader = worker, supervisor, leader
+
+    async def run(self) -> None:
+        while True:
+            await self._worker.changes.until(self._entries)
+            try:
+                await self._write()
+            except KafkaError as error:
+                _log.warning("Failed to write status update: %s", error)
+                await asyncio.sleep(_RETRY_S)
+            await asyncio.sleep(_PAUSE_S)
+
+    async def write_stopped(self, tasks: tuple[TaskId, ...], connectors: tuple[str, ...]) -> None:
+        """Store that this worker has stopped them. Other workers then take the tasks without a delay."""
+        stored, subjects = self._worker.statuses.statuses, list[Subject]((*tasks, *connectors))
+        entries = [self._entry(each, _unassigned(stored[each])) for each in subjects if each in stored]
+        await self._worker.logs.statuses.append(entries)
+
+    async def _write(self) -> None:
+        await self._worker.logs.statuses.append(self._entries())
+        for task, supervised in self._supervisor.tasks.items():
+            supervised.new_topics -= self._worker.statuses.topics.get(task.connector, set())
+
+    def _entries(self) -> list[Entry]:
+        worker, stored = self._worker, self._worker.statuses
+        own = {task: self._supervisor.tasks.get(task) for task in worker.assigned}
+        running = {task: each for task, each in own.items() if each and task in self._known(task.connector)}
+        wanted = self._of_leader() if worker.is_leader else {}
+        wanted.update((task, each.status) for task, each in running.items() if each.status is not None)
+        entries = [self._entry(*each) for each in wanted.items() if stored.statuses.get(each[0]) != each[1]]
+        for task, each in running.items():
+            new = each.new_topics - stored.topics.get(task.connector, set())
+            entries += [topic_entry(topic, task, wall_ms()) for topic in sorted(new)]
+        for name in sorted(stored.topics.keys() - worker.configs.connectors.keys()) if worker.is_leader else ():
+            entries += [topic_removal_entry(topic, name) for topic in sorted(stored.topics[name])]
+        return entries
+
+    def _known(self, connector: str) -> list[TaskId]:
+        return self._worker.configs.task_ids(connector)
+
+    def _of_leader(self) -> dict[Subject, Status | None]:
+        configs, plan = self._worker.configs, self._worker.plan
+        assert plan is not None, "a leader is a member"
+        existing = {*configs.connectors, *configs.task_ids()}
+        held = {*plan.stopping, *(task for share in plan.shares for task in share.tasks)}
+        wanted: dict[Subject, Status | None] = {}
+        for subject, status in self._worker.statuses.statuses.items():
+            if subject not in existing:
+                wanted[subject] = None
+            elif isinstance(subject, TaskId) and subject not in held:
+                wanted[subject] = _unassigned(status)
+        led = self._leader.connectors.items()
+        wanted.update((name, each.status) for name, each in led if each.status and name in existing)
+        return wanted
+
+    def _entry(self, subject: Subject, status: Status | None) -> Entry:
+        return status_entry(subject, status, self._worker.generation)
+
+
+def _unassigned(status: Status) -> Status:
+    return status._replace(state=State.UNASSIGNED, trace=None)

@@ -1,0 +1,177 @@
+"""Runs the tasks that are assigned to this worker, and starts failed ones again."""
+
+import asyncio
+import logging
+from collections.abc import Callable
+
+from ottla.client.background import Background
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.core.config_state import Target
+from ottla.connect.core.status_state import State, Status
+from ottla.connect.core.task_spec import Progress, TaskId, TaskSpec
+from ottla.connect.herder.changes import now_ms
+from ottla.connect.herder.worker_state import WorkerState
+from ottla.connect.hosts.host import Report, Supervision
+from ottla.connect.tasks.runner import OffsetStorage
+
+_CHECK_S = 1.0
+_log = logging.getLogger("ottla.connect")
+
+
+class SupervisedTask:
+    """One task on this worker, over all its runs."""
+
+    def __init__(self, task: TaskId, worker: WorkerState, offsets: Callable[[TaskSpec], OffsetStorage]) -> None:
+        self._id, self._worker, self._offsets = task, worker, offsets
+        self.status: Status | None = None
+        """None until the task has started or failed."""
+        self.progress = Progress()
+        self.new_topics: set[str] = set()
+        """Topics that the task has used, and that are not stored yet."""
+        self.last_failure: str | None = None
+        self.is_running = False
+        self._restarts = 0
+        self._reported_ms, self._step_s = 0, 0.0
+
+    def restart(self) -> None:
+        self._restarts += 1
+        self._set(State.RESTARTING)
+        self._worker.changes.notify()
+
+    async def supervise(self) -> None:
+        """Run the task whenever it should run. Return when it is no longer assigned, and has stopped."""
+        while self._id in self._worker.assigned:
+            if (spec := self._wanted()) is not None:
+                await self._run_until_changed(spec)
+            else:
+                self._set(State.PAUSED if self._is_paused() else State.UNASSIGNED)
+                await self._worker.changes.until(self._is_no_longer_idle(self._is_paused()))
+
+    def _is_paused(self) -> bool:
+        return self._worker.configs.target(self._id.connector) is not Target.STARTED
+
+    def _is_no_longer_idle(self, was_paused: bool) -> Callable[[], bool]:
+        restarts = self._restarts
+        return lambda: (
+            self._id not in self._worker.assigned
+            or self._wanted() is not None
+            or (self._is_paused(), self._restarts) != (was_paused, restarts)
+        )
+
+    def _wanted(self) -> TaskSpec | None:
+        worker = self._worker
+        if self._id not in worker.assigned or self._is_paused() or worker.needs_fencing(self._id.connector):
+            return None
+        return worker.configs.spec(self._id)
+
+    async def _run_until_changed(self, spec: TaskSpec) -> None:
+        restarts, failures = self._restarts, 0
+
+        def is_outdated() -> bool:
+            return self._restarts != restarts or self._wanted() != spec
+
+        while not is_outdated():
+            started_ms = now_ms()
+            if (failure := await self._run_once(spec, is_outdated)) is None:
+                return
+            has_recovered = now_ms() - started_ms > self._worker.config.task_restart_backoff_max_ms
+            failures = 1 if has_recovered else failures + 1
+            pause_s = self._worker.backoff_s(failures)
+            again = "" if pause_s is None else f" and starts again in {pause_s:.0f} s"
+            _log.error("Task %s has failed%s: %s", self._id, again, failure)
+            self.last_failure = failure
+            self._set(State.FAILED, failure)
+            await self._worker.changes.until(is_outdated, pause_s)
+
+    async def _run_once(self, spec: TaskSpec, is_outdated: Callable[[], bool]) -> str | None:
+        """Return why the task has failed, or None if it was stopped because it is outdated."""
+        _log.info("Starting task %s", self._id)
+        changes, stop = self._worker.changes, asyncio.Event()
+        self.progress, self.is_running, self._reported_ms, self._step_s = Progress(), True, now_ms(), 0
+        supervision = Supervision(self._offsets(spec), self._on_report, stop)
+        run = asyncio.create_task(self._worker.host.run_task(spec, supervision))
+        run.add_done_callback(lambda _: changes.notify())
+        try:
+            while not await changes.until(lambda: run.done() or is_outdated(), _CHECK_S):
+                self._update_status()
+            if not run.done():
+                await self._stop(run, stop)
+                return None
+            return _failure_of(run) or "The task has ended by itself."
+        finally:
+            run.cancel()
+            await asyncio.wait([run])
+            self.is_running = False
+            changes.notify()
+
+    async def _stop(self, run: "asyncio.Task[None]", stop: asyncio.Event) -> None:
+        _log.info("Stopping task %s", self._id)
+        stop.set()
+        timeout_ms = self._worker.config.task_shutdown_graceful_timeout_ms
+        if not (await asyncio.wait([run], timeout=timeout_ms / 1000))[0]:
+            _log.error("Graceful stop of task %s failed. It is killed after %d ms.", self._id, timeout_ms)
+        elif (failure := _failure_of(run)) is not None:
+            _log.warning("Task %s has failed while it stopped: %s", self._id, failure)
+
+    def _on_report(self, report: Report) -> None:
+        had_started = self.progress.is_started
+        self.progress, self._step_s, self._reported_ms = report.progress, report.step_s, now_ms()
+        known = self._worker.statuses.topics.get(self._id.connector, set())
+        if self._worker.config.topic_tracking_enable and not report.progress.topics <= known:
+            self.new_topics |= report.progress.topics - known
+            self._worker.changes.notify()
+        if report.progress.is_started and not had_started:
+            self._update_status()
+
+    def _update_status(self) -> None:
+        """A stuck task stays RUNNING, because Kafka's tools know no other state. Its trace explains it."""
+        timeout_ms = self._worker.config.task_stuck_timeout_ms
+        if now_ms() - self._reported_ms > timeout_ms + _CHECK_S * 1000:
+            stuck = "its event loop is blocked. Call blocking code in a plain method, without `async`"
+        elif self._step_s * 1000 > timeout_ms:
+            stuck = f"it waits for {self.progress.step}"
+        else:
+            stuck = None
+        trace = stuck and f"The task is stuck for more than {timeout_ms / 1000:g} s: {stuck}."
+        if trace and (self.status is None or self.status.trace != trace):
+            _log.warning("Task %s: %s", self._id, trace)
+        if trace or self.progress.is_started:
+            self._set(State.RUNNING, trace)
+
+    def _set(self, state: State, trace: str | None = None) -> None:
+        if (status := self._worker.status(self._id.connector, state, trace)) != self.status:
+            self.status = status
+            self._worker.changes.notify()
+
+
+class Supervisor:
+    """The tasks of one worker."""
+
+    def __init__(
+        self, worker: WorkerState, offsets: Callable[[TaskSpec], OffsetStorage], background: Background
+    ) -> None:
+        self._worker, self._offsets, self._background = worker, offsets, background
+        self.tasks: dict[TaskId, SupervisedTask] = {}
+        """Those that are assigned, or have not stopped yet."""
+
+    async def run(self) -> None:
+        worker = self._worker
+        while True:
+            await worker.changes.until(lambda: any(task not in self.tasks for task in worker.assigned))
+            for task in worker.assigned:
+                if task not in self.tasks:
+                    self.tasks[task] = SupervisedTask(task, worker, self._offsets)
+                    self._background.start(self._supervise(task))
+
+    async def _supervise(self, task: TaskId) -> None:
+        await self.tasks[task].supervise()
+        del self.tasks[task]
+        self._worker.changes.notify()
+
+
+def _failure_of(run: "asyncio.Task[None]") -> str | None:
+    try:
+        run.result()
+    except ConnectError as error:
+        return str(error)
+    return None

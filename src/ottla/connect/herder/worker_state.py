@@ -1,0 +1,72 @@
+"""What the parts of one worker share."""
+
+from dataclasses import dataclass, field
+from urllib.parse import urlsplit
+
+from ottla.client.ports import current_ports
+from ottla.connect.api.connector import Connector, Source
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.assignment import Plan
+from ottla.connect.core.config_state import ConfigState
+from ottla.connect.core.status_state import State, Status, StatusState
+from ottla.connect.core.task_spec import TaskId
+from ottla.connect.herder.changes import Changes
+from ottla.connect.hosts.host import Host
+from ottla.connect.storage.logs import Logs
+from ottla.net.backoff import Backoff
+from ottla.protocol.config_exception import ConfigException
+
+_FIRST_BACKOFF_MS = 1_000
+
+
+@dataclass(kw_only=True)
+class WorkerState:
+    """The logs of a worker, what it has read from them, and its place in the group."""
+
+    config: WorkerConfig
+    host: Host
+    logs: Logs
+    url: str = ""
+    """The address at which other workers reach its REST interface."""
+    configs: ConfigState = field(default_factory=ConfigState)
+    statuses: StatusState = field(default_factory=StatusState)
+    changes: Changes = field(default_factory=Changes)
+    plan: Plan | None = None
+    """None while the worker is not a member of its group."""
+    assigned: tuple[TaskId, ...] = ()
+    is_leader: bool = False
+    generation: int = 0
+    _classes: dict[str, type[Connector] | None] = field(default_factory=dict)
+
+    @property
+    def worker_id(self) -> str:
+        return urlsplit(self.url).netloc
+
+    def connector_class(self, name: str) -> type[Connector] | None:
+        """Return the class of a connector, or None if this worker does not have it."""
+        stored = self.configs.connectors.get(name)
+        class_name = "" if stored is None else stored.properties.get("connector.class", "").strip()
+        if class_name not in self._classes:
+            try:
+                self._classes[class_name] = self.config.plugins.find(Connector, class_name)
+            except ConfigException:
+                return None
+        return self._classes[class_name]
+
+    def needs_fencing(self, name: str) -> bool:
+        """Return whether earlier tasks of a source can still commit, so that its new ones must wait."""
+        if not self.config.is_exactly_once or self.configs.is_fenced(name):
+            return False
+        found = self.connector_class(name)
+        return found is not None and issubclass(found, Source)
+
+    def status(self, name: str, state: State, trace: str | None = None) -> Status:
+        """Return a status of a connector on this worker, or of one of its tasks."""
+        found = self.connector_class(name)
+        return Status(state, self.worker_id, trace, None if found is None else found.plugin_version)
+
+    def backoff_s(self, failures: int) -> float | None:
+        """Return the pause before the next attempt after failures, or None if there must be none."""
+        max_ms = self.config.task_restart_backoff_max_ms
+        backoff = Backoff(_FIRST_BACKOFF_MS, max_ms)
+        return None if max_ms < 0 else backoff.delay_s(failures, current_ports().entropy)

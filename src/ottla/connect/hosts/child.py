@@ -1,0 +1,117 @@
+"""The child process that runs one task or one job."""
+
+import asyncio
+import logging
+import os
+import resource
+import signal
+import socket
+import sys
+import threading
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from itertools import count
+from multiprocessing import parent_process
+from traceback import format_tb
+from typing import Any, Final, NamedTuple
+
+from ottla.connect.api.errors import ConnectError, explain
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.hosts.host import Job, Supervision, run_task
+from ottla.connect.hosts.log_lines import log_to_stdout
+from ottla.connect.hosts.pipe import Pipe
+
+TOO_MUCH_MEMORY: Final = 97
+"""The exit code of a process that has exceeded `task.memory.max.bytes`."""
+_WATCH_S: Final = 0.25
+_log = logging.getLogger("ottla.connect")
+
+
+class Order(NamedTuple):
+    """What a child process has to do."""
+
+    config: WorkerConfig
+    job: Job[Any]
+    arguments: tuple[Any, ...]
+    log_context: str
+    log_levels: Mapping[str, int]
+
+
+def main(end: socket.socket, order: Order) -> None:
+    """Run the job, send its outcome, and wait until the worker kills this process and all its children."""
+    os.setpgid(0, 0)  # so Ctrl-C reaches only the worker, which then stops its tasks in order
+    log_to_stdout(order.log_context)
+    for logger, level in order.log_levels.items():
+        logging.getLogger(logger).setLevel(level)
+    threading.Thread(target=_watch, args=(order.config.task_memory_max_bytes,), daemon=True).start()
+    asyncio.new_event_loop().run_until_complete(_serve(end, order))
+
+
+async def _serve(end: socket.socket, order: Order) -> None:
+    worker = _Worker(await Pipe.open(end))
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, worker.stop.set)
+    listening = asyncio.create_task(worker.listen())
+    supervision = Supervision(worker, lambda report: worker.pipe.send("report", report), worker.stop)
+    try:
+        more = [supervision] if order.job is run_task else []
+        outcome = ("result", await order.job(order.config, *order.arguments, *more))
+    except BaseException as error:  # noqa: BLE001  # also `sys.exit()` in a connector
+        _log.debug("%s was raised at\n%s", type(error).__name__, "".join(format_tb(error.__traceback__)))
+        outcome = ("failure", explain(error))
+    with suppress(OSError, ValueError):
+        sys.stdout.flush()
+    worker.pipe.send(*outcome)
+    await listening
+
+
+class _Worker:
+    """The worker, as its child sees it. Implements `OffsetStorage`."""
+
+    def __init__(self, pipe: Pipe) -> None:
+        self.pipe, self.stop = pipe, asyncio.Event()
+        self._numbers = count()
+        self._waiting: dict[int, asyncio.Future[tuple[Any, str | None]]] = {}
+
+    async def load(self) -> list[SourceOffset]:
+        return list(await self._ask("load"))
+
+    async def store(self, offsets: Sequence[SourceOffset]) -> None:
+        await self._ask("store", list(offsets))
+
+    async def listen(self) -> None:
+        while (message := await self.pipe.receive()) is not None:
+            match message:
+                case ("stop",):
+                    self.stop.set()
+                case ("level", logger, level):
+                    logging.getLogger(logger).setLevel(level)
+                case ("response", number, result, failure) if not self._waiting[number].done():
+                    self._waiting.pop(number).set_result((result, failure))
+                case ("response", number, _, _):
+                    del self._waiting[number]
+        _end_process_group()
+
+    async def _ask(self, method: str, *arguments: object) -> Any:
+        number = next(self._numbers)
+        response = self._waiting[number] = asyncio.get_running_loop().create_future()
+        self.pipe.send("offsets", number, method, arguments)
+        result, failure = await response
+        if failure is not None:
+            raise ConnectError(failure)
+        return result
+
+
+def _watch(memory_max_bytes: int) -> None:
+    """End the process if it uses too much memory or the worker has died, also while its event loop blocks."""
+    worker = parent_process()
+    assert worker is not None, "the worker has started this process"
+    while worker.is_alive():
+        if resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024 > memory_max_bytes:
+            os._exit(TOO_MUCH_MEMORY)
+        worker.join(_WATCH_S)
+    _end_process_group()
+
+
+def _end_process_group() -> None:
+    os.killpg(0, signal.SIGKILL)

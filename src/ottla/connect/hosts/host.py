@@ -1,0 +1,97 @@
+"""The interface of hosts, and what a task does on any of them."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from typing import Any, Final, NamedTuple, Protocol, TypeVar
+
+from ottla.connect.api.errors import ConnectError, explain
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.task_spec import Progress, TaskSpec
+from ottla.connect.tasks.runner import OffsetStorage, create_runner
+
+Result = TypeVar("Result")
+Job = Callable[..., Awaitable[Result]]
+"""A function of a module that runs code of a connector. Its first argument is the `WorkerConfig`."""
+_REPORT_S: Final = 1.0
+_FIRST_REPORT_S: Final = 0.02
+
+
+class Report(NamedTuple):
+    """A sign of life of a task."""
+
+    progress: Progress
+    step_s: float
+    """For how long the task has waited for `progress.step`."""
+
+
+class Supervision(NamedTuple):
+    """What connects a running task to its worker."""
+
+    offsets: OffsetStorage
+    on_report: Callable[[Report], None]
+    stop: asyncio.Event
+
+
+class Host(Protocol):
+    """Runs the code of connectors. Each failure becomes a ConnectError whose text is safe to show."""
+
+    async def run_task(self, spec: TaskSpec, supervision: Supervision) -> None:
+        """Run a task until it has stopped. A cancellation kills it."""
+
+    async def call(self, job: Job[Result], *arguments: Any) -> Result:
+        """Return the result of a job. A cancellation kills it."""
+
+    def set_log_level(self, logger: str, level: int) -> None:
+        """Change the level of a logger in all running and later tasks."""
+
+
+class InlineHost:
+    """Runs connectors on the event loop of the worker, which only simulations can afford."""
+
+    def __init__(self, config: WorkerConfig) -> None:
+        self._config = config
+
+    async def run_task(self, spec: TaskSpec, supervision: Supervision) -> None:
+        await self.call(run_task, spec, supervision)
+
+    async def call(self, job: Job[Result], *arguments: Any) -> Result:
+        try:
+            return await job(self._config, *arguments)
+        except AssertionError:
+            raise
+        except Exception as error:
+            raise ConnectError(explain(error)) from error
+
+    def set_log_level(self, logger: str, level: int) -> None:
+        """The tasks use the loggers of the worker."""
+
+
+async def run_task(config: WorkerConfig, spec: TaskSpec, supervision: Supervision) -> None:
+    """Run a task and report its progress. Raises the error that has ended it."""
+    runner = create_runner(spec, config, supervision.offsets)
+
+    def report() -> None:
+        progress = runner.progress
+        step_s = 0 if progress.step is None else asyncio.get_running_loop().time() - progress.step_since_s
+        supervision.on_report(Report(replace(progress, topics=set(progress.topics)), step_s))
+        progress.topics.clear()
+
+    async def keep_reporting() -> None:
+        pause_s = _FIRST_REPORT_S
+        while True:
+            await asyncio.sleep(pause_s)
+            report()
+            pause_s = _REPORT_S if runner.progress.is_started else min(_REPORT_S, 1.2 * pause_s)
+
+    async def stop_on_request() -> None:
+        await supervision.stop.wait()
+        runner.stop()
+
+    helpers = [asyncio.create_task(keep_reporting()), asyncio.create_task(stop_on_request())]
+    try:
+        await runner.run()
+    finally:
+        for helper in helpers:
+            helper.cancel()
+        report()

@@ -1,0 +1,123 @@
+"""A log in the offset file of a standalone worker (`FileOffsetBackingStore`).
+
+Kafka writes a `HashMap<byte[], byte[]>` with Java's object serialization. Only that shape is read here.
+"""
+
+import asyncio
+import fcntl
+import os
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from io import BytesIO
+from pathlib import Path
+from struct import pack
+from typing import Final
+
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.core.entries import Entry
+from ottla.connect.storage.log import Apply, apply_or_skip
+
+_HASH_MAP: Final = (
+    b"\xac\xed\x00\x05sr\x00\x11java.util.HashMap\x05\x07\xda\xc1\xc3\x16\x60\xd1\x03\x00\x02"
+    b"F\x00\x0aloadFactorI\x00\x09thresholdxp"
+)
+_SIZES: Final = ">fi2sii"
+"""Load factor, threshold, the start of a block, the number of buckets, and the number of entries."""
+_SIZE_AT: Final = 14
+_FIRST_ARRAY: Final = b"r\x00\x02[B\xac\xf3\x17\xf8\x06\x08\x54\xe0\x02\x00\x00xp"
+_LATER_ARRAY: Final = b"q\x00\x7e\x00\x02"
+"""A reference to the class of the first array."""
+_ARRAY, _NULL, _END = b"u", b"p", b"x"
+
+
+class FileLog:
+    """Keeps the last value of each key, and replaces the whole file with each change."""
+
+    def __init__(self, path: Path) -> None:
+        self._path, self._writing = path, asyncio.Lock()
+        self._values: dict[bytes, bytes] = {}
+
+    @asynccontextmanager
+    async def reading(self, apply: Apply) -> AsyncIterator[None]:
+        """Read the file, and keep other workers from using it. Raises ConnectError and OSError."""
+        self._apply = apply
+        self._path.parent.mkdir(parents=True, exist_ok=True)
+        with self._path.with_name(f"{self._path.name}.lock").open("w") as lock:
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                self._values = decode(self._path.read_bytes() if self._path.exists() else b"")
+            except BlockingIOError:
+                text = f"Another worker uses {self._path}. Choose another offset.storage.file.filename."
+                raise ConnectError(text) from None
+            except ValueError:
+                text = f"{self._path} is damaged. Restore it, or delete it to read all sources again."
+                raise ConnectError(text) from None
+            for number, (key, value) in enumerate(self._values.items()):
+                apply_or_skip(apply, str(self._path), number, key, value)
+            yield
+
+    async def append(self, entries: Sequence[Entry]) -> None:
+        await asyncio.shield(self._append(entries))  # or a later write could overtake the thread
+
+    async def _append(self, entries: Sequence[Entry]) -> None:
+        async with self._writing:
+            changed = {**self._values, **dict(entries)}
+            values = {key: value for key, value in changed.items() if value is not None}
+            try:
+                await asyncio.to_thread(self._replace, encode(values))
+            except OSError as error:
+                raise ConnectError(f"{self._path} can't be written: {error.strerror}.") from None
+            self._values = values
+            for key, value in entries:
+                self._apply(0, key, value)
+
+    async def read_to_end(self) -> None:
+        pass
+
+    def _replace(self, content: bytes) -> None:
+        temporary = self._path.with_name(f"{self._path.name}.tmp")
+        with temporary.open("wb") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+        temporary.replace(self._path)
+        folder = os.open(self._path.parent, os.O_RDONLY)
+        try:
+            os.fsync(folder)
+        finally:
+            os.close(folder)
+
+
+def encode(values: Mapping[bytes, bytes]) -> bytes:
+    parts = [_HASH_MAP, pack(_SIZES, 0.75, 12, b"w\x08", 16, len(values))]
+    for number, data in enumerate(each for pair in values.items() for each in pair):
+        parts += [_ARRAY, _LATER_ARRAY if number else _FIRST_ARRAY, len(data).to_bytes(4), data]
+    return b"".join([*parts, _END])
+
+
+def decode(content: bytes) -> dict[bytes, bytes]:
+    """Return the entries of a file, which may be empty. Raises ValueError."""
+    if not content:
+        return {}
+    source = BytesIO(content)
+    _expect(source, _HASH_MAP)
+    source.read(_SIZE_AT)
+    pairs = [(_read_array(source), _read_array(source)) for _ in range(int.from_bytes(source.read(4)))]
+    _expect(source, _END)
+    return {key: value for key, value in pairs if key is not None and value is not None}
+
+
+def _read_array(source: BytesIO) -> bytes | None:
+    start = source.read(1)
+    if start == _NULL:
+        return None
+    if start != _ARRAY:
+        raise ValueError("not an array")
+    is_first = source.read(1) == _FIRST_ARRAY[:1]
+    _expect(source, (_FIRST_ARRAY if is_first else _LATER_ARRAY)[1:])
+    return source.read(int.from_bytes(source.read(4)))
+
+
+def _expect(source: BytesIO, expected: bytes) -> None:
+    if source.read(len(expected)) != expected:
+        raise ValueError("not a map of byte arrays")
