@@ -1,8 +1,8 @@
 """The statuses in Kafka's status topic (`KafkaStatusBackingStore`). A null value deletes one.
 
-    status-connector-NAME              {"state": "RUNNING", "trace": null, "worker_id": "host:8083", ...}
-    status-task-NAME-0                 the same
-    status-topic-TOPIC:connector-NAME  {"topic": {...}}: the connector has used the topic (KIP-558)
+status-connector-NAME              {"state": "RUNNING", "trace": null, "worker_id": "host:8083", ...}
+status-task-NAME-0                 the same
+status-topic-TOPIC:connector-NAME  {"topic": {...}}: the connector has used the topic (KIP-558)
 """
 
 import json
@@ -68,8 +68,8 @@ class StatusState:
             case None | {"state": "DESTROYED"}:
                 self.statuses.pop(subject, None)
             case {"state": str(state), "worker_id": str(worker_id), **more}:
-                trace = more.get("trace") or None
-                self.statuses[subject] = Status(State(state), worker_id, trace, more.get("version"))
+                trace, version = (str(more[key]) if more.get(key) else None for key in ("trace", "version"))
+                self.statuses[subject] = Status(State(state), worker_id, trace, version)
             case _:
                 raise ValueError("its format is unknown")
 

@@ -89,7 +89,9 @@ def _sink_offset(given: SourceOffset) -> tuple[TopicPartition, int | None]:
     if partition[_TOPIC] is None:
         raise BadRequest("Kafka topic names must be valid strings and may not be null")
     if offset is not None and _OFFSET not in offset:
-        raise BadRequest(f"The offset for a sink connector should either be null or contain the key '{_OFFSET}'")
+        raise BadRequest(
+            f"The offset for a sink connector should either be null or contain the key '{_OFFSET}'"
+        )
     index = _number(partition[_PARTITION], "partition", 2**31)
     number = None if offset is None else _number(offset[_OFFSET], "offset", 2**63)
     return TopicPartition(str(partition[_TOPIC]), index), number

@@ -103,7 +103,8 @@ class GroupMember:
             protocol_type=_PROTOCOL_TYPE,
             protocol_name=_PROTOCOL,
             assignments=[
-                SyncGroupRequestAssignment(member_id=each.member_id, assignment=plan) for each in joined.members
+                SyncGroupRequestAssignment(member_id=each.member_id, assignment=plan)
+                for each in joined.members
             ],
         )
         sent_ms = now_ms()

@@ -70,7 +70,7 @@ class Herder:
         state.url = url
         async with AsyncExitStack() as stack:
             admin = await stack.enter_async_context(Admin(**state.config.client))
-            self.cluster_id = (await admin.describe_cluster()).cluster_id
+            self.cluster_id = admin.cluster.view.cluster_id
             await stack.enter_async_context(self._sources.reading())
             await stack.enter_async_context(state.logs.statuses.reading(self._apply_status))
             await stack.enter_async_context(state.logs.configs.reading(self._apply_config))

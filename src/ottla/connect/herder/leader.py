@@ -46,7 +46,9 @@ class LedConnector:
                 self._set(_STATES[self._worker.configs.target(self._name)])
             except (ConnectError, KafkaError) as error:
                 failures += 1
-                pause_s = _KAFKA_RETRY_S if isinstance(error, KafkaError) else self._worker.backoff_s(failures)
+                pause_s = (
+                    _KAFKA_RETRY_S if isinstance(error, KafkaError) else self._worker.backoff_s(failures)
+                )
                 _log.error("Connector %s has failed: %s", self._name, error)
                 self._set(State.FAILED, str(error))
                 self._tasks_revision = self._stored_revision()
@@ -54,7 +56,7 @@ class LedConnector:
                 work.cancel()
                 await asyncio.wait([work])
             await self._worker.changes.until(
-                lambda: self._inputs() != inputs or self._stored_revision() != self._tasks_revision,  # noqa: B023
+                lambda: self._inputs() != inputs or self._stored_revision() != self._tasks_revision,
                 pause_s,
             )
 

@@ -7,7 +7,16 @@ from ottla.client.ports import wall_ms
 from ottla.connect.hosts.host import Host
 
 ROOT: Final = "root"
-LEVELS: Final = {"ALL": 1, "TRACE": 5, "DEBUG": 10, "INFO": 20, "WARN": 30, "ERROR": 40, "FATAL": 50, "OFF": 60}
+LEVELS: Final = {
+    "ALL": 1,
+    "TRACE": 5,
+    "DEBUG": 10,
+    "INFO": 20,
+    "WARN": 30,
+    "ERROR": 40,
+    "FATAL": 50,
+    "OFF": 60,
+}
 
 
 class Level(NamedTuple):

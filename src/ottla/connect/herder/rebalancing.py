@@ -36,7 +36,11 @@ class Rebalancing:
         await self._worker.logs.statuses.read_to_end()
         self._known_tasks = self._worker.configs.task_ids()
         return self._assignor.plan(
-            members, self._known_tasks, previous=self._previous, has_stopped=self._has_stopped, now_ms=now_ms()
+            members,
+            self._known_tasks,
+            previous=self._previous,
+            has_stopped=self._has_stopped,
+            now_ms=now_ms(),
         )
 
     def follow(self, plan: Plan, member_id: str, *, generation: int, is_leader: bool) -> None:

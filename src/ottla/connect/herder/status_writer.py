@@ -66,7 +66,9 @@ class StatusWriter:
         for task, each in running.items():
             new = each.new_topics - stored.topics.get(task.connector, set())
             entries += [topic_entry(topic, task, wall_ms()) for topic in sorted(new)]
-        for name in sorted(stored.topics.keys() - worker.configs.connectors.keys()) if worker.is_leader else ():
+        for name in (
+            sorted(stored.topics.keys() - worker.configs.connectors.keys()) if worker.is_leader else ()
+        ):
             entries += [topic_removal_entry(topic, name) for topic in sorted(stored.topics[name])]
         return entries
 

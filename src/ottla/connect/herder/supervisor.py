@@ -21,7 +21,9 @@ _log = logging.getLogger("ottla.connect")
 class SupervisedTask:
     """One task on this worker, over all its runs."""
 
-    def __init__(self, task: TaskId, worker: WorkerState, offsets: Callable[[TaskSpec], OffsetStorage]) -> None:
+    def __init__(
+        self, task: TaskId, worker: WorkerState, offsets: Callable[[TaskSpec], OffsetStorage]
+    ) -> None:
         self._id, self._worker, self._offsets = task, worker, offsets
         self.status: Status | None = None
         """None until the task has started or failed."""

@@ -1,0 +1,1 @@
+"""connect-distributed.sh."""

@@ -1,0 +1,15 @@
+"""`ottla connect-distributed`: run a Connect worker of a group (connect-distributed.sh)."""
+
+import sys
+
+USAGE = "USAGE: connect-distributed.sh [-daemon] connect-distributed.properties\n"
+
+
+def run(arguments: list[str]) -> int:
+    """Return 0 after a clean stop, 1 if the worker could not start."""
+    if len(arguments) != 1 or "--help" in arguments:
+        sys.stdout.write(USAGE)
+        return 1
+    from ottla.cli.shared.connect.process import distributed, run_until_signal
+
+    return run_until_signal(lambda: distributed(arguments[0]))

@@ -1,0 +1,18 @@
+"""`ottla connect-standalone`: run one Connect worker with its connectors (connect-standalone.sh)."""
+
+import sys
+
+USAGE = (
+    "USAGE: connect-standalone.sh [-daemon] connect-standalone.properties "
+    "[connector1.properties connector2.json ...]\n"
+)
+
+
+def run(arguments: list[str]) -> int:
+    """Return 0 after a clean stop, 1 if the worker could not start."""
+    if not arguments or "--help" in arguments:
+        sys.stdout.write(USAGE)
+        return 1
+    from ottla.cli.shared.connect.process import run_until_signal, standalone
+
+    return run_until_signal(lambda: standalone(arguments[0], arguments[1:]))

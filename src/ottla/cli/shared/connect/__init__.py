@@ -1,0 +1,1 @@
+"""Starts a Connect worker, and reads its files."""

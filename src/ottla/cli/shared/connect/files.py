@@ -1,0 +1,65 @@
+"""Reads the configuration of a worker or a connector from a file."""
+
+import json
+from pathlib import Path
+
+from ottla.connect.core.config_state import Target
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.properties_file import parse_properties
+
+
+def read_properties(path: str) -> dict[str, str]:
+    """Return the keys of a properties file. Raises ConfigException."""
+    try:
+        return parse_properties(_read(path))
+    except ValueError as error:
+        raise ConfigException(f"{path}: {error}") from None
+
+
+def read_connector(path: str) -> tuple[dict[str, str], Target | None]:
+    """Return the configuration of a connector, and its initial state. Raises ConfigException.
+
+    As in Kafka, the file has properties, or JSON: the keys alone, or the body of `POST /connectors`.
+    """
+    if not path.endswith(".json") and not _read(path).lstrip().startswith(b"{"):
+        properties, target = read_properties(path), None
+    else:
+        try:
+            properties, target = _from_json(json.loads(_read(path)))
+        except ValueError as error:
+            raise ConfigException(f"{path}: {error}") from None
+    if not properties.get("name", "").strip():
+        raise ConfigException(f'{path}: Missing required configuration "name" which has no default value.')
+    return properties | {"name": properties["name"].strip()}, target
+
+
+def _from_json(content: object) -> tuple[dict[str, str], Target | None]:
+    match content:
+        case {"config": dict(keys), **more}:
+            named = {"name": more["name"]} if "name" in more else {}
+            return _texts(keys | named), _target(more.get("initial_state"))
+        case dict(keys):
+            return _texts(keys), None
+    raise ValueError("The file must contain a JSON object.")
+
+
+def _target(state: object) -> Target | None:
+    targets = {"RUNNING": Target.STARTED, "PAUSED": Target.PAUSED, "STOPPED": Target.STOPPED}
+    if state is not None and str(state).upper() not in targets:
+        raise ValueError(f"initial_state must be one of {', '.join(targets)}.")
+    return targets.get(str(state).upper())
+
+
+def _texts(keys: dict[str, object]) -> dict[str, str]:
+    for key, value in keys.items():
+        if isinstance(value, dict | list):
+            raise ValueError(f"The value of {key} must be a text. Separate the items of a list by commas.")
+    given = {key: value for key, value in keys.items() if value is not None}
+    return {key: value if isinstance(value, str) else json.dumps(value) for key, value in given.items()}
+
+
+def _read(path: str) -> bytes:
+    try:
+        return Path(path).read_bytes()
+    except OSError as error:
+        raise ConfigException(f"{path} can't be read: {error.strerror}.") from None

@@ -1,0 +1,61 @@
+"""Runs a worker as the main work of this process."""
+
+import asyncio
+import signal
+import sys
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from ottla.cli.shared.connect.files import read_connector, read_properties
+from ottla.connect.api.connector import Connector
+from ottla.connect.api.errors import ConnectError, explain
+from ottla.connect.api.settings import definitions
+from ottla.connect.config.connector_config import ConnectorConfig, configure_connector
+from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
+from ottla.connect.hosts.log_lines import log_to_stdout
+from ottla.connect.worker import Connectors, run_worker
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import KafkaError
+
+Setup = tuple[WorkerConfig, Connectors]
+
+
+def run_until_signal(set_up: Callable[[], Setup], on_ready: Callable[[str], None] = lambda url: None) -> int:
+    """Run the worker that `set_up` describes. Return 0 after SIGINT or SIGTERM, and 1 if it can't start."""
+    log_to_stdout()
+    try:
+        asyncio.run(_run(*set_up(), on_ready))
+    except (ConfigException, ConnectError, KafkaError, OSError) as error:
+        sys.stderr.write(f"Stopping due to error: {explain(error)}\n")
+        return 1
+    return 0
+
+
+def distributed(worker_file: str) -> Setup:
+    """Raises ConfigException."""
+    return DistributedConfig.configured(read_properties(worker_file)), []
+
+
+def standalone(worker_file: str, connector_files: Sequence[str]) -> Setup:
+    """The operator has written these connectors, so the worker allows their files. Raises ConfigException."""
+    config = WorkerConfig.configured(read_properties(worker_file))
+    connectors = [read_connector(path) for path in connector_files]
+    for path, (properties, _) in zip(connector_files, connectors, strict=True):
+        try:
+            found = config.plugins.find(Connector, ConnectorConfig.configured(properties).connector_class)
+            keys = [each.key for each in definitions(found) if each.annotation is Path]
+            config.allowed_paths += [properties[key].strip() for key in keys if properties.get(key)]
+            configure_connector(properties, config)
+        except Exception as error:  # noqa: BLE001  # the code of a connector can raise anything
+            raise ConfigException(f"Failed to create connector for {path}: {explain(error)}") from None
+    names = [properties["name"] for properties, _ in connectors]
+    if twice := [name for name in names if names.count(name) > 1]:
+        raise ConfigException(f"Connector {twice[0]} already exists")
+    return config, connectors
+
+
+async def _run(config: WorkerConfig, connectors: Connectors, on_ready: Callable[[str], None]) -> None:
+    stop = asyncio.Event()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        asyncio.get_running_loop().add_signal_handler(number, stop.set)
+    await run_worker(config, connectors, stop, on_ready)

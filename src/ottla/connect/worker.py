@@ -1,0 +1,46 @@
+"""A worker: the herder, its REST interface, and the processes of its tasks."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Mapping, Sequence
+
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.config_state import Target
+from ottla.connect.herder.herder import Herder
+from ottla.connect.hosts.process_host import ProcessHost
+from ottla.connect.rest.server import serving
+
+Connectors = Sequence[tuple[Mapping[str, str], Target | None]]
+"""The properties of connectors, each with its initial state."""
+_log = logging.getLogger("ottla.connect")
+
+
+async def run_worker(
+    config: WorkerConfig, connectors: Connectors, stop: asyncio.Event, on_ready: Callable[[str], None]
+) -> None:
+    """Run a worker until `stop` is set. `on_ready` gets the address of its REST interface.
+
+    Raises ConfigException, ConnectError and KafkaError if the worker can't start.
+    """
+    work = asyncio.create_task(_serve(config, connectors, on_ready))
+    stopping = asyncio.create_task(stop.wait())
+    await asyncio.wait([work, stopping], return_when=asyncio.FIRST_COMPLETED)
+    stopping.cancel()
+    if work.cancel():
+        _log.info("Kafka Connect stopping")
+    await asyncio.wait([work])
+    if not work.cancelled():
+        work.result()
+    _log.info("Kafka Connect stopped")
+
+
+async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callable[[str], None]) -> None:
+    herder = Herder(config, ProcessHost(config))
+    async with serving(herder) as url, herder.running(url):
+        for properties, target in connectors:
+            await herder.put_connector(properties["name"], properties, may_replace=True, target=target)
+        await herder.state.changes.until(lambda: herder.state.plan or herder.failure.done())
+        if not herder.failure.done():
+            _log.info("Kafka Connect started")
+            on_ready(url)
+        raise await asyncio.shield(herder.failure)
