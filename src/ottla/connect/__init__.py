@@ -1,8 +1,9 @@
 """Kafka Connect for Python: write connectors that move data between Kafka and other systems."""
 
+from ottla.connect.api.blocking import BlockingTask
 from ottla.connect.api.connector import Sink, SinkTask, Source, SourceTask
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.errors import ConnectError, DataError, Retry, TaskStopped
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.settings import Secret, setting
@@ -10,6 +11,7 @@ from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.protocol.config_exception import ConfigException
 
 __all__ = [
+    "BlockingTask",
     "ConfigException",
     "ConnectError",
     "Converter",
@@ -26,6 +28,7 @@ __all__ = [
     "Source",
     "SourceRecord",
     "SourceTask",
+    "TaskStopped",
     "Transformation",
     "Type",
     "setting",

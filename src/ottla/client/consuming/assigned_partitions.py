@@ -178,6 +178,14 @@ class AssignedPartitions:
         return {partition: result.offset for partition, result in found.complete().items()}
 
 
+def report_progress(consumer: AssignedPartitions) -> None:
+    """Start `max_poll_interval_ms` anew without a poll, and let rebalance listeners run.
+
+    The last records count as handled, so this is only for consumers without `enable_auto_commit`.
+    """
+    consumer._stream.release()  # noqa: SLF001  # a method would be public
+
+
 def seek_in_topic(
     consumer: AssignedPartitions, partition: TopicPartition, offset: int, topic_id: bytes
 ) -> None:

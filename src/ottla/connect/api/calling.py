@@ -1,12 +1,14 @@
 """Calls the methods of a connector, whether they are asynchronous or block."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from inspect import isawaitable, iscoroutinefunction
 from typing import Any, TypeVar
 
-from ottla.connect.api.connector import MaybeAsync
+from ottla.connect.api.connector import MaybeAsync, Source
+from ottla.connect.api.errors import ConnectError, explain
+from ottla.connect.api.records import SourceRecord
 
 Result = TypeVar("Result")
 
@@ -18,14 +20,61 @@ class Caller:
         self._thread = ThreadPoolExecutor(1, "connector")
 
     async def call(self, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
-        """Return the result of a method. If the call is cancelled, a plain method still runs to its end."""
+        """Return the result of a method. If the call is cancelled, a plain method still runs to its end.
+
+        An error that is no `Exception`, such as SystemExit, becomes a ConnectError.
+        """
         result: Any
-        if iscoroutinefunction(method):
-            result = method(*arguments)
-        else:
-            result = await asyncio.get_running_loop().run_in_executor(self._thread, method, *arguments)
-        final: Result = await result if isawaitable(result) else result
+        try:
+            if iscoroutinefunction(method) or _is_default(method):
+                result = method(*arguments)
+            else:
+                loop = asyncio.get_running_loop()
+                result = await loop.run_in_executor(self._thread, _call_plain, method, arguments)
+            final: Result = await result if isawaitable(result) else result
+        except BaseException as error:
+            if isinstance(error, Exception | GeneratorExit) or _is_cancellation(error):
+                raise
+            raise ConnectError(explain(error)) from error
         return final
 
     def close(self) -> None:
         self._thread.shutdown(wait=False, cancel_futures=True)
+
+
+async def poll_source(source: Source, caller: Caller) -> list[SourceRecord]:
+    """Return the records of one `poll`. A generator runs in the thread of the plain methods."""
+    records: object = await caller.call(source.poll)
+    if isinstance(records, list):
+        return records
+    if not isinstance(records, Iterable):
+        raise ConnectError(f"It has returned a {type(records).__name__}. Return a list of records, or [].")
+    return list(records) if isinstance(records, tuple) else await caller.call(list, records)
+
+
+async def run_source(source: Source, caller: Caller) -> None:
+    """Call `run`. A cancellation also reaches a plain `run`, through `source.blocking`."""
+    try:
+        await caller.call(source.run)
+    except asyncio.CancelledError:
+        source.blocking.stop()
+        raise
+
+
+def _is_default(method: object) -> bool:
+    """Return whether a method is that of the base class. It does not block, and so needs no thread."""
+    return getattr(method, "__module__", None) == Source.__module__
+
+
+def _is_cancellation(error: BaseException) -> bool:
+    task = asyncio.current_task()
+    return isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling() > 0
+
+
+def _call_plain(method: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+    try:
+        return method(*arguments)
+    except BaseException as error:
+        if isinstance(error, Exception) and not isinstance(error, StopIteration):
+            raise
+        raise ConnectError(explain(error)) from error  # a future refuses it, or it would end the event loop

@@ -10,6 +10,7 @@ from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 from typing import ClassVar, Protocol, TypeAlias, TypeVar
 
+from ottla.connect.api.blocking import BlockingTask
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Position, SinkRecord, SourceRecord
 from ottla.protocol.ids import TopicPartition
@@ -45,6 +46,7 @@ class SourceTask(Task, Protocol):
 
         Args:
             on_durable: Called when the record can't be lost any more, so that you can acknowledge it.
+                The calls for one source partition have the order of their records. They must not block.
         """
 
     async def send(self, record: SourceRecord) -> None:
@@ -54,7 +56,10 @@ class SourceTask(Task, Protocol):
         """Move an offset without a record. None deletes the offset."""
 
     def transaction(self) -> AbstractAsyncContextManager[None]:
-        """With exactly-once delivery, write all records of the `async with` block or none."""
+        """With exactly-once delivery, write all records of the `async with` block or none.
+
+        An exception aborts them, and `offset` goes back. Use `enqueue` in the block, not `send`.
+        """
 
 
 class SinkTask(Task, Protocol):
@@ -118,6 +123,12 @@ class Source(Connector):
     @task.setter
     def task(self, task: SourceTask) -> None:
         self._task = task
+        self._blocking = BlockingTask(task)
+
+    @property
+    def blocking(self) -> BlockingTask:
+        """`task` without `async`: for plain methods, and for the threads of a library."""
+        return self._blocking
 
     def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
         """By default a source has one task, because several would read the same records."""
@@ -127,8 +138,12 @@ class Source(Connector):
         """Return the records after `self.task.offset(...)`, or none. Raise Retry if the system is away."""
         raise NotImplementedError
 
-    async def run(self) -> None:
-        """Pass records to `self.task.send` or `enqueue` until cancelled. Replaces `poll`."""
+    def run(self) -> MaybeAsync[None]:
+        """Pass records to `self.task.send` or `enqueue` until cancelled. Replaces `poll`.
+
+        A plain `run` uses `self.blocking`, and returns when `self.blocking.wait_for_stop` does. After Retry,
+        `run` is called again.
+        """
         raise NotImplementedError
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
@@ -164,7 +179,10 @@ class Sink(Connector):
 
     @abstractmethod
     def write(self, records: Sequence[SinkRecord]) -> MaybeAsync[None]:
-        """Write records to the target, or to a buffer that `flush` writes. Raise Retry if it is away."""
+        """Write records to the target, or to a buffer that `flush` writes. Raise Retry if it is away.
+
+        After a DataError, the records are written again one by one, to find the wrong ones.
+        """
 
     def flush(self) -> MaybeAsync[None]:
         """Make all records of earlier `write` calls durable. Their offsets are committed afterwards."""

@@ -21,6 +21,13 @@ class Retry(ConnectError):
     """The other system is away or busy. The call is repeated, and no record becomes a dead letter."""
 
 
+class TaskStopped(ConnectError):
+    """The task stops, and takes no more records. Do not acknowledge the record of this call."""
+
+    def __init__(self) -> None:
+        super().__init__("The task is stopping.")
+
+
 def explain(error: BaseException) -> str:
     """Return a text about an error that is safe for logs and statuses."""
     if isinstance(error, ConnectError | ConfigException | KafkaError):

@@ -30,7 +30,10 @@ class ConnectorConfig(Configurable):
     predicates: list[str] = setting(default=[])
     """Names for the predicates that transformations use. Each has the keys `predicates.NAME.*`."""
     errors_retry_timeout: int = 0
-    """For how many milliseconds a call that raises `Retry` is repeated before the task fails. -1: always."""
+    """For how many milliseconds a converter or transformation that raises `Retry` is tried. -1: always.
+
+    A method of the connector that raises `Retry` is always tried again.
+    """
     errors_retry_delay_max_ms: int = 60_000
     """The longest pause between two attempts."""
     errors_tolerance: Literal["none", "all"] = "none"
@@ -42,7 +45,7 @@ class ConnectorConfig(Configurable):
     errors_deadletterqueue_topic_name: str = ""
     """The topic that gets the wrong records. Empty: none."""
     errors_deadletterqueue_topic_replication_factor: int = setting(default=3, type="SHORT")
-    """Used if the topic for dead letters does not exist."""
+    """Used if the topic for dead letters does not exist. The default is at most the number of brokers."""
     errors_deadletterqueue_context_headers_enable: bool = False
     """Whether dead letters have headers that say where they come from, and what is wrong."""
 
@@ -50,6 +53,8 @@ class ConnectorConfig(Configurable):
 class SourceConfig(ConnectorConfig):
     """The keys of sources."""
 
+    errors_deadletterqueue_context_headers_enable: bool = True
+    """Whether dead letters have headers that say where they come from, and what is wrong."""
     topic_creation_groups: list[str] = setting(default=[])
     """Names for rules by which topics are created. Each has the keys `topic.creation.NAME.*`."""
     exactly_once_support: Literal["requested", "required"] = "requested"

@@ -4,19 +4,21 @@ Overrides come from the REST interface. So they can name only files in `allowed.
 changes the address or the security of a client gets none of the worker's credentials for that client.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from urllib.parse import unquote, urlsplit
 
 from ottla.client.properties import client_properties
 from ottla.connect.api.settings import with_prefix
 from ottla.connect.config.connector_config import Configured
 from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.task_spec import TaskId
 from ottla.net.config_providers import PROVIDERS, resolve_variables
 from ottla.net.sasl.jaas import parse_jaas
 from ottla.protocol.config_exception import ConfigException
 
+Client = TypeVar("Client")
 CLIENTS: Final = ("producer", "consumer", "admin")
 _FOREVER_MS: Final = str(2**31 - 1)
 _PRINCIPAL_KEYS: Final = ("security.protocol", "sasl.jaas.config", "sasl.mechanism")
@@ -64,6 +66,19 @@ def consumer_group(configured: Configured, worker: WorkerConfig) -> str:
     """Return the group that has the offsets of a sink. Raises ConfigException."""
     group: str = consumer_settings(configured, worker)["properties"]["group.id"].strip()
     return group
+
+
+def transactional_id(group: str, task: TaskId) -> str:
+    """Return the id of an exactly-once task's producer, by which the leader fences it."""
+    return f"{group}-{task}"
+
+
+def check_settings(client: str, create: Callable[..., Client], settings: Mapping[str, Any]) -> Client:
+    """Return a client that is not started. Raises ConfigException."""
+    try:
+        return create(**settings)
+    except (TypeError, ValueError, OSError) as error:
+        raise ConfigException(f"The keys {client}.* or {client}.override.* are invalid: {error}") from None
 
 
 def override_errors(properties: Mapping[str, str], worker: WorkerConfig) -> dict[str, str]:

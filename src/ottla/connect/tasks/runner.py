@@ -1,29 +1,14 @@
 """The interface between a task and the worker that supervises it."""
 
-from collections.abc import Sequence
 from typing import Protocol
 
+from ottla.connect.api.connector import Source
+from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.task_spec import Progress, TaskSpec
+from ottla.connect.tasks.offset_storage import OffsetStorage
 
-
-class OffsetStorage(Protocol):
-    """The offsets of one source connector, which the worker keeps."""
-
-    async def load(self) -> list[SourceOffset]:
-        """Return all committed offsets.
-
-        An exactly-once task calls this after it has started its producer, and so fenced earlier ones.
-        Raises ConnectError if the offsets can't be read, or if the task has been replaced meanwhile.
-        """
-
-    async def store(self, offsets: Sequence[SourceOffset]) -> None:
-        """Store offsets durably. Raises ConnectError.
-
-        An exactly-once task writes its offsets itself, and calls this only to copy them from a topic of its
-        connector to the topic of the workers.
-        """
+__all__ = ["OffsetStorage", "Runner", "create_runner"]
 
 
 class Runner(Protocol):
@@ -40,4 +25,11 @@ class Runner(Protocol):
 
 def create_runner(spec: TaskSpec, worker: WorkerConfig, offsets: OffsetStorage) -> Runner:
     """Return the runner of a source or a sink. Raises ConfigException, and errors of the connector's code."""
-    raise NotImplementedError
+    configured = configure_connector(spec.properties, worker)
+    if isinstance(configured.connector, Source):  # each kind imports only the client that it needs
+        from ottla.connect.tasks.source_runner import SourceRunner
+
+        return SourceRunner(spec, configured, worker, offsets)
+    from ottla.connect.tasks.sink_runner import SinkRunner
+
+    return SinkRunner(spec, configured, worker)

@@ -1,0 +1,99 @@
+"""The task of a source for threads: for a plain `run`, and for the callbacks of libraries."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import CancelledError, Future
+from contextlib import contextmanager
+from threading import Event, Lock
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ottla.connect.api.errors import ConnectError, TaskStopped
+from ottla.connect.api.records import Position, SourceRecord
+
+if TYPE_CHECKING:
+    from ottla.connect.api.connector import SourceTask
+
+Result = TypeVar("Result")
+
+
+class BlockingTask:
+    """Has the methods of `SourceTask` without `async`. Any thread except the event loop's may call them.
+
+    They raise TaskStopped when the task stops.
+
+    Example:
+        ```python
+        class Sensors(Source):
+            def run(self) -> None:
+                with subscribe(lambda text: self.blocking.send(SourceRecord(topic="sensors", value=text))):
+                    self.blocking.wait_for_stop()
+        ```
+    """
+
+    def __init__(self, task: "SourceTask") -> None:
+        self._task, self._loop = task, _running_loop()
+        self._stopped, self._lock = Event(), Lock()
+        self._calls: set[Future[Any]] = set()
+
+    def enqueue(self, record: SourceRecord, on_durable: Callable[[], object] | None = None) -> None:
+        """Add a record to the buffer. `on_durable` is called in the event loop, and must not block."""
+        self._call(self._task.enqueue, record, on_durable)
+
+    def send(self, record: SourceRecord) -> None:
+        """Write a record, and return when it can't be lost any more."""
+        self._call(self._task.send, record)
+
+    def advance(self, partition: Position, offset: Position | None) -> None:
+        """Move an offset without a record. None deletes the offset."""
+        self._call(self._task.advance, partition, offset)
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        """With exactly-once delivery, write all records of the `with` block or none."""
+        block = self._task.transaction()
+        self._call(block.__aenter__)
+        try:
+            yield
+        except BaseException:
+            aborted = ConnectError("The block has failed.")
+            self._call(block.__aexit__, ConnectError, aborted, None)
+            raise
+        self._call(block.__aexit__, None, None, None)
+
+    def wait_for_stop(self, timeout_ms: int | None = None) -> bool:
+        """Wait until the task stops, and return True. Returns False after the timeout."""
+        return self._stopped.wait(None if timeout_ms is None else timeout_ms / 1000)
+
+    def stop(self) -> None:
+        """End all calls. The worker calls this, not the source."""
+        with self._lock:
+            self._stopped.set()
+            calls = list(self._calls)
+        for call in calls:
+            call.cancel()
+
+    def _call(self, method: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
+        async def call() -> Result:
+            return await method(*arguments)
+
+        if self._loop is None or _running_loop() is self._loop:
+            raise ConnectError("In an `async` method, use `await self.task...` instead of `self.blocking`.")
+        with self._lock:
+            if self._stopped.is_set():
+                raise TaskStopped
+            future = asyncio.run_coroutine_threadsafe(call(), self._loop)
+            self._calls.add(future)
+        try:
+            return future.result()
+        except CancelledError:
+            raise TaskStopped from None
+        finally:
+            with self._lock:
+                self._calls.remove(future)
+
+
+def _running_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None

@@ -1,0 +1,140 @@
+"""The offsets of a source, which advance only over an unbroken prefix of acknowledged records."""
+
+from collections import deque
+from collections.abc import Callable, Hashable, Iterable
+
+from msgspec import Struct
+
+from ottla.connect.core.source_offsets import Position, SourceOffset
+
+OnDurable = Callable[[], object]
+
+
+class Submitted(Struct, eq=False):
+    """A record of a source, or a change of an offset without a record."""
+
+    offset: Position | None
+    has_offset: bool
+    """Whether it changes the offset of its source partition. An offset of None then deletes that."""
+    on_durable: OnDurable | None
+    is_acknowledged: bool
+    """Set when Kafka has the record or its dead letter, or when the record is dropped on purpose."""
+
+
+class _Partition:
+    """A source partition. Of its three offsets, each one is at or before the previous one."""
+
+    __slots__ = ("advanced", "fields", "last", "records", "taken")
+
+    def __init__(self, fields: Position | None, offset: Position | None) -> None:
+        self.fields = None if fields is None else dict(fields)
+        self.records: deque[Submitted] | None = None
+        """Its records from the first one that is not acknowledged. None if there is none."""
+        self.last = self.advanced = self.taken = offset
+
+
+class SubmittedRecords:
+    """The records of one task between its source and their acknowledgement.
+
+    Kafka acknowledges the records of different topic partitions in any order. If a source partition has the
+    records 1, 2 and 3, and only 1 and 3 are acknowledged, its offset is that of record 1.
+    """
+
+    def __init__(self, stored: Iterable[SourceOffset]) -> None:
+        self._partitions = {
+            _key(each.partition): _Partition(each.partition, each.offset)
+            for each in stored
+            if each.offset is not None
+        }
+        self._waiting: dict[Hashable, _Partition] = {}
+        """The partitions that have records."""
+        self._advanced: dict[Hashable, _Partition] = {}
+        """The partitions whose offsets have advanced since `take_offsets`."""
+        self._recent: _Partition | None = None
+        """The partition of the last record, if it still has records. The next record usually has it too."""
+        self.count = 0
+        """The records that `advance` has not passed yet."""
+
+    def submit(self, fields: Position | None, record: Submitted) -> None:
+        """Add the next record of a source partition. Raises TypeError if `fields` has a list or a mapping."""
+        partition = self._recent
+        if partition is None or partition.fields != fields:
+            partition = self._recent = self._wait_for(fields)
+        assert partition.records is not None, "it is waiting"
+        partition.records.append(record)
+        if record.has_offset:
+            partition.last = record.offset
+        self.count += 1
+
+    def advance(self) -> list[OnDurable]:
+        """Pass the acknowledged prefix of each partition. Returns its callbacks, in the records' order."""
+        callbacks = []
+        for key, partition in list(self._waiting.items()):
+            records, last = partition.records, None
+            assert records is not None, "it is waiting"
+            self.count -= len(records)
+            while records and records[0].is_acknowledged:
+                record = records.popleft()
+                if record.has_offset:
+                    last = record
+                if record.on_durable is not None:
+                    callbacks.append(record.on_durable)
+            self.count += len(records)
+            if last is not None:
+                partition.advanced = last.offset
+                self._advanced[key] = partition
+            if not records:
+                self._stop_waiting(key, partition)
+        return callbacks
+
+    def take_offsets(self) -> dict[Hashable, SourceOffset]:
+        """Return the offsets that have advanced since the last call, by a key of their partition."""
+        advanced, self._advanced = self._advanced, {}
+        for key, partition in advanced.items():
+            partition.taken = partition.advanced
+            self._forget_if_unused(key, partition)
+        return {key: SourceOffset(each.fields, each.taken) for key, each in advanced.items()}
+
+    def roll_back(self) -> None:
+        """Forget all records and offsets since `take_offsets`, because their transaction is aborted."""
+        changed = self._waiting | self._advanced
+        self._advanced.clear()
+        self.count = 0
+        for key, partition in changed.items():
+            partition.last = partition.advanced = partition.taken
+            self._stop_waiting(key, partition)
+
+    def offset(self, fields: Position | None) -> Position | None:
+        """Return the offset of the last submitted record of a partition, or else the stored one."""
+        partition = self._partitions.get(_key(fields))
+        return None if partition is None or partition.last is None else dict(partition.last)
+
+    def offsets(self) -> list[tuple[Position, Position]]:
+        """Return all partitions that have an offset, each with its `offset`."""
+        return [
+            (dict(each.fields), dict(each.last))
+            for each in self._partitions.values()
+            if each.fields is not None and each.last is not None
+        ]
+
+    def _wait_for(self, fields: Position | None) -> _Partition:
+        key = _key(fields)
+        if (partition := self._partitions.get(key)) is None:
+            partition = self._partitions[key] = _Partition(fields, None)
+        if partition.records is None:
+            partition.records = deque()
+            self._waiting[key] = partition
+        return partition
+
+    def _stop_waiting(self, key: Hashable, partition: _Partition) -> None:
+        self._waiting.pop(key, None)
+        partition.records = self._recent = None
+        self._forget_if_unused(key, partition)
+
+    def _forget_if_unused(self, key: Hashable, partition: _Partition) -> None:
+        if partition.taken is None and partition.records is None and key not in self._advanced:
+            del self._partitions[key]
+
+
+def _key(fields: Position | None) -> Hashable:
+    return None if fields is None else frozenset(fields.items())

@@ -1,0 +1,163 @@
+"""The format of dead letters: that of Kafka for sinks (KIP-298), and more headers for sources.
+
+A sink's dead letter has the bytes of the original record. So has that of a source if Kafka has refused the
+record. Other records of sources have no bytes yet: the headers `key.format` and `value.format` say how their
+dead letters keep them.
+"""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from functools import cached_property
+from traceback import format_tb
+from typing import Any, Final
+
+import msgspec
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import explain
+from ottla.connect.api.records import Header, Position, SourceRecord
+from ottla.connect.api.schema import Schema
+from ottla.connect.config.connector_config import ConnectorConfig
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.task_spec import TaskId
+from ottla.connect.tasks.pipeline import Encoded, Pipeline, RawHeaders, StageError
+
+PREFIX: Final = "__connect.errors."
+_TEXT_BYTES_MAX: Final = 2_000
+"""Of a header's value, so that a dead letter without content fits into any topic."""
+
+
+class DeadLetters:
+    """Creates the dead letters of one task."""
+
+    def __init__(
+        self, task: TaskId, config: ConnectorConfig, worker: WorkerConfig, pipeline: Pipeline
+    ) -> None:
+        self.topic = config.errors_deadletterqueue_topic_name
+        """Empty if the connector has no dead letters."""
+        self._has_context = config.errors_deadletterqueue_context_headers_enable
+        self._task, self._pipeline, self._formats = task, pipeline, Formats(worker)
+
+    def of_sink(self, record: RawRecord, error: StageError, *, has_content: bool = True) -> Encoded:
+        """Return the dead letter of a record in Kafka."""
+        place = {"topic": record.topic, "partition": record.partition, "offset": record.offset}
+        if not has_content:
+            return self._without_content(place, error)
+        headers = [*record.headers, *self._context(place, error)]
+        return self.topic, record.value, record.key, headers, None, _timestamp(record.timestamp)
+
+    def of_refused(
+        self, record: Encoded, partition: Position | None, offset: Position | None, error: StageError
+    ) -> Encoded:
+        """Return the dead letter of a source's record that Kafka has refused."""
+        topic, value, key, headers, topic_partition, timestamp_ms = record
+        place = _place(topic, topic_partition, timestamp_ms, partition, offset)
+        valid = [(name, data) for name, data in headers if isinstance(name, str)]
+        return self.topic, value, key, [*valid, *self._context(place, error)], None, None
+
+    def of_source(self, record: SourceRecord, error: StageError) -> Encoded:
+        """Return the dead letter of a record as the source has read it, before any transformation."""
+        key_format, key = self._formats.encode(record.key_schema, record.key)
+        value_format, value = self._formats.encode(record.value_schema, record.value)
+        place = _place(
+            record.topic, record.partition, record.timestamp_ms, record.source_partition, record.source_offset
+        )
+        place |= {"key.format": key_format, "value.format": value_format}
+        headers = [self._header(record.topic, each) for each in record.headers if isinstance(each, Header)]
+        return self.topic, value, key, [*headers, *self._context(place, error)], None, None
+
+    def of_too_large(self, partition: Position | None, offset: Position | None, error: StageError) -> Encoded:
+        """Return a dead letter that only says where a source's record is."""
+        return self._without_content(_place(None, None, None, partition, offset), error)
+
+    def _without_content(self, place: Mapping[str, object], error: StageError) -> Encoded:
+        return self.topic, None, None, self._headers({**place, "content.omitted": "true"}, error), None, None
+
+    def _header(self, topic: str, header: Header) -> tuple[str, bytes | None]:
+        with suppress(Exception):  # the header may be what is wrong
+            return str(header.key), self._pipeline.header_converter.serialize(
+                topic, header.schema, header.value
+            )
+        return str(header.key), self._formats.encode(None, header.value)[1]
+
+    def _context(self, place: Mapping[str, object], error: StageError) -> RawHeaders:
+        return self._headers(place, error) if self._has_context else ()
+
+    def _headers(self, place: Mapping[str, object], error: StageError) -> RawHeaders:
+        cause = error.cause
+        context = {
+            **place,
+            "connector.name": self._task.connector,
+            "task.id": self._task.task,
+            "stage": error.stage,
+            "class.name": error.class_name,
+            "exception.class.name": f"{type(cause).__module__}.{type(cause).__qualname__}",
+            "exception.message": explain(cause),
+            "exception.stacktrace": "".join(format_tb(cause.__traceback__, -5)),
+        }
+        return [
+            (PREFIX + name, str(value).encode(errors="backslashreplace")[:_TEXT_BYTES_MAX])
+            for name, value in context.items()
+            if value is not None
+        ]
+
+
+class Formats:
+    """Keeps any key or value, whatever the converters of its connector can do."""
+
+    def __init__(self, worker: WorkerConfig) -> None:
+        self._worker = worker
+
+    def encode(self, schema: Schema | None, value: Any) -> tuple[str, bytes | None]:
+        """Return the name of a format, and the bytes in it."""
+        with suppress(Exception):  # the value may not fit its schema
+            if schema is not None:
+                return "json-with-schema", self._json_converter.serialize("", schema, value)
+        if value is None or isinstance(value, bytes):
+            return "bytes", value
+        if isinstance(value, str):
+            return "text", value.encode(errors="surrogatepass")
+        return "json", as_json(value)
+
+    def decode(self, format_name: str, data: bytes | None) -> tuple[Schema | None, Any]:
+        """Return the schema and the value. Raises DataError and ValueError."""
+        if format_name == "bytes" or data is None:
+            return None, data
+        if format_name == "text":
+            return None, data.decode(errors="surrogatepass")
+        if format_name == "json":
+            return None, msgspec.json.decode(data)
+        return self._json_converter.deserialize("", data)
+
+    @cached_property
+    def _json_converter(self) -> Converter:
+        return self._worker.plugins.find(Converter, "JsonConverter").configured({})
+
+
+def as_json(value: object) -> bytes:
+    """Return any value as JSON. What JSON can't express becomes a text."""
+    try:
+        return msgspec.json.encode(value, enc_hook=repr)
+    except (TypeError, ValueError, OverflowError, RecursionError):
+        return msgspec.json.encode(ascii(value))
+
+
+def _place(
+    topic: str | None,
+    partition: int | None,
+    timestamp_ms: int | None,
+    source_partition: Position | None,
+    source_offset: Position | None,
+) -> dict[str, object]:
+    return {
+        "topic": topic,
+        "partition": partition,
+        "timestamp": timestamp_ms,
+        "source.partition": as_json(source_partition).decode(),
+        "source.offset": as_json(source_offset).decode(),
+    }
+
+
+def _timestamp(timestamp_ms: int) -> int | None:
+    return timestamp_ms if timestamp_ms >= 0 else None

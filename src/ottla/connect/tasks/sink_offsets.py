@@ -1,0 +1,88 @@
+"""The offsets of a sink between its `write` and their commit."""
+
+import asyncio
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from ottla.client.consumer import Consumer
+from ottla.client.core.consumer.record import RawRecord
+from ottla.connect.api.errors import explain
+from ottla.connect.tasks.steps import Steps
+from ottla.protocol.errors import ApiError, AuthenticationFailed, AuthorizationFailed, FencedInstanceId
+from ottla.protocol.ids import TopicPartition
+
+
+class _Next(NamedTuple):
+    """The offset of the next record. It does not apply to a later topic with the same name."""
+
+    offset: int
+    topic_id: bytes | None
+
+
+class SinkOffsets:
+    """An offset is first written, then flushed, and then committed."""
+
+    def __init__(self, consumer: Consumer[Any, Any], steps: Steps, timeout_ms: int) -> None:
+        self._consumer, self._steps, self._timeout_ms = consumer, steps, timeout_ms
+        self._written: dict[TopicPartition, _Next] = {}
+        self._flushed: dict[TopicPartition, _Next] = {}
+        """It keeps partitions that have moved away before a commit, because they may come back."""
+
+    @property
+    def needs_flush(self) -> bool:
+        return bool(self._written)
+
+    def mark_written(self, records: Sequence[RawRecord]) -> None:
+        """Called when the sink has these records, or they are dropped on purpose."""
+        last = {record[:2]: record.offset for record in records}
+        for (topic, partition), offset in last.items():
+            self._written[TopicPartition(topic, partition)] = _Next(offset + 1, self._topic_id(topic))
+            self._steps.progress.topics.add(topic)
+
+    def mark_flushed(self) -> None:
+        self._flushed |= self._written
+        self._written.clear()
+
+    def forget_written(self, partitions: Iterable[TopicPartition]) -> None:
+        for partition in partitions:
+            self._written.pop(partition, None)
+
+    def continue_at(self, partitions: Iterable[TopicPartition], stored: Mapping[TopicPartition, int]) -> None:
+        """Read new partitions after what the target has, if that is known."""
+        for partition in partitions:
+            flushed, position = self._flushed.pop(partition, None), self._consumer.position(partition)
+            if partition in stored:
+                flushed = _Next(stored[partition], self._topic_id(partition.topic))
+            elif flushed is None or position is None or flushed.offset <= position:
+                continue
+            if flushed.topic_id == self._topic_id(partition.topic):
+                self._consumer.seek(partition, flushed.offset)
+                self._flushed[partition] = flushed
+
+    async def commit(self) -> None:
+        """Commit the flushed offsets. Raises ApiError only if the next commit would fail too."""
+        assigned = set(self._consumer.assignment)
+        offsets = {
+            partition: each.offset
+            for partition, each in self._flushed.items()
+            if partition in assigned and each.topic_id == self._topic_id(partition.topic)
+        }
+        if not offsets:
+            return
+        try:
+            async with asyncio.timeout(self._timeout_ms / 1000):
+                await self._consumer.commit(offsets)
+        except (AuthenticationFailed, AuthorizationFailed, FencedInstanceId):
+            raise
+        except TimeoutError:
+            self._steps.survive(
+                f"The offsets were not committed within offset.flush.timeout.ms={self._timeout_ms}."
+            )
+        except ApiError as error:
+            self._steps.survive(f"The offsets were not committed: {explain(error)}")
+        else:
+            for partition in offsets:
+                del self._flushed[partition]
+
+    def _topic_id(self, topic: str) -> bytes | None:
+        return self._consumer.cluster.view.topic_id(topic)

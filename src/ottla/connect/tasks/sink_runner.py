@@ -1,0 +1,334 @@
+"""Runs the task of a sink: gives it records, and commits what it has flushed."""
+
+import asyncio
+import re
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
+from functools import partial
+from operator import itemgetter
+from typing import Any, Final
+
+from ottla.client.consumer import Consumer
+from ottla.client.consuming.assigned_partitions import report_progress
+from ottla.client.consuming.rebalance_listener import RebalanceListener
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.producer import Producer
+from ottla.connect.api.connector import Sink
+from ottla.connect.api.errors import ConnectError, DataError, explain
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.config.connector_config import Configured, SinkConfig
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.task_spec import TaskSpec
+from ottla.connect.tasks.base_runner import BaseRunner
+from ottla.connect.tasks.clients import check_settings, consumer_settings, producer_settings
+from ottla.connect.tasks.pipeline import Encoded, Stage, StageError
+from ottla.connect.tasks.sink_offsets import SinkOffsets
+from ottla.connect.tasks.steps import Interrupted
+from ottla.connect.tasks.wrong_records import place_in_kafka
+from ottla.protocol.config_exception import ConfigException, invalid
+from ottla.protocol.errors import ApiError, RecordTooLarge
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_regex import compile_java
+
+_TICK_S: Final = 1.0
+_Wrong = list[tuple[int, StageError]]
+"""Errors, each with the index of its record in the batch."""
+
+
+class SinkRunner(BaseRunner, RebalanceListener):
+    """Runs a sink, and is its `SinkTask` and the listener of its consumer."""
+
+    def __init__(self, spec: TaskSpec, configured: Configured, worker: WorkerConfig) -> None:
+        super().__init__(spec, configured, worker)
+        assert isinstance(configured.connector, Sink), "the caller has checked it"
+        assert isinstance(configured.config, SinkConfig), "the connector is a sink"
+        self._sink = configured.connector
+        settings = consumer_settings(configured, worker, f"connector-consumer-{spec.id}")
+        self._consumer: Consumer[Any, Any] = check_settings(
+            "consumer", partial(Consumer, subscription(configured.config)), settings
+        )
+        self._consumer.rebalance_listener = self
+        poll_interval_ms = int(settings["properties"].get("max.poll.interval.ms", 300_000))
+        self._tick_s = min(_TICK_S, max(poll_interval_ms, 1) / 3000)
+        self._producer: Producer | None = None
+        self._producer_settings = producer_settings(configured, worker, f"connector-dlq-producer-{spec.id}")
+        self._offsets = SinkOffsets(self._consumer, self._steps, worker.offset_flush_timeout_ms)
+        self._using_sink = asyncio.Lock()
+        self._interrupters = 0
+        self._undelivered = 0
+        """The records of the batch that the sink is writing."""
+        self._is_finished = False
+        self._is_sound = True
+        """False after a call that has failed or was cancelled: the sink may have lost buffered records."""
+        self._rejected: list[tuple[SinkRecord, DataError]] | None = None
+        """None outside of `write`."""
+
+    def reject(self, record: SinkRecord, reason: str) -> None:
+        if self._rejected is None:
+            raise ConnectError("`reject` works only during the `write` that got the record.")
+        self._rejected.append((record, DataError(reason)))
+
+    # --- the work --------------------------------------------------------------------------------
+
+    def _start(self) -> None:
+        self._consuming = self._spawn(self._consume())
+
+    async def _consume(self) -> None:
+        with suppress(Interrupted):
+            await self._connect()
+            now_s, interval_s = asyncio.get_running_loop().time, self._worker.offset_flush_interval_ms / 1000
+            due_s = now_s() + interval_s
+            while not self._ended.is_set():
+                records = await self._consumer.poll(timeout_ms=max(1, int((due_s - now_s()) * 1000)))
+                async with self._using_sink:
+                    if records and not self._ended.is_set():
+                        await self._deliver_or_rewind(records)
+                    if now_s() >= due_s:
+                        await self._commit()
+                        due_s = now_s() + interval_s
+
+    async def _connect(self) -> None:
+        self._sink.task = self
+        await self._open()
+        if self._dead_letters.topic:
+            check_settings("producer", Producer, self._producer_settings)
+            self._producer = await self._start_producer(self._producer_settings)
+            await self._topics.ensure(self._dead_letters.topic)
+        self._closers.append(self._consumer.close)
+        await self._steps.of_kafka("a connection to Kafka", self._consumer.start)
+        self._spawn(self._watch())
+        self.progress.is_started = True
+
+    async def _watch(self) -> None:
+        """Keep the consumer in its group while the sink is slow or retries, and show the lag."""
+        consumer = self._consumer
+        while True:
+            await self._tick()
+            lags = [consumer.current_lag(each) for each in consumer.assignment]
+            self.progress.lag = None if None in lags else self._undelivered + sum(filter(None, lags))
+            if not consumer.is_connected:
+                self.progress.lag = None
+                with self._steps.step("a connection to Kafka"):
+                    while not consumer.is_connected:
+                        await self._tick()
+
+    async def _tick(self) -> None:
+        await asyncio.sleep(self._tick_s)
+        report_progress(self._consumer)
+
+    async def _deliver_or_rewind(self, batch: list[RawRecord]) -> None:
+        self._undelivered = len(batch)
+        try:
+            await self._deliver(batch)
+        except Interrupted:
+            assigned = set(self._consumer.assignment)
+            first = {TopicPartition(each.topic, each.partition): each.offset for each in reversed(batch)}
+            for partition, offset in first.items():
+                if partition in assigned:
+                    self._consumer.seek(partition, offset)
+        finally:
+            self._undelivered = 0
+
+    async def _deliver(self, batch: list[RawRecord]) -> None:
+        """Write a batch. After an error that is not tolerated, the records before it count as written."""
+        records, wrong = await self._decode(batch)
+        fatal = wrong.pop() if wrong and not self._wrong_records.is_tolerated(wrong[-1][1]) else None
+        await self._report(batch, wrong)  # before the sink can store offsets beyond these records
+        if records and (refused := await self._write(batch, records)):
+            if not self._wrong_records.is_tolerated(refused[0][1]):
+                fatal, refused = refused[0], []
+            await self._report(batch, refused)
+        self._offsets.mark_written(batch if fatal is None else batch[: fatal[0]])
+        if fatal is not None:
+            await self._report(batch, [fatal])
+
+    async def _decode(self, batch: list[RawRecord]) -> tuple[list[SinkRecord], _Wrong]:
+        """Return the records for the sink and the errors, up to the first error that is not tolerated."""
+        decode, records = self._pipeline.decode, []
+        wrong: _Wrong = []
+        for index, raw in enumerate(batch):
+            try:
+                record = decode(raw)
+            except StageError as error:
+                try:
+                    record = await self._steps.retry_stage(error, place_in_kafka(raw), partial(decode, raw))
+                except StageError as final:
+                    wrong.append((index, final))
+                    if not self._wrong_records.is_tolerated(final):
+                        break
+                    continue
+            if record is not None:
+                records.append(record)
+        return records, wrong
+
+    async def _write(self, batch: list[RawRecord], records: list[SinkRecord]) -> _Wrong:
+        """Give records to the sink. Returns the errors of those that it refuses, in their order."""
+        refused = await self._write_or_find_wrong(records)
+        if not refused:
+            return []
+        indexes = {(each.topic, each.partition, each.offset): index for index, each in enumerate(batch)}
+        wrong = {}
+        for record, cause in refused:
+            index = indexes.get((record.original_topic, record.original_partition, record.offset))
+            if index is None:
+                self._is_sound = False
+                raise ConnectError("`reject` works only during the `write` that got the record.")
+            wrong[index] = StageError(Stage.TASK_PUT, self._sink.class_name, cause)
+        return sorted(wrong.items(), key=itemgetter(0))
+
+    async def _write_or_find_wrong(self, records: list[SinkRecord]) -> list[tuple[SinkRecord, DataError]]:
+        try:
+            with self._changing_sink():
+                refused = await self._steps.of_connector(
+                    "the sink's write", partial(self._attempt_write, records)
+                )
+        except DataError as error:
+            if len(records) == 1:
+                return [(records[0], error)]
+            refused = []
+            for record in records:
+                refused += await self._write_or_find_wrong([record])
+                if refused and self._configured.config.errors_tolerance == "none":
+                    break
+            return refused
+        self.progress.records += len(records) - len(refused)
+        return refused
+
+    async def _attempt_write(self, records: list[SinkRecord]) -> list[tuple[SinkRecord, DataError]]:
+        rejected: list[tuple[SinkRecord, DataError]] = []
+        self._rejected = rejected
+        try:
+            await self._attempt("write", self._sink.write, list(records))  # the sink may change the list
+        finally:
+            self._rejected = None
+        return rejected
+
+    async def _report(self, batch: list[RawRecord], wrong: _Wrong) -> None:
+        """Make the dead letters of wrong records durable. Raises ConnectError unless they are tolerated."""
+        for index, error in wrong:
+            self._wrong_records.tolerate(place_in_kafka(batch[index]), error)
+        if wrong and self._producer is not None:
+            with self._steps.step("Kafka's acknowledgement of dead letters"):
+                writes = [self._write_dead_letter(batch[index], error) for index, error in wrong]
+                for result in await asyncio.gather(*writes, return_exceptions=True):
+                    if result is not None:
+                        raise result
+
+    async def _write_dead_letter(self, record: RawRecord, error: StageError) -> None:
+        topic, place = self._dead_letters.topic, place_in_kafka(record)
+        try:
+            try:
+                await self._send(self._dead_letters.of_sink(record, error))
+            except RecordTooLarge:
+                self._steps.survive(f"{place} is too large for {topic}. Only its place is there.")
+                await self._send(self._dead_letters.of_sink(record, error, has_content=False))
+        except ApiError as cause:
+            raise ConnectError(
+                f"{place} is wrong, and {topic} refuses its dead letter: {explain(cause)}"
+            ) from cause
+
+    async def _send(self, letter: Encoded) -> None:
+        assert self._producer is not None, "the connector has dead letters"
+        topic, value, key, headers, _, timestamp_ms = letter
+        await self._producer.send(topic, value, key=key, headers=headers, timestamp_ms=timestamp_ms)
+
+    # --- commits and rebalances ------------------------------------------------------------------
+
+    async def _commit(self) -> None:
+        if self._is_sound and self._offsets.needs_flush:
+            with suppress(Interrupted), self._changing_sink():
+                await self._call("flush", self._sink.flush)
+                self._offsets.mark_flushed()
+        await self._offsets.commit()
+
+    @contextmanager
+    def _changing_sink(self) -> Iterator[None]:
+        """Retry and DataError promise that the sink has kept its earlier records. No other error does."""
+        try:
+            yield
+        except (Interrupted, DataError):
+            raise
+        except BaseException:
+            self._is_sound = False
+            raise
+
+    async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+        if not partitions or self._ended.is_set():
+            return
+        async with self._interrupting():
+            pass
+        # Only a stop interrupts this call: without the stored offsets, the sink could get records twice.
+        async with self._using_sink:
+            with suppress(Interrupted):
+                stored = await self._call("stored_offsets", self._sink.stored_offsets, partitions)
+                self._offsets.continue_at(partitions, _checked(stored))
+
+    async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
+        if self._is_finished:
+            return
+        async with self._interrupting():
+            try:
+                await self._commit()
+            finally:
+                self._offsets.forget_written(partitions)
+
+    async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
+        await self.on_partitions_revoked(partitions)
+
+    @asynccontextmanager
+    async def _interrupting(self) -> AsyncIterator[None]:
+        """Use the sink after its current call. Calls that raise Retry are not repeated meanwhile."""
+        self._interrupters += 1
+        self._steps.interrupt.set()
+        try:
+            async with self._using_sink:
+                yield
+        finally:
+            self._interrupters -= 1
+            if not self._interrupters and not self._ended.is_set():
+                self._steps.interrupt.clear()
+
+    async def _finish(self) -> None:
+        async with self._interrupting():
+            self._consuming.cancel()
+            await self._commit()
+
+    async def _close(self) -> None:
+        self._ended.set()
+        self._is_finished = True
+        await super()._close()
+
+
+def subscription(config: SinkConfig) -> list[str] | re.Pattern[str]:
+    """Return the topics of a sink. Raises ConfigException with Kafka's messages."""
+    topics, expression = [each for each in config.topics if each], config.topics_regex
+    dead_letters = config.errors_deadletterqueue_topic_name
+    if topics and expression:
+        raise ConfigException("topics and topics.regex are mutually exclusive options, but both are set.")
+    if not topics and not expression:
+        raise ConfigException("Must configure one of topics or topics.regex")
+    if dead_letters in topics:
+        raise ConfigException(
+            f"The DLQ topic '{dead_letters}' may not be included in the list of topics "
+            f"('topics=[{', '.join(topics)}]') consumed by the connector"
+        )
+    if topics:
+        return topics
+    try:
+        pattern = compile_java(expression)
+    except ValueError as error:
+        raise invalid("topics.regex", expression, str(error)) from None
+    if dead_letters and pattern.fullmatch(dead_letters):
+        raise ConfigException(
+            f"The DLQ topic '{dead_letters}' may not be included in the regex matching the topics "
+            f"('topics.regex={expression}') consumed by the connector"
+        )
+    return pattern
+
+
+def _checked(stored: object) -> Mapping[TopicPartition, int]:
+    if not isinstance(stored, Mapping) or not all(
+        isinstance(each, int) and each >= 0 for each in stored.values()
+    ):
+        raise ConnectError("The sink's stored_offsets must map each TopicPartition to an offset from 0 on.")
+    return stored

@@ -1,0 +1,228 @@
+"""Runs the task of a source: gets its records, and commits their offsets."""
+
+import asyncio
+from collections.abc import Callable, Hashable
+from contextlib import AbstractAsyncContextManager, suppress
+from functools import partial
+from typing import Any, Final
+
+from ottla.client.producer import Producer
+from ottla.connect.api.calling import poll_source, run_source
+from ottla.connect.api.connector import MaybeAsync, Source
+from ottla.connect.api.errors import ConnectError, Retry, TaskStopped, explain
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.config.connector_config import Configured, SourceConfig
+from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.task_spec import TaskSpec
+from ottla.connect.tasks.base_runner import BaseRunner
+from ottla.connect.tasks.clients import check_settings, producer_settings, transactional_id
+from ottla.connect.tasks.offset_storage import OffsetStorage
+from ottla.connect.tasks.source_writer import Parts, SourceWriter
+from ottla.connect.tasks.transactional_writer import TransactionalWriter, TransactionSettings
+from ottla.protocol.config_exception import ConfigException
+
+_TRANSACTION_TIMEOUT_MS: Final = 60_000
+"""How much longer than its interval a transaction may take."""
+_INTERVAL_MS_MAX: Final = 840_000
+"""Keeps the timeout of transactions within the brokers' default of `transaction.max.timeout.ms`."""
+_SHARE_OF_LAST_RECORDS: Final = 0.5
+"""Of `task.shutdown.graceful.timeout.ms`. The rest is for storing the offsets."""
+
+
+class SourceRunner(BaseRunner):
+    """Runs a source, and is its `SourceTask`."""
+
+    def __init__(
+        self, spec: TaskSpec, configured: Configured, worker: WorkerConfig, storage: OffsetStorage
+    ) -> None:
+        super().__init__(spec, configured, worker)
+        assert isinstance(configured.connector, Source), "the caller has checked it"
+        self._source, self._storage = configured.connector, storage
+        self._is_pushed = type(self._source).run is not Source.run
+        if self._is_pushed == (type(self._source).poll is not Source.poll):
+            raise ConfigException(f"{self._source.class_name} must override either `poll` or `run`.")
+        self._transactions = _transaction_settings(configured, worker)
+        defaults = {"linger.ms": "0"}  # `send` must not wait, and batches grow while a request is in flight
+        own: dict[str, Any] = {}
+        if self._transactions is not None and isinstance(worker, DistributedConfig):
+            timeout_ms = int(self._transactions.interval_s * 1000) + _TRANSACTION_TIMEOUT_MS
+            defaults["transaction.timeout.ms"] = str(timeout_ms)
+            own["transactional_id"] = transactional_id(worker.group_id, spec.id)
+        self._settings = (
+            producer_settings(configured, worker, f"connector-producer-{spec.id}", defaults) | own
+        )
+        check_settings("producer", Producer, self._settings)
+        self._writer: SourceWriter
+        self._writing: asyncio.Task[None] | None = None
+        self._unstored: dict[Hashable, SourceOffset] = {}
+        self._sends: dict[asyncio.Future[None], None] = {}
+
+    # --- for the source --------------------------------------------------------------------------
+
+    def offset(self, partition: Position) -> Position | None:
+        return self._writer.submitted.offset(partition)
+
+    def offsets(self) -> list[tuple[Position, Position]]:
+        return self._writer.submitted.offsets()
+
+    async def enqueue(self, record: SourceRecord, on_durable: Callable[[], object] | None = None) -> None:
+        self._check_running()
+        await self._writer.enqueue(record, on_durable)
+
+    async def send(self, record: SourceRecord) -> None:
+        self._check_running()
+        if self._writer.is_in_block:
+            raise ConnectError("`send` would wait forever inside `transaction`. Use `enqueue` there.")
+        durable: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._writer.accept((record,), partial(_complete, durable))
+        self._sends[durable] = None
+        try:
+            await durable
+        finally:
+            del self._sends[durable]
+
+    async def advance(self, partition: Position, offset: Position | None) -> None:
+        self._check_running()
+        await self._writer.advance(partition, offset)
+
+    def transaction(self) -> AbstractAsyncContextManager[None]:
+        return self._writer.transaction()
+
+    def _check_running(self) -> None:
+        if self._ended.is_set():
+            raise TaskStopped
+
+    # --- the work --------------------------------------------------------------------------------
+
+    def _start(self) -> None:
+        self._spawn(self._read())
+
+    async def _read(self) -> None:
+        await self._start_writer()
+        self._source.task = self
+        with suppress(TaskStopped):
+            await self._open()
+            self.progress.is_started = True
+            await (self._run() if self._is_pushed else self._poll())
+
+    async def _start_writer(self) -> None:
+        producer = await self._start_producer(self._settings)
+        with self._steps.step("the stored offsets"):
+            stored = await self._storage.load()
+        if self._dead_letters.topic:
+            await self._topics.ensure(self._dead_letters.topic)
+        parts = Parts(
+            producer=producer,
+            pipeline=self._pipeline,
+            steps=self._steps,
+            wrong_records=self._wrong_records,
+            dead_letters=self._dead_letters,
+            topics=self._topics,
+        )
+        if self._transactions is None:
+            self._writer = SourceWriter(parts, stored)
+        else:
+            self._writer = TransactionalWriter(parts, stored, self._transactions)
+        self._writing = self._spawn(self._writer.write())
+        self._confirming = self._spawn(self._writer.confirm())
+        self._storing = self._spawn(self._store_regularly())
+
+    async def _poll(self) -> None:
+        poll: Callable[[], MaybeAsync[list[SourceRecord]]] = partial(poll_source, self._source, self._caller)
+        while not self._ended.is_set():
+            records: list[SourceRecord] = await self._call("poll", poll)
+            self._check_running()
+            if records:
+                self._writer.accept(records)
+                del records  # the writer lets go of each record when it is encoded
+                await self._writer.until_room()
+            else:
+                await asyncio.sleep(self._source.poll_interval_ms / 1000)
+
+    async def _run(self) -> None:
+        """Call `run`, again after Retry. If it returns, the source has no more records."""
+        run: Callable[[], MaybeAsync[None]] = partial(run_source, self._source, self._caller)
+        failures = 0
+        while True:
+            written = self.progress.records
+            try:
+                await self._attempt("run", run)
+            except Retry as error:
+                failures = 1 if self.progress.records > written else failures + 1
+                await self._steps.back_off("the source's run", error, failures)
+            else:
+                return
+
+    async def _store_regularly(self) -> None:
+        while True:
+            await asyncio.sleep(self._worker.offset_flush_interval_ms / 1000)
+            await self._store()
+
+    async def _store(self) -> None:
+        self._unstored |= self._writer.take_offsets()
+        if not self._unstored:
+            return
+        timeout_ms = self._worker.offset_flush_timeout_ms
+        try:
+            async with asyncio.timeout(timeout_ms / 1000):
+                await self._storage.store(list(self._unstored.values()))
+        except TimeoutError:
+            self._steps.survive(f"The offsets were not stored within offset.flush.timeout.ms={timeout_ms}.")
+        except ConnectError as error:
+            self._steps.survive(f"The offsets were not stored: {explain(error)}")
+        else:
+            self._unstored.clear()
+
+    # --- the end ---------------------------------------------------------------------------------
+
+    async def _finish(self) -> None:
+        """Write the accepted records while the source still runs, so that it can acknowledge them."""
+        if self._writing is None:
+            return
+        self._storing.cancel()
+        timeout_s = min(self._worker.offset_flush_timeout_ms / 1000, self._grace_s * _SHARE_OF_LAST_RECORDS)
+        try:
+            async with asyncio.timeout(timeout_s):
+                await self._wait_for_records(self._writing)
+        except TimeoutError:
+            self._steps.survive(
+                "Kafka has not acknowledged the last records. The next task reads them again."
+            )
+        await self._store()
+
+    async def _wait_for_records(self, writing: "asyncio.Task[None]") -> None:
+        finishing = self._spawn(self._writer.finish())
+        await asyncio.wait([finishing, writing, self._confirming], return_when=asyncio.FIRST_COMPLETED)
+        if writing.done():
+            await self._writer.salvage()
+
+    async def _close(self) -> None:
+        self._ended.set()
+        if self._writing is not None:
+            self._source.blocking.stop()
+            self._writer.close()
+        for durable in self._sends:
+            if not durable.done():
+                durable.set_exception(TaskStopped())
+        await super()._close()
+
+
+def _complete(durable: "asyncio.Future[None]") -> None:
+    if not durable.done():
+        durable.set_result(None)
+
+
+def _transaction_settings(configured: Configured, worker: WorkerConfig) -> TransactionSettings | None:
+    config = configured.config
+    assert isinstance(config, SourceConfig), "the connector is a source"
+    if not worker.is_exactly_once or not isinstance(worker, DistributedConfig):
+        if config.exactly_once_support == "required":
+            raise ConfigException("This worker does not have exactly-once source support enabled.")
+        return None
+    interval_ms = 0
+    if config.transaction_boundary == "interval":
+        given_ms = config.transaction_boundary_interval_ms
+        interval_ms = min(worker.offset_flush_interval_ms if given_ms is None else given_ms, _INTERVAL_MS_MAX)
+    topic = config.offsets_storage_topic or worker.offset_storage_topic
+    return TransactionSettings(topic, topic != worker.offset_storage_topic, interval_ms / 1000)

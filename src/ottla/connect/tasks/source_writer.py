@@ -1,0 +1,324 @@
+"""Writes the records of a source to Kafka, in the order in which the source has passed them."""
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncIterator, Hashable, Iterable
+from contextlib import asynccontextmanager
+from functools import partial
+from inspect import iscoroutine
+from typing import Final, NamedTuple
+
+from ottla.client.producer import Producer
+from ottla.client.producing.buffer import check_record
+from ottla.client.producing.deliveries import RecordMetadata
+from ottla.connect.api.errors import ConnectError, DataError, TaskStopped, explain
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.submitted_records import OnDurable, Submitted, SubmittedRecords
+from ottla.connect.tasks.dead_letters import DeadLetters
+from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
+from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.topic_creation import TopicCreation
+from ottla.connect.tasks.wrong_records import WrongRecords, place_in_source
+from ottla.protocol.errors import (
+    ApiError,
+    InvalidTopic,
+    RecordRefused,
+    RecordTooLarge,
+    UnknownTopicOrPartition,
+)
+
+_INBOX_BYTES_MAX: Final = 1_048_576
+_RECORD_BYTES: Final = 2_048
+"""What a record in the inbox counts besides its text or bytes, whose other sizes are not known yet."""
+_SUBMITTED_MAX: Final = 20_000
+"""The producer's `buffer.memory` limits their bytes, and this number limits the objects beside them."""
+_PRODUCER: Final = "ottla.client.Producer"
+_OF_ONE_RECORD: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopicOrPartition, DataError)
+_POSITIONS: Final = "A source partition or offset must map texts to texts, numbers, booleans or None."
+
+
+class Parts(NamedTuple):
+    """What a writer uses of its task."""
+
+    producer: Producer
+    pipeline: Pipeline
+    steps: Steps
+    wrong_records: WrongRecords
+    dead_letters: DeadLetters
+    topics: TopicCreation
+
+
+class Outgoing(Submitted):
+    """A record on its way. The producer calls it with the result, so that no record needs a closure."""
+
+    writer: "SourceWriter"
+    partition: Position | None
+    record: SourceRecord | None
+    """None once it is encoded, and for an offset without a record."""
+    encoded: Encoded | None = None
+    error: StageError | None = None
+    """Set if `encoded` is a dead letter."""
+    is_alone: bool = False
+    """Whether its batch has no other record, so that an error is its own."""
+
+    def __call__(self, result: RecordMetadata | Exception) -> None:
+        writer = self.writer
+        if isinstance(result, Exception):
+            writer.refuse(self, result)
+            return
+        if writer.written is not None and self.encoded is not None:
+            writer.written.append(self.encoded)
+        if self.error is None:
+            writer.progress.records += 1
+        self.is_acknowledged, self.encoded = True, None
+        writer.has_acknowledgements.set()
+
+
+class SourceWriter:
+    """Delivers records at least once. `write` and `confirm` are its background tasks.
+
+    A record is accepted without waiting, so a cancelled call can't leave a gap. The caller waits afterwards.
+    """
+
+    def __init__(self, parts: Parts, stored: Iterable[SourceOffset]) -> None:
+        self._producer, self._pipeline, self._steps = parts.producer, parts.pipeline, parts.steps
+        self._parts, self.progress = parts, parts.steps.progress
+        self.submitted = SubmittedRecords(stored)
+        self.written: list[Encoded] | None = None
+        """The acknowledged records, if they may have to be written again."""
+        self.has_acknowledgements, self._has_work = asyncio.Event(), asyncio.Event()
+        self._has_progressed = asyncio.Event()
+        self._inbox: list[Outgoing] = []
+        self._inbox_bytes = 0
+        self._refused: deque[tuple[Outgoing, Exception]] = deque()
+        self._known_topics: set[str] = set()
+        self._is_closed = False
+
+    # --- for the source --------------------------------------------------------------------------
+
+    def accept(self, records: Iterable[SourceRecord], on_durable: OnDurable | None = None) -> None:
+        """Take records for writing. Raises ConnectError."""
+        submit, append = self.submitted.submit, self._inbox.append
+        self._has_work.set()
+        for record in records:
+            if not isinstance(record, SourceRecord):
+                raise ConnectError(f"The source has passed a {type(record).__name__}, not a SourceRecord.")
+            partition, offset = record.source_partition, record.source_offset
+            try:
+                if offset is None:
+                    outgoing = Outgoing(None, False, on_durable, False, self, partition, record)
+                else:  # a copy, because the source may change its mapping for the next record
+                    outgoing = Outgoing({**offset}, True, on_durable, False, self, partition, record)
+                submit(partition, outgoing)
+            except (TypeError, ValueError, AttributeError):
+                raise ConnectError(_POSITIONS) from None
+            append(outgoing)
+
+    async def enqueue(self, record: SourceRecord, on_durable: OnDurable | None) -> None:
+        self.accept((record,), on_durable)
+        await self._make_room(len(record.value) if isinstance(record.value, str | bytes) else 0)
+
+    async def advance(self, partition: Position, offset: Position | None) -> None:
+        outgoing = Outgoing(None if offset is None else {**offset}, True, None, False, self, partition, None)
+        self.submitted.submit(partition, outgoing)
+        self._inbox.append(outgoing)
+        self._has_work.set()
+        await self._make_room(0)
+
+    async def until_room(self) -> None:
+        """Wait until the writer has taken the accepted records, and may get more."""
+        while self._inbox or self.submitted.count >= _SUBMITTED_MAX:
+            await self._until_progress()
+
+    @property
+    def is_in_block(self) -> bool:
+        """Whether a block of `transaction` delays the durability of records."""
+        return False
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        yield
+
+    async def _make_room(self, size: int) -> None:
+        self._inbox_bytes += size + _RECORD_BYTES
+        if self._inbox_bytes >= _INBOX_BYTES_MAX:
+            await self.until_room()
+
+    # --- for the runner --------------------------------------------------------------------------
+
+    def take_offsets(self) -> dict[Hashable, SourceOffset]:
+        """Return the offsets that the worker can store now. Raises ConnectError."""
+        offsets = self.submitted.take_offsets()
+        for position in (each for offset in offsets.values() for each in offset if each is not None):
+            for name, value in position.items():
+                if not isinstance(name, str) or not isinstance(value, str | int | float | None):
+                    raise ConnectError(f"{_POSITIONS} The field {name} has a {type(value).__name__}.")
+        return offsets
+
+    async def finish(self) -> None:
+        """Wait until all accepted records are durable."""
+        while self.submitted.count:
+            await self._until_progress()
+
+    async def salvage(self) -> None:
+        """After `write` has failed, wait for the records before the failure."""
+        await self._producer.flush()
+        self._advance()
+
+    def close(self) -> None:
+        """Make the calls that wait raise TaskStopped."""
+        self._is_closed = True
+        self._has_progressed.set()
+
+    async def write(self) -> None:
+        """Convert and write the accepted records, until cancelled."""
+        while True:
+            await self._has_work.wait()
+            self._has_work.clear()
+            await self._write_inbox()
+
+    async def confirm(self) -> None:
+        """Advance the offsets when Kafka acknowledges records, until cancelled."""
+        while True:
+            if self.submitted.count:
+                with self._steps.step("Kafka's acknowledgement of records"):
+                    await self.has_acknowledgements.wait()
+            await self.has_acknowledgements.wait()
+            self.has_acknowledgements.clear()
+            self._advance()
+
+    def refuse(self, outgoing: Outgoing, error: Exception) -> None:
+        """Called when a record was not written."""
+        self._refused.append((outgoing, error))
+        self._has_work.set()
+
+    # --- writing ---------------------------------------------------------------------------------
+
+    async def _write_inbox(self) -> None:
+        taken, self._inbox, self._inbox_bytes = self._inbox, [], 0
+        self._has_progressed.set()
+        self.has_acknowledgements.set()  # for dropped records, and so that `confirm` shows its step
+        encode, append = self._pipeline.encode, self._producer.buffer.append
+        for outgoing in taken:
+            record, outgoing.record = outgoing.record, None
+            try:
+                outgoing.encoded = encoded = None if record is None else encode(record)
+            except StageError as error:
+                assert record is not None, "only a record can fail"
+                outgoing.encoded = encoded = await self._recover(outgoing, record, error)
+            if encoded is None:
+                outgoing.is_acknowledged = True
+                self.has_acknowledgements.set()
+                continue
+            try:
+                batch = append(*encoded)
+            except (TypeError, ValueError):  # `_append` reports it
+                batch = None
+            if batch is None:
+                await self._append(outgoing)
+                await self._handle_refused()
+            else:
+                batch.tickets.append((batch.count - 1, outgoing))
+        await self._handle_refused()
+
+    async def _recover(self, outgoing: Outgoing, record: SourceRecord, error: StageError) -> Encoded | None:
+        """Return the record after a retry, its dead letter, or None to drop it. Raises ConnectError."""
+        place = place_in_source(record.source_partition, record.source_offset)
+        try:
+            return await self._steps.retry_stage(error, place, partial(self._pipeline.encode, record))
+        except StageError as final:
+            self._parts.wrong_records.tolerate(place, final, record)
+            outgoing.error = final
+            return (
+                self._parts.dead_letters.of_source(record, final) if self._parts.dead_letters.topic else None
+            )
+
+    async def _append(self, outgoing: Outgoing) -> None:
+        """Add a record to the producer's buffer, and wait for its topic and for memory."""
+        assert outgoing.encoded is not None, "it is not written yet"
+        topic, value, key, headers, partition, timestamp_ms = outgoing.encoded
+        try:
+            check_record(topic, headers, partition, timestamp_ms)
+        except (TypeError, ValueError):
+            outgoing.is_alone = True
+            self.refuse(outgoing, DataError("Its topic, partition, timestamp or a header is invalid."))
+            return
+        try:
+            if topic not in self._known_topics:
+                await self._find(topic)
+            await self._producer.buffer.wait_and_append(
+                topic, value, key, headers, partition, timestamp_ms, outgoing
+            )
+        except ApiError as error:
+            outgoing.is_alone = True
+            self.refuse(outgoing, error)
+
+    async def _find(self, topic: str) -> None:
+        await self._parts.topics.ensure(topic)
+        await self._steps.of_kafka(f"the topic {topic}", partial(self._producer.partitions_for, topic))
+        self._known_topics.add(topic)
+        if topic != self._parts.dead_letters.topic:
+            self.progress.topics.add(topic)
+
+    async def _handle_refused(self) -> None:
+        while self._refused:
+            outgoing, error = self._refused.popleft()
+            if not isinstance(error, _OF_ONE_RECORD):
+                place = place_in_source(outgoing.partition, outgoing.offset)
+                raise ConnectError(f"{place} was not written to Kafka: {explain(error)}") from error
+            if outgoing.is_alone or isinstance(error, RecordTooLarge):  # the producer splits large batches
+                await self._replace(outgoing, error)
+            else:  # a broker refuses a whole batch because of one record
+                await self._producer.flush()
+                outgoing.is_alone = True
+                await self._append(outgoing)
+                await self._producer.flush()
+
+    async def _replace(self, outgoing: Outgoing, cause: Exception) -> None:
+        """Write the dead letter of a refused record, or drop the record. Raises ConnectError."""
+        assert outgoing.encoded is not None, "it is not written yet"
+        dead_letters, place = self._parts.dead_letters, place_in_source(outgoing.partition, outgoing.offset)
+        if outgoing.error is None:
+            outgoing.error = error = StageError(Stage.KAFKA_PRODUCE, _PRODUCER, cause)
+            self._parts.wrong_records.tolerate(place, error)
+            letter = dead_letters.of_refused(outgoing.encoded, outgoing.partition, outgoing.offset, error)
+        else:
+            letter = dead_letters.of_too_large(outgoing.partition, outgoing.offset, outgoing.error)
+            if letter == outgoing.encoded or not isinstance(cause, RecordTooLarge):
+                text = f"{place} is wrong, and {dead_letters.topic} refuses its dead letter: {explain(cause)}"
+                raise ConnectError(text) from cause
+            self._steps.survive(f"{place} is too large for {dead_letters.topic}. Only its place is there.")
+        if dead_letters.topic:
+            outgoing.encoded, outgoing.is_alone = letter, False
+            await self._append(outgoing)
+        else:
+            outgoing.is_acknowledged, outgoing.encoded = True, None
+            self.has_acknowledgements.set()
+
+    # --- acknowledging ---------------------------------------------------------------------------
+
+    def _advance(self) -> None:
+        self._has_progressed.set()
+        self._on_acknowledged(self.submitted.advance())
+
+    def _on_acknowledged(self, callbacks: list[OnDurable]) -> None:
+        call_all(callbacks)
+
+    async def _until_progress(self) -> None:
+        if self._is_closed:
+            raise TaskStopped
+        self._has_progressed.clear()
+        await self._has_progressed.wait()
+
+
+def call_all(callbacks: list[OnDurable]) -> None:
+    """Tell the source that records are durable. Raises ConnectError."""
+    for callback in callbacks:
+        try:
+            result = callback()
+        except BaseException as error:
+            raise ConnectError(f"The source's on_durable has failed: {explain(error)}") from error
+        if iscoroutine(result):
+            result.close()
+            raise ConnectError("on_durable must be a plain function. In a coroutine, use `await task.send`.")

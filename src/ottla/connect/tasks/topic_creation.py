@@ -1,0 +1,120 @@
+"""Creates the topics of a connector: those of a source by its rules (KIP-158), and that for dead letters."""
+
+import re
+from collections.abc import Mapping
+from functools import partial
+from typing import Final, NamedTuple
+
+from ottla.client.admin import Admin
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.settings import Configurable, setting, with_prefix
+from ottla.connect.config.connector_config import Configured, SourceConfig
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.tasks.clients import admin_settings
+from ottla.connect.tasks.steps import Steps
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import AuthorizationFailed, InvalidConfiguration, UnknownTopicOrPartition
+from ottla.protocol.java_regex import compile_java
+
+_PREFIX: Final = "topic.creation."
+_SIZES: Final = ("partitions", "replication.factor")
+_DEAD_LETTERS_FACTOR: Final = "errors.deadletterqueue.topic.replication.factor"
+
+
+def _check_size(number: int) -> None:
+    if number < 1 and number != -1:
+        raise ValueError("Value must be positive, or -1 to use the broker's default")
+
+
+def _compile_all(expressions: list[str]) -> list[re.Pattern[str]]:
+    return [compile_java(each) for each in expressions]
+
+
+class GroupConfig(Configurable):
+    """The keys `topic.creation.NAME.*`. All others with this prefix are configurations of the topic."""
+
+    partitions: int = setting(type="INT", check=_check_size)
+    """The number of partitions. -1: the default of the brokers."""
+    replication_factor: int = setting(type="SHORT", check=_check_size)
+    """The number of replicas. -1: the default of the brokers."""
+    include: list[str] = setting(default=[], check=_compile_all)
+    """Regular expressions for the topics of this group."""
+    exclude: list[str] = setting(default=[], check=_compile_all)
+    """Regular expressions for exceptions from `include`."""
+
+
+class Rule(NamedTuple):
+    """How the topics of a group are created."""
+
+    partitions: int
+    replication_factor: int | None
+    """None: 3, or the number of brokers if that is less."""
+    configs: Mapping[str, str]
+    include: list[re.Pattern[str]]
+    exclude: list[re.Pattern[str]]
+
+    def matches(self, topic: str) -> bool:
+        is_excluded = any(each.fullmatch(topic) for each in self.exclude)
+        return not is_excluded and any(each.fullmatch(topic) for each in self.include)
+
+
+def creation_rules(configured: Configured) -> list[Rule]:
+    """Return the rules of a source, with the default one last, or none. Raises ConfigException."""
+    config, keys = configured.config, with_prefix(configured.properties, _PREFIX)
+    if not isinstance(config, SourceConfig) or not keys:
+        return []
+    default = with_prefix(keys, "default.") | {"include": "(?s).*", "exclude": ""}
+    last = _rule("default", default)
+    sizes = {key: default[key] for key in _SIZES}
+    names = [name for name in config.topic_creation_groups if name != "default"]
+    return [*(_rule(name, sizes | with_prefix(keys, f"{name}.")) for name in names), last]
+
+
+def _rule(name: str, keys: Mapping[str, str]) -> Rule:
+    try:
+        group = GroupConfig.configured(keys)
+    except ConfigException as error:
+        raise ConfigException(f"{_PREFIX}{name}: {error}") from None
+    return Rule(
+        partitions=group.partitions,
+        replication_factor=group.replication_factor,
+        configs={key: text for key, text in keys.items() if key not in (*_SIZES, "include", "exclude")},
+        include=_compile_all(group.include),
+        exclude=_compile_all(group.exclude),
+    )
+
+
+class TopicCreation:
+    """Creates the missing topics of one task."""
+
+    def __init__(self, configured: Configured, worker: WorkerConfig, steps: Steps) -> None:
+        """Raises ConfigException."""
+        self._settings, self._steps = admin_settings(configured, worker), steps
+        self._rules = creation_rules(configured) if worker.topic_creation_enable else []
+        if topic := configured.config.errors_deadletterqueue_topic_name:
+            factor = configured.config.errors_deadletterqueue_topic_replication_factor
+            is_chosen = _DEAD_LETTERS_FACTOR in configured.properties
+            self._rules.insert(
+                0, Rule(1, factor if is_chosen else None, {}, [re.compile(re.escape(topic))], [])
+            )
+
+    async def ensure(self, topic: str) -> None:
+        """Create a topic if it is missing and has a rule. Raises ConnectError, and InvalidTopic."""
+        rule = next((each for each in self._rules if each.matches(topic)), None)
+        if rule is None:
+            return
+        try:
+            await self._steps.of_kafka(f"the creation of topic {topic}", partial(self._create, topic, rule))
+        except (InvalidConfiguration, AuthorizationFailed) as error:
+            raise ConnectError(
+                f"The topic {topic} can't be created: {error} Create it yourself, or correct the "
+                f"connector's keys {_PREFIX}* or {_DEAD_LETTERS_FACTOR}."
+            ) from error
+
+    async def _create(self, topic: str, rule: Rule) -> None:
+        async with Admin(**self._settings) as admin:
+            try:
+                await admin.describe_topics([topic])  # it needs fewer permissions than a creation
+            except UnknownTopicOrPartition:
+                factor = rule.replication_factor or min(3, len(admin.cluster.view.nodes))
+                await admin.create_topic(topic, rule.partitions, factor, configs=rule.configs, exist_ok=True)

@@ -1,0 +1,181 @@
+"""Writes the records of a source and their offsets in transactions (KIP-618)."""
+
+import asyncio
+from collections.abc import AsyncIterator, Hashable, Iterable
+from contextlib import asynccontextmanager, suppress
+from typing import Final, NamedTuple
+
+from ottla.connect.api.errors import ConnectError, explain
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.core.source_offsets import SourceOffset, encode_offset
+from ottla.connect.core.submitted_records import OnDurable
+from ottla.connect.tasks.source_writer import Outgoing, Parts, SourceWriter, call_all
+from ottla.protocol.errors import ApiError
+
+_WRITTEN_BYTES_MAX: Final = 33_554_432
+_RECORD_BYTES: Final = 250
+"""What Python needs for a written record besides its content."""
+
+
+class TransactionSettings(NamedTuple):
+    """Where the offsets go, and when a transaction ends."""
+
+    offsets_topic: str
+    is_copied: bool
+    """Whether the topic is the connector's own, so that the worker's topic gets copies."""
+    interval_s: float
+    """0: as soon as the accepted records are written. Records that arrive meanwhile share the next one."""
+
+
+class TransactionalWriter(SourceWriter):
+    """Delivers records exactly once.
+
+    After Kafka has refused a record, its transaction can only be aborted. So the writer keeps the written
+    records, and writes them again in a new transaction, with the dead letter instead of the refused record.
+    """
+
+    def __init__(self, parts: Parts, stored: Iterable[SourceOffset], settings: TransactionSettings) -> None:
+        super().__init__(parts, stored)
+        self._settings = settings
+        self._due_s: float | None = None
+        """When the open transaction ends at the latest. None if there is none."""
+        self._is_awaited = self._has_refusal = self._is_in_block = self._must_abort = False
+        self._blocks = asyncio.Lock()
+        self._callbacks: list[OnDurable] = []
+        self._written_bytes = self._counted = 0
+        """The bytes of the first `_counted` records of `written`."""
+        self._uncopied: dict[Hashable, SourceOffset] = {}
+
+    def accept(self, records: Iterable[SourceRecord], on_durable: OnDurable | None = None) -> None:
+        self._is_awaited |= on_durable is not None
+        super().accept(records, on_durable)
+
+    @property
+    def is_in_block(self) -> bool:
+        return self._is_in_block
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        async with self._blocks:
+            await self.finish()
+            self._is_in_block = True
+            try:
+                yield
+            except BaseException:
+                self._must_abort = True
+                self._inbox.clear()
+                self._callbacks.clear()
+                self.submitted.roll_back()
+                raise
+            finally:
+                self._is_in_block, self._is_awaited = False, True
+                self._has_work.set()
+                self._has_progressed.set()
+
+    def take_offsets(self) -> dict[Hashable, SourceOffset]:
+        offsets, self._uncopied = self._uncopied, {}
+        return offsets
+
+    async def finish(self) -> None:
+        while (self._inbox or self._due_s is not None or self._must_abort) and not self._is_in_block:
+            self._is_awaited = True
+            self._has_work.set()
+            await self._until_progress()
+
+    async def salvage(self) -> None:
+        """Nothing of the open transaction counts. The producer aborts it when it closes."""
+
+    def refuse(self, outgoing: Outgoing, error: Exception) -> None:
+        self._has_refusal = True
+        super().refuse(outgoing, error)
+
+    async def write(self) -> None:
+        try:
+            while True:
+                with suppress(TimeoutError):
+                    async with asyncio.timeout_at(None if self._is_in_block else self._due_s):
+                        await self._has_work.wait()
+                self._has_work.clear()
+                await self._work()
+        except ApiError as error:
+            raise ConnectError(
+                f"The transaction has failed: {explain(error)} Another task may have replaced this one, or "
+                "the transaction took longer than producer.override.transaction.timeout.ms."
+            ) from error
+
+    async def _work(self) -> None:
+        now_s = asyncio.get_running_loop().time
+        if self._must_abort:
+            await self._abort()
+        if self._inbox and self._due_s is None:
+            self._producer.begin_transaction()
+            self._due_s, self.written = now_s() + self._settings.interval_s, []
+        if self._due_s is None:
+            return
+        was_in_block = self._is_in_block
+        await self._write_inbox()
+        if was_in_block or self._must_abort:  # if the block has ended meanwhile, the inbox has its rest
+            return
+        if self._is_awaited or now_s() >= self._due_s or self._written_bytes > _WRITTEN_BYTES_MAX:
+            await self._commit()
+
+    async def _commit(self) -> None:
+        with self._steps.step("the commit of a transaction"):
+            self._is_awaited = any(each.on_durable is not None for each in self._inbox)
+            await self._producer.flush()
+            while self._refused:
+                await self._handle_refused()
+                await self._producer.flush()
+            if self._has_refusal:
+                await self._write_again()
+            self._advance()
+            offsets, topic = super().take_offsets(), self._settings.offsets_topic
+            for offset in offsets.values():
+                key, value = encode_offset(self._steps.task.connector, offset)
+                await self._producer.enqueue(topic, value, key=key)
+            await self._producer.commit_transaction()
+        if self._settings.is_copied:
+            self._uncopied |= offsets
+        callbacks, self._callbacks = self._callbacks, []
+        self._end()
+        call_all(callbacks)
+
+    async def _write_again(self) -> None:
+        written, self.written = self.written, None
+        if written is None:
+            raise ConnectError(
+                "Kafka has refused a record of a transaction that is too large to write again without it. "
+                f"{self.progress.last_error}"
+            )
+        await self._producer.abort_transaction()
+        self._producer.begin_transaction()
+        for topic, value, key, headers, partition, timestamp_ms in written:
+            await self._producer.enqueue(
+                topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms
+            )
+
+    async def _abort(self) -> None:
+        if self._due_s is not None:
+            with self._steps.step("the abort of a transaction"):
+                await self._producer.abort_transaction()
+        self._refused.clear()
+        self._must_abort = False
+        self._end()
+
+    def _end(self) -> None:
+        self._due_s = self.written = None
+        self._written_bytes = self._counted = 0
+        self._has_refusal = False
+        self._has_progressed.set()
+
+    def _on_acknowledged(self, callbacks: list[OnDurable]) -> None:
+        self._callbacks += callbacks
+        if self.written is None:
+            return
+        for _, value, key, headers, _, _ in self.written[self._counted :]:
+            self._written_bytes += len(value or b"") + len(key or b"") + _RECORD_BYTES
+            if headers:
+                self._written_bytes += sum(len(data or b"") + _RECORD_BYTES for _, data in headers)
+        self._counted = len(self.written)
+        if self._written_bytes > _WRITTEN_BYTES_MAX and self._is_in_block:
+            self.written = None

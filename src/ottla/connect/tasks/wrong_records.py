@@ -1,0 +1,66 @@
+"""Decides what happens to a record that has failed: the keys `errors.tolerance` and `errors.log.*`."""
+
+import logging
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.config.connector_config import ConnectorConfig
+from ottla.connect.core.task_spec import Progress, TaskId
+from ottla.connect.tasks.dead_letters import as_json
+from ottla.connect.tasks.pipeline import Stage, StageError
+from ottla.connect.tasks.steps import sentence
+from ottla.protocol.errors import RecordTooLarge
+
+_FIXES: Final[Mapping[Any, str]] = {
+    Stage.KEY_CONVERTER: "Check that key.converter fits the keys.",
+    Stage.VALUE_CONVERTER: "Check that value.converter fits the values.",
+    Stage.HEADER_CONVERTER: "Check that header.converter fits the headers.",
+    Stage.TRANSFORMATION: "Correct the transformation, or limit it with a predicate.",
+    RecordTooLarge: "Increase producer.override.max.request.size, and max.message.bytes of the topic.",
+}
+_TO_GO_ON: Final = (
+    "To continue after such records, set errors.tolerance=all, and errors.deadletterqueue.topic.name to keep "
+    "them."
+)
+_log = logging.getLogger("ottla.connect")
+
+
+class WrongRecords:
+    """The tolerance of one task."""
+
+    def __init__(self, task: TaskId, config: ConnectorConfig, progress: Progress) -> None:
+        self._task, self._config, self._progress = task, config, progress
+
+    def is_tolerated(self, error: StageError) -> bool:
+        return error.is_wrong_record and self._config.errors_tolerance == "all"
+
+    def tolerate(self, place: str, error: StageError, record: SourceRecord | None = None) -> None:
+        """Count and log a record that is skipped, or becomes a dead letter. Else raise ConnectError."""
+        config, text = self._config, f"{place} has failed in {sentence(str(error))}"
+        if error.is_wrong_record and (fix := _FIXES.get(type(error.cause)) or _FIXES.get(error.stage)):
+            text += f" {fix}"
+        if config.errors_log_enable and config.errors_log_include_messages and record is not None:
+            _log.error("Task %s: %s Key: %r. Value: %r", self._task, text, record.key, record.value)
+        elif config.errors_log_enable:
+            _log.error("Task %s: %s", self._task, text)
+        if not self.is_tolerated(error):
+            raise ConnectError(f"{text} {_TO_GO_ON}" if error.is_wrong_record else text) from error
+        if not self._progress.wrong_records and not config.errors_log_enable:
+            _log.warning("Task %s: %s To log all wrong records, set errors.log.enable.", self._task, text)
+        self._progress.wrong_records += 1
+        self._progress.last_error = text
+
+
+def place_in_kafka(record: RawRecord) -> str:
+    return f"The record at offset {record.offset} of topic {record.topic}, partition {record.partition},"
+
+
+def place_in_source(partition: Position | None, offset: Position | None) -> str:
+    if partition is None and offset is None:
+        return "A record without a source offset"
+    return (
+        f"The record at offset {as_json(offset).decode()} of source partition {as_json(partition).decode()}"
+    )
