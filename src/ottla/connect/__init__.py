@@ -5,12 +5,15 @@ from ottla.connect.api.connector import Sink, SinkTask, Source, SourceTask
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError, DataError, Retry, TaskStopped
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
-from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.api.settings import Secret, setting
 from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.protocol.config_exception import ConfigException
 
 __all__ = [
+    "DATE_SCHEMA",
+    "TIMESTAMP_SCHEMA",
+    "TIME_SCHEMA",
     "BlockingTask",
     "ConfigException",
     "ConnectError",
@@ -31,5 +34,6 @@ __all__ = [
     "TaskStopped",
     "Transformation",
     "Type",
+    "decimal_schema",
     "setting",
 ]

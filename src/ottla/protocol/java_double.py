@@ -2,11 +2,13 @@
 
 import math
 import re
+import struct
 
 _DECIMAL = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[fFdD]?", re.ASCII)
 _HEXADECIMAL = re.compile(
     r"[+-]?0[xX](?:[\da-fA-F]+\.?[\da-fA-F]*|\.[\da-fA-F]+)[pP][+-]?\d+[fFdD]?", re.ASCII
 )
+_FLOAT = struct.Struct(">f")
 _NAMED = {"NaN": math.nan, "Infinity": math.inf, "+Infinity": math.inf, "-Infinity": -math.inf}
 
 
@@ -32,6 +34,24 @@ def double_text(value: float) -> str:
     digits, exponent = _shortest(abs(value))
     sign = "-" if value < 0 else ""
     return f"{sign}{digits[0]}.{digits[1:] or '0'}E{exponent}"
+
+
+def exact_float32(value: float) -> float:
+    """Round to 32 bits, like Java's `(double) (float) value`."""
+    try:
+        return float(_FLOAT.unpack(_FLOAT.pack(value))[0])
+    except OverflowError:
+        return math.copysign(math.inf, value)
+
+
+def short_float32(value: float) -> float:
+    """Round to 32 bits, and return the number that `Float.toString` shows: 0.1, not 0.10000000149011612."""
+    exact = exact_float32(value)
+    for digits in range(6 if abs(exact) > 1e-37 else 2, 10):  # the smallest floats have fewer digits
+        short = float(f"{exact:.{digits}g}")
+        if exact_float32(short) == exact:
+            return short
+    return exact
 
 
 def _shortest(value: float) -> tuple[str, int]:

@@ -5,8 +5,9 @@ The logical types are `Decimal`, `date`, `time`, and `datetime` in UTC.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
+from typing import Final
 
 
 class Type(StrEnum):
@@ -50,3 +51,27 @@ class Schema:
     """The type of the keys of a map."""
     value_schema: "Schema | None" = None
     """The type of the elements of an array, or of the values of a map."""
+
+    def as_optional(self) -> "Schema":
+        """Return a copy that allows None."""
+        return replace(self, optional=True)
+
+
+DECIMAL_NAME: Final = "org.apache.kafka.connect.data.Decimal"
+DATE_SCHEMA: Final = Schema(Type.INT32, name="org.apache.kafka.connect.data.Date", version=1)
+"""The schema of a `datetime.date`."""
+TIME_SCHEMA: Final = Schema(Type.INT32, name="org.apache.kafka.connect.data.Time", version=1)
+"""The schema of a `datetime.time`, in milliseconds."""
+TIMESTAMP_SCHEMA: Final = Schema(Type.INT64, name="org.apache.kafka.connect.data.Timestamp", version=1)
+"""The schema of a `datetime.datetime`, in milliseconds. A value without a time zone is in UTC."""
+
+
+def decimal_schema(scale: int) -> Schema:
+    """Return the schema of a `decimal.Decimal` with `scale` digits after the point.
+
+    Example:
+        ```python
+        DOSE = Schema(Type.STRUCT, fields={"mg": decimal_schema(2), "given": TIMESTAMP_SCHEMA.as_optional()})
+        ```
+    """
+    return Schema(Type.BYTES, name=DECIMAL_NAME, version=1, parameters={"scale": str(scale)})

@@ -1,0 +1,156 @@
+"""Turns the tree of `read_json` into the value of a schema."""
+
+from binascii import a2b_base64
+from collections.abc import Callable
+from copy import deepcopy
+from decimal import Decimal
+from typing import Any, Final
+
+from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
+from ottla.connect.converters.values.hash_map import hash_map, typed_hash_map
+from ottla.connect.converters.values.numbers import BITS, FLOATS, decimal_from_bytes, fits, to_float
+from ottla.connect.converters.values.times import DAY_MS, timestamp_at
+from ottla.connect.converters.values.wrong_value import WrongValue
+from ottla.protocol.java_double import short_float32
+
+Reader = Callable[[Any], Any]
+_CHANGED: Final = frozenset({dict, list, Decimal})
+_NODE_TYPES: Final = {str: "STRING", bool: "BOOLEAN", list: "ARRAY", dict: "OBJECT", type(None): "NULL"}
+_NOT_FINITE: Final = ("NaN", "Infinity", "-Infinity")
+
+
+def read_schemaless(node: Any) -> Any:
+    """Return the value of a tree without a schema. Reuses parts of the tree."""
+    kind = node.__class__
+    if kind is dict:
+        if not _CHANGED.isdisjoint(map(type, node.values())):
+            for key, each in node.items():
+                if each.__class__ in _CHANGED:
+                    node[key] = read_schemaless(each)
+        return hash_map(node)
+    if kind is list:
+        return [read_schemaless(each) if each.__class__ in _CHANGED else each for each in node]
+    return float(node) if kind is Decimal else node
+
+
+def reader_of(schema: Schema | None, replaces_null: bool) -> Reader:
+    """Return a function that reads trees whose fractions are `Decimal`. The function raises DataError."""
+    if schema is None:
+        return read_schemaless
+    read = _logical_reader(schema) or _plain_reader(schema, replaces_null)
+    default = schema.default if replaces_null else None
+
+    def read_nullable(node: Any) -> Any:
+        if node is not None:
+            return read(node)
+        if default is None and not schema.optional:
+            raise WrongValue(f"Invalid null value for required {schema.type} field")
+        return deepcopy(default) if default.__class__ in (list, dict) else default
+
+    return read_nullable
+
+
+def _logical_reader(schema: Schema) -> Reader | None:
+    if schema.name == DECIMAL_NAME:
+        return lambda node: _read_decimal(schema, node)
+    if schema.name == DATE_SCHEMA.name:
+        return lambda node: timestamp_at(_as(int, "Date", node) * DAY_MS).date()
+    if schema.name == TIMESTAMP_SCHEMA.name:
+        return lambda node: timestamp_at(_as(int, "Timestamp", node))
+    return _read_time if schema.name == TIME_SCHEMA.name else None
+
+
+def _plain_reader(schema: Schema, replaces_null: bool) -> Reader:
+    kind = schema.type
+    if kind in BITS:
+        return _integer_reader(kind)
+    if kind in FLOATS:
+        return _read_float if kind is Type.FLOAT64 else lambda node: short_float32(_read_float(node))
+    if kind is Type.STRUCT:
+        return _struct_reader(schema, replaces_null)
+    if kind is Type.MAP:
+        return _map_reader(schema, replaces_null)
+    if kind is Type.ARRAY:
+        read = reader_of(schema.value_schema, replaces_null)
+        return lambda node: [read(each) for each in _as(list, kind, node)]
+    if kind is Type.BYTES:
+        return _read_bytes
+    expected = str if kind is Type.STRING else bool
+    return lambda node: node if node.__class__ is expected else _as(expected, kind, node)
+
+
+def _struct_reader(schema: Schema, replaces_null: bool) -> Reader:
+    fields = [(name, reader_of(each, replaces_null)) for name, each in schema.fields.items()]
+
+    def read_struct(node: Any) -> Any:
+        get, value = _as(dict, Type.STRUCT, node).get, {}
+        for name, read in fields:
+            try:
+                value[name] = read(get(name))
+            except WrongValue as error:
+                raise error.within(name) from None
+        return value
+
+    return read_struct
+
+
+def _map_reader(schema: Schema, replaces_null: bool) -> Reader:
+    keys, read = schema.key_schema, reader_of(schema.value_schema, replaces_null)
+    if keys is None or keys.type is Type.STRING:
+        return lambda node: hash_map({key: read(each) for key, each in _as(dict, Type.MAP, node).items()})
+    read_key = reader_of(keys, replaces_null)
+
+    def read_pairs(node: Any) -> Any:
+        if any(len(_as(list, "an entry of a map", pair)) != 2 for pair in _as(list, Type.MAP, node)):
+            raise WrongValue("Found invalid map entry, expected length 2")
+        if node and keys.type in (Type.ARRAY, Type.MAP, Type.STRUCT):
+            raise WrongValue(f"A key of a map can't be of type {keys.type} in Python.")
+        return typed_hash_map({read_key(key): read(each) for key, each in node}, keys)
+
+    return read_pairs
+
+
+def _integer_reader(kind: Type) -> Reader:
+    limit = 1 << BITS[kind] - 1
+
+    def read_integer(node: Any) -> Any:
+        if node.__class__ is int and -limit <= node < limit:
+            return node
+        if node.__class__ is not int:
+            _as(Decimal, kind, node)
+        if fits(node, BITS[kind]) and int(node) == node:
+            return int(node)
+        raise WrongValue(f"The number does not fit into {kind}.")
+
+    return read_integer
+
+
+def _read_float(node: Any) -> float:
+    if node.__class__ is int:
+        return to_float(node)
+    return float(node if node.__class__ is Decimal or node in _NOT_FINITE else _as(Decimal, "a float", node))
+
+
+def _read_bytes(node: Any) -> bytes:
+    try:
+        return a2b_base64("".join(_as(str, Type.BYTES, node).split()), strict_mode=True)
+    except ValueError:
+        raise WrongValue("Invalid bytes field: the text is not Base64.") from None
+
+
+def _read_decimal(schema: Schema, node: Any) -> Decimal:
+    if node.__class__ is str:
+        return decimal_from_bytes(_read_bytes(node), schema)
+    return Decimal(node if node.__class__ is int else _as(Decimal, "Decimal", node))
+
+
+def _read_time(node: Any) -> Any:
+    if not 0 <= _as(int, "Time", node) < DAY_MS:
+        raise WrongValue("Time values must use number of milliseconds greater than 0 and less than 86400000")
+    return timestamp_at(node).time()
+
+
+def _as(expected: type, name: str, node: Any) -> Any:
+    if node.__class__ is not expected:
+        raise WrongValue(f"Invalid type for {name}: the JSON has {_NODE_TYPES.get(node.__class__, 'NUMBER')}")
+    return node

@@ -1,0 +1,71 @@
+"""Reads and writes JSON like Jackson. msgspec does the work, and the rare differences are mended here."""
+
+import json
+import re
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any, Final, NoReturn
+
+import msgspec
+
+from ottla.connect.api.errors import DataError
+
+_encode: Final = msgspec.json.Encoder().encode
+_DECODERS: Final[dict[Any, Callable[[Any], Any]]] = {
+    float: msgspec.json.Decoder().decode,
+    Decimal: msgspec.json.Decoder(float_hook=Decimal).decode,
+}
+_ESCAPE_OR_ASTRAL: Final = re.compile(rb"\\\\|\\u00..|[\xf0-\xf4]...", re.DOTALL)
+_STRING_OR_ZEROS: Final = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|(?<![0-9.])0+(?=[0-9])', re.DOTALL)
+
+
+def write_json(tree: Any) -> bytes:
+    """Return the JSON of built-in values and `msgspec.Raw`. Raises DataError."""
+    try:
+        data = _encode(tree)
+    except UnicodeEncodeError:
+        raise DataError("A text is not valid Unicode: it has half of a surrogate pair.") from None
+    if data.find(b"\\u00") < 0 and data.isascii():
+        return data
+    return _ESCAPE_OR_ASTRAL.sub(_escaped, data)
+
+
+def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal]) -> Any:
+    """Return the value in `data`, or None if it is blank. Raises DataError."""
+    try:
+        return _DECODERS[fractions](data)
+    except (ValueError, ArithmeticError, msgspec.DecodeError):
+        return _read_leniently(bytes(data), fractions)
+
+
+def _escaped(found: re.Match[bytes]) -> bytes:
+    """Jackson writes hexadecimal digits in upper case, and characters above U+FFFF as two escapes."""
+    if found[0].startswith(b"\\"):
+        return found[0][:2] + found[0][2:].upper()
+    units = found[0].decode().encode("utf-16-be").hex().upper()
+    return f"\\u{units[:4]}\\u{units[4:]}".encode()
+
+
+def _read_leniently(data: bytes, fractions: Callable[[str], Any]) -> Any:
+    """Accept what Kafka accepts too: a byte order mark, UTF-16, leading zeros and very large exponents."""
+    try:
+        text = _STRING_OR_ZEROS.sub(r"\1", data.decode(json.detect_encoding(data)))
+        return json.loads(text.strip(" \t\r\n") or "null", parse_float=fractions, parse_constant=_refuse)
+    except json.JSONDecodeError as error:
+        reason = f"it is not JSON near character {error.pos + 1}"
+    except UnicodeDecodeError:
+        reason = "it is not text"
+    except (ValueError, ArithmeticError):
+        reason = "it has a number that JSON does not allow, or that is too large"
+    advice = "Use StringConverter for plain text, and ByteArrayConverter for other formats."
+    if data.startswith(b"\x00"):
+        advice = (
+            "It begins like the Avro or Protobuf of a schema registry, which needs a converter of its own."
+        )
+    raise DataError(
+        f"Converting byte[] to Kafka Connect data failed due to serialization error: {reason}. {advice}"
+    )
+
+
+def _refuse(constant: str) -> NoReturn:
+    raise ValueError

@@ -1,0 +1,213 @@
+"""Checks a value against its schema, and turns it into a tree for `write_json`."""
+
+import math
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import date, time
+from decimal import Decimal
+from typing import Any, Final
+
+from msgspec import Raw
+
+from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
+from ottla.connect.converters.values.numbers import (
+    BITS,
+    FLOATS,
+    decimal_text,
+    decimal_to_bytes,
+    integer_text,
+    to_float,
+)
+from ottla.connect.converters.values.python_types import as_dict, simplified
+from ottla.connect.converters.values.times import DAY_MS, to_ms
+from ottla.connect.converters.values.wrong_value import WrongValue, wrong_type
+from ottla.protocol.java_double import double_text, short_float32
+
+Writer = Callable[[Any], Any]
+_UNCHANGED: Final = frozenset({str, bool, bytes, type(None)})
+_CLASSES: Final[dict[Type, type]] = {
+    Type.BOOLEAN: bool,
+    Type.STRING: str,
+    Type.BYTES: bytes,
+    Type.ARRAY: list,
+}
+_TEMPORAL: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
+_LONG: Final = 2**63
+
+
+def write_schemaless(value: Any) -> Any:
+    """Return the tree of a value without a schema. Raises DataError."""
+    kind = value.__class__
+    if kind is dict:
+        return _write_dict(value)
+    if kind in _UNCHANGED:
+        return value
+    if kind is int:
+        return value if -_LONG <= value < _LONG else Raw(integer_text(value))
+    if kind is float:
+        return _write_float(value)
+    if kind is list:
+        return [each if each.__class__ in _UNCHANGED else write_schemaless(each) for each in value]
+    if isinstance(value, date | time):
+        return value.isoformat().replace("+00:00", "Z")
+    return Raw(decimal_text(value)) if isinstance(value, Decimal) else write_schemaless(simplified(value))
+
+
+def _write_dict(value: dict[Any, Any]) -> Any:
+    tree = value.copy()
+    for key, each in value.items():
+        if key.__class__ is not str:
+            return _write_pairs(value)
+        kind = each.__class__
+        if kind not in _UNCHANGED and not (kind is int and -_LONG <= each < _LONG):
+            try:
+                tree[key] = write_schemaless(each)
+            except WrongValue as error:
+                raise error.within(key) from None
+    return tree
+
+
+def _write_pairs(value: dict[Any, Any]) -> Any:
+    pairs = [(write_schemaless(key), write_schemaless(each)) for key, each in value.items()]
+    return dict(pairs) if all(key.__class__ is str for key, _ in pairs) else pairs
+
+
+def _write_float(value: float) -> Any:
+    if 1e-3 <= abs(value) < 1e7 or value == 0:
+        return value
+    return Raw(double_text(value)) if math.isfinite(value) else double_text(value)
+
+
+@dataclass(frozen=True)
+class Writers:
+    """Compiles one function per schema. The functions raise DataError."""
+
+    replaces_null: bool
+    has_numeric_decimals: bool
+
+    def of(self, schema: Schema | None) -> Writer:
+        """Return the writer of a schema."""
+        if schema is None:
+            return write_schemaless
+        write = self._of_present(schema)
+        default = schema.default if self.replaces_null else None
+
+        def write_nullable(value: Any) -> Any:
+            if value is not None:
+                return write(value)
+            if default is None and not schema.optional:
+                raise WrongValue(
+                    "Conversion error: null value for field that is required and has no default value"
+                )
+            return None if default is None else write(default)
+
+        return write_nullable
+
+    def _of_present(self, schema: Schema) -> Writer:
+        kind = schema.type
+        if schema.name == DECIMAL_NAME:
+            return lambda value: self._write_decimal(schema, value)
+        if schema.name in _TEMPORAL:
+            return lambda value: _write_temporal(schema, value)
+        if kind in BITS:
+            return _integer_writer(kind)
+        if kind in FLOATS:
+            return lambda value: _write_number(kind, value)
+        if kind is Type.STRUCT:
+            return self._of_struct(schema)
+        if kind is Type.MAP:
+            return self._of_map(schema)
+        expected = _CLASSES[kind]
+        if kind is Type.ARRAY:
+            write = self.of(schema.value_schema)
+            return lambda value: [write(each) for each in _as(list, kind, value)]
+        return lambda value: value if value.__class__ is expected else _as(expected, kind, value)
+
+    def _of_struct(self, schema: Schema) -> Writer:
+        fields = [
+            (name, str if each.type is Type.STRING and not each.name else None, self.of(each))
+            for name, each in schema.fields.items()
+        ]
+        names = frozenset(schema.fields)
+
+        def write_struct(value: Any) -> Any:
+            if value.__class__ is not dict:
+                value = _as(dict, Type.STRUCT, value)
+            if not names.issuperset(value):
+                unknown = next(name for name in value if name not in names)
+                raise WrongValue("The schema does not have this field.").within(unknown)
+            tree = {}
+            for name, unchanged, write in fields:
+                each = value.get(name)
+                try:
+                    tree[name] = each if each.__class__ is unchanged else write(each)
+                except WrongValue as error:
+                    raise error.within(name) from None
+            return tree
+
+        return write_struct
+
+    def _of_map(self, schema: Schema) -> Writer:
+        if schema.key_schema is None:
+            return lambda value: write_schemaless(_as(dict, Type.MAP, value))
+        write_key, write = self.of(schema.key_schema), self.of(schema.value_schema)
+        is_object = schema.key_schema.type is Type.STRING
+
+        def write_map(value: Any) -> Any:
+            pairs = [(write_key(key), write(each)) for key, each in _as(dict, Type.MAP, value).items()]
+            return {"null" if key is None else str(key): each for key, each in pairs} if is_object else pairs
+
+        return write_map
+
+    def _write_decimal(self, schema: Schema, value: Any) -> Any:
+        if not isinstance(value, Decimal):
+            raise wrong_type("Decimal", value)
+        return Raw(decimal_text(value)) if self.has_numeric_decimals else decimal_to_bytes(value, schema)
+
+
+def _as(expected: type, kind: Type, value: Any) -> Any:
+    """Return the value as the built-in class of its schema."""
+    if value.__class__ is expected:
+        return value
+    if value.__class__ is not bool:
+        try:
+            simple = as_dict(value) if expected is dict else simplified(value)
+        except WrongValue:
+            simple = None
+        if simple.__class__ is expected:
+            return simple
+    raise wrong_type(kind, value)
+
+
+def _integer_writer(kind: Type) -> Writer:
+    limit = 1 << BITS[kind] - 1
+
+    def write_integer(value: Any) -> Any:
+        if value.__class__ is not int:
+            value = _as(int, kind, value)
+        if -limit <= value < limit:
+            return value
+        raise WrongValue(f"The number is too large for {kind}.")
+
+    return write_integer
+
+
+def _write_number(kind: Type, value: Any) -> Any:
+    if value.__class__ is not float:
+        value = to_float(value) if value.__class__ is int else _as(float, kind, value)
+    return _write_float(short_float32(value) if kind is Type.FLOAT32 else value)
+
+
+def _write_temporal(schema: Schema, value: Any) -> int:
+    if not isinstance(value, date | time):
+        raise wrong_type(str(schema.name).rpartition(".")[2], value)
+    wall_ms = to_ms(value)
+    if schema.name == DATE_SCHEMA.name:
+        if wall_ms % DAY_MS:
+            raise WrongValue(
+                "Kafka Connect Date type should not have any time fields set to non-zero values."
+            )
+        return wall_ms // DAY_MS
+    if schema.name == TIME_SCHEMA.name and not 0 <= wall_ms < DAY_MS:
+        raise WrongValue("Kafka Connect Time type should not have any date fields set to non-zero values.")
+    return wall_ms

@@ -1,0 +1,70 @@
+"""The default converter of headers."""
+
+from datetime import date, time
+from decimal import Decimal
+from typing import Any
+
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.converters.values.parse_string import parse_string
+from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.converters.values.to_string import to_string
+from ottla.connect.converters.values.wrong_value import TOO_DEEP, WrongValue
+
+
+class SimpleHeaderConverter(Converter):
+    """Writes headers as text, and infers numbers, booleans, times, arrays and maps when it reads them."""
+
+    class_name = "org.apache.kafka.connect.storage.SimpleHeaderConverter"
+    is_only_for_headers = True
+
+    def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
+        try:
+            return None if value is None else header_text(schema, value).encode(errors="replace")
+        except RecursionError:
+            raise WrongValue(TOO_DEEP) from None
+
+    def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
+        try:
+            return (None, None) if data is None else parse_string(data.decode())
+        except UnicodeDecodeError:
+            return Schema(Type.BYTES), data
+
+
+def header_text(schema: Schema | None, value: Any, is_embedded: bool = False) -> str:
+    """Return the same as `Values.convertToString`. Raises DataError."""
+    if type(value) in (str, bytes):
+        text = to_string(schema, value)
+        return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"' if is_embedded else text
+    if type(value) is list:
+        return f"[{','.join([header_text(schema and schema.value_schema, each, True) for each in value])}]"
+    if type(value) is dict:
+        return f"{{{','.join(_entry_texts(schema, value))}}}"
+    if isinstance(value, date | time):
+        return _iso_text(to_ms(value))
+    if value is None or type(value) in (bool, int, float) or isinstance(value, Decimal):
+        return to_string(schema, value)
+    return header_text(schema, simplified(value), is_embedded)
+
+
+def _entry_texts(schema: Schema | None, value: dict[Any, Any]) -> list[str]:
+    entries: list[tuple[Any, Schema | None, Any]]
+    if schema is not None and schema.type is Type.STRUCT:
+        entries = [
+            (name, each, each.default if value.get(name) is None else value[name])
+            for name, each in schema.fields.items()
+        ]
+    else:
+        entries = [(key, schema and schema.value_schema, each) for key, each in value.items()]
+    keys = schema and schema.key_schema
+    return [f"{header_text(keys, key, True)}:{header_text(kind, each, True)}" for key, kind, each in entries]
+
+
+def _iso_text(wall_ms: int) -> str:
+    day, _, clock = (
+        timestamp_at(wall_ms).isoformat(timespec="milliseconds").removesuffix("+00:00").partition("T")
+    )
+    if 0 <= wall_ms < DAY_MS:
+        return f"{clock}Z"
+    return f"{day}T{clock}Z" if wall_ms % DAY_MS else day

@@ -1,0 +1,1 @@
+"""Connect's values as Java treats them. Converters and transformations share this."""

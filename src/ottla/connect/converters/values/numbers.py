@@ -1,0 +1,102 @@
+"""Java's integers of fixed width, and its `BigDecimal`."""
+
+import re
+from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
+from typing import Final
+
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.converters.values.wrong_value import WrongValue
+
+BITS: Final = {Type.INT8: 8, Type.INT16: 16, Type.INT32: 32, Type.INT64: 64}
+FLOATS: Final = (Type.FLOAT32, Type.FLOAT64)
+DIGITS_MAX: Final = 4000
+"""Converting between digits and bits takes quadratic time."""
+_EXACT: Final = Context(prec=MAX_PREC, Emax=MAX_EMAX, Emin=MIN_EMIN)
+_DECIMAL: Final = re.compile(r"[+-]?(?:\d++\.?\d*+|\.\d++)(?:[eE][+-]?\d{1,9})?")
+_TOO_LONG: Final = f"The number has more than {DIGITS_MAX} digits."
+
+
+def fits(number: int | Decimal, bits: int) -> bool:
+    """Return whether a signed integer of this width can hold the number."""
+    return -(1 << bits - 1) <= number < 1 << bits - 1
+
+
+def wrapped(number: int | Decimal, bits: int) -> int:
+    """Return the lowest bits of the whole part as a signed integer, like a cast in Java."""
+    if isinstance(number, Decimal):
+        if scale_of(number) <= -bits:  # a multiple of 10**bits, and so of 2**bits
+            return 0
+        number = int(_limited(number))
+    half = 1 << bits - 1
+    return (number + half) % (2 * half) - half
+
+
+def to_float(number: float | Decimal) -> float:
+    """Return the nearest float, or an infinity."""
+    try:
+        return float(number)
+    except OverflowError:
+        return float("inf" if number > 0 else "-inf")
+
+
+def parse_decimal(text: str) -> Decimal | None:
+    """Return the number that `new BigDecimal(text)` gives, or None if the text is not a number."""
+    if len(text) > DIGITS_MAX or not _DECIMAL.fullmatch(text):
+        return None
+    number = Decimal(text)
+    return number or number.copy_abs()
+
+
+def scale_of(number: Decimal) -> int:
+    """Return the number of digits after the point. Raises DataError."""
+    exponent = number.as_tuple().exponent
+    if not isinstance(exponent, int):
+        raise WrongValue("A Decimal must be finite.")
+    return -exponent
+
+
+def decimal_text(number: Decimal) -> str:
+    """Return the same as `BigDecimal.toString`. Raises DataError."""
+    scale_of(number)
+    return _EXACT.to_sci_string(number or number.copy_abs())
+
+
+def integer_text(number: int) -> str:
+    """Return the digits of an integer. Raises DataError."""
+    if number.bit_length() > DIGITS_MAX * 10 // 3:
+        raise WrongValue(_TOO_LONG)
+    return str(int(number))
+
+
+def decimal_to_bytes(number: Decimal, schema: Schema) -> bytes:
+    """Return the unscaled value in two's complement. Raises DataError if the scale would round it."""
+    scale = _schema_scale(schema)
+    scale_of(number)
+    unscaled = _limited(number.scaleb(scale, _EXACT))
+    whole = int(unscaled)
+    if whole != unscaled:
+        raise WrongValue(
+            f"Decimal value has mismatching scale for given Decimal schema. Schema has scale {scale}, "
+            f"value has scale {scale_of(number)}."
+        )
+    return whole.to_bytes((whole if whole >= 0 else ~whole).bit_length() // 8 + 1, signed=True)
+
+
+def decimal_from_bytes(data: bytes, schema: Schema) -> Decimal:
+    """Return the number whose unscaled value is `data`. Raises DataError."""
+    if not data or len(data) > DIGITS_MAX // 2:
+        raise WrongValue("Invalid bytes for Decimal field")
+    return _limited(Decimal(int.from_bytes(data, signed=True))).scaleb(-_schema_scale(schema), _EXACT)
+
+
+def _limited(number: Decimal) -> Decimal:
+    if number and number.adjusted() >= DIGITS_MAX:
+        raise WrongValue(_TOO_LONG)
+    return number
+
+
+def _schema_scale(schema: Schema) -> int:
+    text = str((schema.parameters or {}).get("scale"))
+    if not re.fullmatch(r"[+-]?[0-9]{1,9}", text):
+        raise WrongValue("Invalid Decimal schema: scale parameter not found.")
+    return int(text)

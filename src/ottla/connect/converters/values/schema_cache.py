@@ -1,0 +1,27 @@
+"""Remembers what was computed from a schema, so that it is computed once for many records."""
+
+from collections.abc import Callable
+from typing import Generic, TypeVar
+
+from ottla.connect.api.schema import Schema
+
+Result = TypeVar("Result")
+
+
+class SchemaCache(Generic[Result]):
+    """Results by the identity of their schema, which is much faster than comparing schemas."""
+
+    def __init__(self, compute: Callable[[Schema], Result], size: int = 16) -> None:
+        self._compute = compute
+        self._size = size
+        self._entries: dict[int, tuple[Result, Schema]] = {}
+        """An entry holds its schema, so that no other schema gets the same id."""
+
+    def get(self, schema: Schema) -> Result:
+        """Return the result for a schema. A full cache evicts its oldest entry."""
+        entry = self._entries.get(id(schema))
+        if entry is None:
+            entry = self._entries[id(schema)] = self._compute(schema), schema
+            if len(self._entries) > self._size:
+                del self._entries[next(iter(self._entries))]
+        return entry[0]

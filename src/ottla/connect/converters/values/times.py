@@ -1,0 +1,27 @@
+"""Dates, times and timestamps as milliseconds since 1970, which is how Java's `Date` holds all three."""
+
+from datetime import UTC, date, datetime, time, timedelta
+from typing import Final
+
+from ottla.connect.converters.values.wrong_value import WrongValue
+
+DAY_MS: Final = 86_400_000
+_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_MILLISECOND: Final = timedelta(milliseconds=1)
+
+
+def to_ms(value: date | time) -> int:
+    """Return the milliseconds since 1970. A value without a time zone is in UTC."""
+    if isinstance(value, time):
+        return to_ms(datetime.combine(_EPOCH, value)) % DAY_MS
+    if not isinstance(value, datetime):
+        return (value.toordinal() - _EPOCH.toordinal()) * DAY_MS
+    return ((value if value.utcoffset() is not None else value.replace(tzinfo=UTC)) - _EPOCH) // _MILLISECOND
+
+
+def timestamp_at(wall_ms: int) -> datetime:
+    """Return a `datetime` in UTC. Raises DataError."""
+    try:
+        return _EPOCH + _MILLISECOND * wall_ms
+    except OverflowError:
+        raise WrongValue("The date is outside the years 1 to 9999. Check the unit of the number.") from None

@@ -1,0 +1,55 @@
+"""The text that Java's `toString` gives for a value, such as `Struct{bed=7,bpm=61}`."""
+
+from base64 import b64encode
+from datetime import date, time
+from decimal import Decimal
+from typing import Any
+
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.converters.values.numbers import decimal_text, integer_text
+from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.times import timestamp_at, to_ms
+from ottla.connect.converters.values.wrong_value import TOO_DEEP, WrongValue
+from ottla.protocol.java_double import double_text, short_float32
+
+
+def to_string(schema: Schema | None, value: Any) -> str:
+    """Return Java's text for a value. Times are in UTC, and bytes in Base64. Raises DataError."""
+    try:
+        return _text(schema, value)
+    except RecursionError:
+        raise WrongValue(TOO_DEEP) from None
+
+
+def _text(schema: Schema | None, value: Any) -> str:
+    if type(value) is str:
+        return value
+    if type(value) is list:
+        return f"[{', '.join([_text(schema and schema.value_schema, each) for each in value])}]"
+    if type(value) is not dict:
+        return _scalar_text(schema, value)
+    if schema is not None and schema.type is Type.STRUCT:
+        present = [name for name in schema.fields if value.get(name) is not None]
+        return (
+            f"Struct{{{','.join([f'{name}={_text(schema.fields[name], value[name])}' for name in present])}}}"
+        )
+    keys, values = (schema.key_schema, schema.value_schema) if schema else (None, None)
+    return f"{{{', '.join([f'{_text(keys, key)}={_text(values, each)}' for key, each in value.items()])}}}"
+
+
+def _scalar_text(schema: Schema | None, value: Any) -> str:
+    if value is None or type(value) is bool:
+        return "null" if value is None else str(value).lower()
+    if type(value) is int:
+        return integer_text(value)
+    if type(value) is float:
+        return double_text(short_float32(value) if schema and schema.type is Type.FLOAT32 else value)
+    match value:
+        case Decimal():
+            return decimal_text(value)
+        case bytes():
+            return b64encode(value).decode()
+        case date() | time():
+            at = timestamp_at(to_ms(value))
+            return f"{at.ctime()[:7]} {at.day:02} {at:%H:%M:%S} UTC {at.year}"  # ctime has English names
+    return _text(schema, simplified(value))

@@ -1,0 +1,36 @@
+"""Errors about one value, which name its field and its type but never its content."""
+
+from typing import Final, Self
+
+from ottla.connect.api.errors import DataError
+
+TOO_DEEP: Final = "The value is nested too deeply, or contains itself."
+_NAME_LENGTH_MAX: Final = 64
+_PATH_LENGTH_MAX: Final = 8
+
+
+class WrongValue(DataError):
+    """A value that can't be converted. Each enclosing struct adds the name of its field."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(reason)
+        self._path: list[str] = []
+
+    def within(self, field: object) -> Self:
+        """Add the enclosing field. A key that does not look like a name may be content: it becomes `*`."""
+        is_name = isinstance(field, str) and field.isidentifier() and len(field) <= _NAME_LENGTH_MAX
+        self._path = [str(field) if is_name else "*", *self._path[: _PATH_LENGTH_MAX - 1]]
+        return self
+
+    def __str__(self) -> str:
+        return f"Field {'.'.join(self._path)}: {self.args[0]}" if self._path else str(self.args[0])
+
+
+def type_name(value: object) -> str:
+    """Return the name of a value's Python type."""
+    return "null" if value is None else type(value).__name__
+
+
+def wrong_type(expected: str, value: object) -> WrongValue:
+    """Return the error for a value that does not have the type of its schema."""
+    return WrongValue(f"Invalid type for {expected}: {type_name(value)}")
