@@ -11,6 +11,7 @@ from ottla.sim.cluster.secured_scenario import SecuredRun
 from ottla.sim.cluster.share_scenario import ShareRun
 from ottla.sim.cluster.timeline import Timeline
 from ottla.sim.cluster.transactional_scenario import TransactionalRun
+from ottla.sim.connect.scenario import ConnectRun
 from ottla.sim.invariants import Violation
 from ottla.sim.outcome import Outcome
 from ottla.sim.programs.scenario import ProgramRun
@@ -34,6 +35,8 @@ SURROUNDINGS: Final = "surroundings"
 """One node, and an application whose topics are destroyed, and whose state is copied, damaged or full."""
 SHARES: Final = "shares"
 """The same with a share group, whose workers are replaced while they have records."""
+CONNECT: Final = "connect"
+"""The same with three Connect workers, whose connectors are changed while they copy rows."""
 NODE_CHAIN: Final = "node-chain"
 """One node, and a group that copies records from topic to topic in transactions while its members fail."""
 CLUSTER_CHAIN: Final = "cluster-chain"
@@ -49,6 +52,7 @@ WORLDS: Final = (
     STREAMS,
     SURROUNDINGS,
     SHARES,
+    CONNECT,
     NODE_CHAIN,
     CLUSTER_CHAIN,
     PROGRAM,
@@ -67,6 +71,7 @@ _CLUSTERS: Final = {
     SECURITY: SecuredRun,
     STREAMS: StreamsRun,
     SHARES: ShareRun,
+    CONNECT: ConnectRun,
     CLUSTER_CHAIN: ClusterChainRun,
 }
 

@@ -6,7 +6,7 @@ Connect. It can't name any other module, or a function that such a module has me
 
 import logging
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from importlib import import_module
 from importlib.machinery import PathFinder
@@ -34,14 +34,15 @@ class UnknownPlugin(ConfigException):
 class Plugins:
     """The plugins that a worker can use."""
 
-    def __init__(self, path: Sequence[str] = ()) -> None:
-        """`path` has the folders of `plugin.path`. Their modules are imported when they are first named."""
+    def __init__(self, path: Sequence[str] = (), known: Sequence[type[Plugin]] = ()) -> None:
+        """`path` is `plugin.path`, whose modules are imported on first use. Tests add `known` classes."""
         self._path = [str(Path(each).resolve()) for each in path]
         self._imported: dict[str, type[Plugin]] = {}
+        self._known = list(known)
 
     def all(self, kind: Callable[..., Kind]) -> list[type[Kind]]:
         """Return the plugins of a kind, such as `Source`. Of `plugin.path`, only those that are in use."""
-        found = [*_built_in(), *_installed(), *self._imported.values()]
+        found = [*self._known, *_built_in(), *_installed(), *self._imported.values()]
         return sorted(set(_of_kind(found, kind)), key=lambda each: each.class_name)
 
     def find(self, kind: Callable[..., Kind], name: str) -> type[Kind]:
@@ -49,11 +50,17 @@ class Plugins:
 
         Raises UnknownPlugin.
         """
-        for candidates in (_built_in, _installed, lambda: self._import(name)):
-            for plugin in _of_kind(candidates(), kind):
+        for candidates in self._candidates(name):
+            for plugin in _of_kind(candidates, kind):
                 if name in _names(plugin, kind.__name__):
                     return plugin
         raise UnknownPlugin(f"Class {name} could not be found.")
+
+    def _candidates(self, name: str) -> Iterator[list[type[Plugin]]]:
+        """Yield the classes that may have this name. Each list costs more time than the one before."""
+        yield [*self._known, *_built_in()]
+        yield _installed()
+        yield self._import(name)
 
     def _import(self, name: str) -> list[type[Plugin]]:
         module_name, _, attribute = name.rpartition(".")

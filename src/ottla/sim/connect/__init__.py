@@ -1,0 +1,1 @@
+"""Connect workers on a simulated cluster."""
