@@ -99,7 +99,7 @@ class Definition:
         """Return the value for a text, or for a missing key. Raises ConfigException with Kafka's message."""
         if text is None and self.is_required:
             raise ConfigException(f'Missing required configuration "{self.key}" which has no default value.')
-        if text is None:
+        if text is None or (self.annotation is Path and not self.is_required and not text.strip()):
             return self.default.copy() if isinstance(self.default, list) else self.default
         try:
             value = self._convert(text.strip())
@@ -180,6 +180,12 @@ def documentation(configurable: Any) -> dict[str, str]:
                 case ast.AnnAssign(target=ast.Name(id=name)), ast.Expr(value=ast.Constant(value=str(text))):
                     texts[name] = " ".join(text.split())
     return texts
+
+
+def not_empty(text: str) -> None:
+    """A `check` that refuses an empty text."""
+    if not text:
+        raise ValueError("String must be non-empty")
 
 
 def with_prefix(properties: Mapping[str, str], prefix: str) -> dict[str, str]:

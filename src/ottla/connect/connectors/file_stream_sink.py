@@ -1,0 +1,53 @@
+"""Kafka's `FileStreamSinkConnector`."""
+
+import os
+import stat
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+from ottla import KAFKA_VERSION
+from ottla.connect.api.connector import Sink
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.string import StringConverter
+
+
+class FileStreamSink(Sink):
+    """Appends the value of each record to a file, as a line in UTF-8. After a crash, lines can repeat."""
+
+    class_name = "org.apache.kafka.connect.file.FileStreamSinkConnector"
+    plugin_version = KAFKA_VERSION
+
+    file: Path | None = setting(default=None, importance="HIGH")
+    """The file to append to. Default: the standard output of the worker."""
+
+    def open(self) -> None:
+        self._text = StringConverter()
+        flags = os.O_RDWR | os.O_APPEND | os.O_CREAT
+        self._descriptor = os.dup(sys.stdout.fileno()) if self.file is None else os.open(self.file, flags, 0o666)
+        status = os.fstat(self._descriptor)
+        self._is_on_disk = self.file is not None and stat.S_ISREG(status.st_mode)
+        if self._is_on_disk and status.st_size and os.pread(self._descriptor, 1, status.st_size - 1) != b"\n":
+            self._append(b"\n")  # a full disk has cut the last line, which is written again
+
+    def write(self, records: Sequence[SinkRecord]) -> None:
+        """Write all lines with one call, so that those of other tasks do not come in between."""
+        self._append(b"\n".join([*map(self._line, records), b""]))
+
+    def flush(self) -> None:
+        if self._is_on_disk:
+            os.fsync(self._descriptor)
+
+    def close(self) -> None:
+        os.close(self._descriptor)
+
+    def _line(self, record: SinkRecord) -> bytes:
+        if isinstance(record.value, bytes):
+            return record.value
+        line = self._text.serialize(record.topic, record.value_schema, record.value)
+        return b"null" if line is None else line
+
+    def _append(self, data: bytes) -> None:
+        while data:
+            data = data[os.write(self._descriptor, data) :]

@@ -1,0 +1,112 @@
+"""Kafka's `FileStreamSourceConnector`."""
+
+import logging
+import os
+from pathlib import Path
+from typing import Final
+
+from ottla import KAFKA_VERSION
+from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import not_empty, setting
+from ottla.connect.connectors.lines import complete_lines
+
+_STRING: Final = Schema(Type.STRING)
+_READ_BYTES: Final = [2**17, 2**21, 2**26]
+"""Larger reads follow only if a line does not fit."""
+_log = logging.getLogger("ottla.connect")
+
+
+class FileStreamSource(Source):
+    """Reads the lines of one file in UTF-8, and follows it as it grows. A line counts when it has ended."""
+
+    class_name = "org.apache.kafka.connect.file.FileStreamSourceConnector"
+    plugin_version = KAFKA_VERSION
+    can_resume_exactly = True
+
+    file: Path | None = setting(default=None, importance="HIGH")
+    """The file to read. It need not exist yet."""
+    topic: str = setting(check=not_empty, importance="HIGH")
+    """The topic that gets the lines."""
+    batch_size: int = setting(default=2000, type="INT", importance="LOW")
+    """The most lines of one poll."""
+
+    def open(self) -> None:
+        if self.file is None:
+            raise ConnectError("A task has no standard input. Set the key file.")
+        self._path, self._descriptor = self.file, -1
+        self._partition: Position = {"filename": str(self.file)}
+        self._position = 0
+        for partition, offset in self.task.offsets():  # Java keeps the spelling of the name, such as `./a`
+            if Path(str(partition.get("filename"))) == self.file:
+                self._partition, self._position = partition, offset.get("position", 0)
+
+    def poll(self) -> list[SourceRecord]:
+        records = []
+        for line in self._read()[: max(1, self.batch_size)]:
+            self._position += len(line)
+            records.append(
+                SourceRecord(
+                    topic=self.topic,
+                    value=line.rstrip(b"\r\n").decode(errors="replace"),
+                    value_schema=_STRING,
+                    source_partition=self._partition,
+                    source_offset={"position": self._position},
+                )
+            )
+        return records
+
+    def close(self) -> None:
+        if self._descriptor >= 0:
+            os.close(self._descriptor)
+            self._descriptor = -1
+
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        if "position" not in offset:
+            raise ConnectError("Offset objects should either be null or contain the key 'position'")
+        if type(offset["position"]) is not int:
+            raise ConnectError("The value for the 'position' key in the offset is expected to be a Long value")
+        if offset["position"] < 0:
+            raise ConnectError("The value for the 'position' key in the offset should be a non-negative value")
+        if partition is None:
+            raise ConnectError("Partition objects cannot be null")
+        if "filename" not in partition:
+            raise ConnectError("Partition objects should contain the key 'filename'")
+
+    def _read(self) -> list[bytes]:
+        if self._descriptor < 0 and not self._open_file():
+            return []
+        is_replaced = self._is_replaced()  # before the read, so that the last lines of the old file count
+        for size in _READ_BYTES:
+            data = os.pread(self._descriptor, size, self._position)
+            if lines := complete_lines(data):
+                return lines
+            if len(data) < size:
+                break
+        else:
+            raise ConnectError(f"The line at byte {self._position} of {self._path} has more than {size} bytes.")
+        if is_replaced:
+            _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)
+            self.close()
+            self._position = 0
+        return []
+
+    def _open_file(self) -> bool:
+        if not self.task.allows(self._path):  # it may have become a link
+            raise ConnectError(f"The worker does not allow {self._path}. Add its folder to allowed.paths.")
+        if self._path.exists() and not self._path.is_file():
+            raise ConnectError(f"{self._path} is not a file. To read a folder, use FolderSource.")
+        try:
+            self._descriptor = os.open(self._path, os.O_RDONLY)
+        except FileNotFoundError:
+            return False
+        return True
+
+    def _is_replaced(self) -> bool:
+        try:
+            named = self._path.stat()
+        except FileNotFoundError:
+            return False
+        return named.st_size < self._position or not os.path.samestat(named, os.fstat(self._descriptor))

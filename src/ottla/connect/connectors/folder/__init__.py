@@ -1,0 +1,1 @@
+"""A source that reads all files of a folder."""

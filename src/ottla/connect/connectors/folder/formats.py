@@ -1,0 +1,76 @@
+"""The values in the lines of a file: texts, JSON, or rows of CSV (RFC 4180)."""
+
+import csv
+import json
+from typing import Any, Final
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.schema import Schema, Type
+
+_STRING: Final = Schema(Type.STRING)
+SKIP: Final = object()
+"""Instead of a value, for a line that is no record."""
+
+
+class Incomplete(DataError):
+    """The record continues in the next line."""
+
+
+class Lines:
+    """Each line is a text."""
+
+    schema: Schema | None = _STRING
+
+    def parse(self, text: str) -> Any:
+        """Return the value of one or more lines. Raises DataError."""
+        return text.rstrip("\r\n")
+
+
+class JsonLines(Lines):
+    """Each line that is not blank is JSON."""
+
+    schema = None
+
+    def parse(self, text: str) -> Any:
+        try:
+            return json.loads(text, parse_constant=_refuse) if text.strip() else SKIP
+        except (ValueError, RecursionError):
+            raise DataError("The line is not JSON.") from None
+
+
+class Csv(Lines):
+    """The first row has the names of the fields. Each other row is a struct of texts."""
+
+    def __init__(self, delimiter: str) -> None:
+        self._delimiter, self.schema = delimiter, None
+
+    def parse(self, text: str) -> Any:
+        try:
+            row = next(csv.reader([text], delimiter=self._delimiter, strict=True))
+        except csv.Error as error:
+            if "unexpected end of data" in str(error):
+                raise Incomplete("A quote is not closed.") from None
+            raise DataError(f"The row is not CSV: {error}.") from None
+        if not row:
+            return SKIP
+        if self.schema is None:
+            self.schema = Schema(Type.STRUCT, fields=dict.fromkeys(_unique(row), _STRING))
+            return SKIP
+        if len(row) != len(self.schema.fields):
+            raise DataError(f"The row has {len(row)} fields, and the header {len(self.schema.fields)}.")
+        return dict(zip(self.schema.fields, row, strict=True))
+
+
+def _unique(header: list[str]) -> list[str]:
+    """Return the names of the fields. An empty or repeated name gets the number of its column."""
+    names: dict[str, None] = {}
+    for number, name in enumerate(header, 1):
+        unique = name
+        while not unique or unique in names:
+            unique += f"_{number}"
+        names[unique] = None
+    return list(names)
+
+
+def _refuse(constant: str) -> None:
+    raise ValueError(constant)

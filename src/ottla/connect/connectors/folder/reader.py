@@ -1,0 +1,95 @@
+"""Reads the next records of one file."""
+
+import codecs
+import os
+from collections.abc import Iterator
+from typing import Any, Final, NamedTuple
+
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.connectors.folder.formats import SKIP, Csv, Incomplete, Lines
+from ottla.connect.connectors.lines import complete_lines
+
+_MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
+_LINES_PER_RECORD_MAX: Final = 1_000
+
+
+class Piece(NamedTuple):
+    """The next bytes of a file, with the value that they have or the reason why they have none."""
+
+    data: bytes
+    value: Any = SKIP
+    rejection: str | None = None
+    is_in_line: bool = False
+    """Whether the bytes end within a line."""
+
+
+class Reader:
+    """An open file. A byte order mark decides its encoding."""
+
+    def __init__(self, descriptor: int, format_: Lines, *, encoding: str, record_bytes_max: int) -> None:
+        self._descriptor, self._format, self._bytes_max = descriptor, format_, record_bytes_max
+        start = os.pread(descriptor, len(codecs.BOM_UTF8), 0)
+        self._mark = next((mark for mark in _MARKS if start.startswith(mark)), b"")
+        self._encoding = _MARKS.get(self._mark, encoding)
+
+    def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[Piece]:
+        """Yield the pieces from `position` on. In a finished file, the last line needs no line break."""
+        if position and isinstance(self._format, Csv):
+            self._read_header(position)
+        if position < len(self._mark):
+            yield Piece(self._mark[position:])
+            position = len(self._mark)
+        data = os.pread(self._descriptor, self._bytes_max, position)
+        is_full, lines = len(data) == self._bytes_max, complete_lines(data, self._encoding)
+        rest = data[sum(map(len, lines)) :]
+        if is_full and not lines:
+            yield Piece(data, rejection="The line is longer than record.max.bytes.", is_in_line=True)
+            return
+        is_last = is_finished and not is_full
+        lines += [rest] if rest and is_last else []
+        if is_in_line and lines:
+            yield self._rest_of_line(lines.pop(0), is_in_line=bool(rest) and is_last and not lines)
+        at = 0
+        while at < len(lines):
+            piece, count = self._parse(lines, at, may_grow=not is_last and (at > 0 or not is_full))
+            if piece is None:
+                return
+            at += count
+            yield piece._replace(is_in_line=True) if at == len(lines) and rest and is_last else piece
+
+    def _read_header(self, end: int) -> None:
+        position = 0
+        for piece in self.read(0, is_in_line=False, is_finished=False):
+            position += len(piece.data)
+            if self._format.schema is not None or position >= end:
+                return
+
+    def _rest_of_line(self, data: bytes, *, is_in_line: bool) -> Piece:
+        is_blank = not data.decode(self._encoding, errors="replace").strip("\r\n")
+        reason = "This is the rest of a line that was too long, or that came after last.line.wait.ms."
+        return Piece(data, rejection=None if is_blank else reason, is_in_line=is_in_line)
+
+    def _parse(self, lines: list[bytes], at: int, *, may_grow: bool) -> tuple[Piece | None, int]:
+        """Return the record that begins with line `at`, and its number of lines. None: wait for more."""
+        data = b""
+        for count, line in enumerate(lines[at : at + _LINES_PER_RECORD_MAX] if self._is_csv else [lines[at]], 1):
+            data += line
+            try:
+                return Piece(data, self._format.parse(data.decode(self._encoding))), count
+            except Incomplete as error:
+                reason = str(error)
+            except DataError as error:
+                return self._rejected(data, str(error)), count
+            except UnicodeDecodeError:
+                return self._rejected(data, f"The line is not {self._encoding}. Set the key encoding."), count
+        is_waiting = may_grow and len(lines) - at < _LINES_PER_RECORD_MAX
+        return None if is_waiting else self._rejected(lines[at], reason), 1
+
+    @property
+    def _is_csv(self) -> bool:
+        return isinstance(self._format, Csv)
+
+    def _rejected(self, data: bytes, reason: str) -> Piece:
+        if self._is_csv and self._format.schema is None:  # or the next row would become the header
+            raise ConnectError(f"The header can't be read. {reason}")
+        return Piece(data, rejection=reason)

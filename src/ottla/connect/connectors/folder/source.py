@@ -1,0 +1,150 @@
+"""The connector `FolderSource`."""
+
+import asyncio
+import codecs
+import csv
+import os
+from collections import deque
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Literal
+
+from ottla import __version__
+from ottla.client.ports import current_ports
+from ottla.connect.api.connector import Source, SourceTask
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.records import Header, Position, SourceRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import not_empty, setting
+from ottla.connect.connectors.folder.formats import SKIP, Csv, JsonLines, Lines
+from ottla.connect.connectors.folder.reader import Reader
+from ottla.connect.connectors.folder.tracker import TrackedFile, Tracker, is_unchanged
+
+
+def _check_encoding(name: str) -> None:
+    try:
+        is_like_ascii = "\r\n".encode(codecs.lookup(name).name) == b"\r\n"
+    except LookupError:
+        raise ValueError("There is no such encoding") from None
+    if not is_like_ascii:
+        raise ValueError("Use an encoding such as utf-8 or cp1252. Files in UTF-16 are detected by their mark")
+
+
+def _check_delimiter(text: str) -> None:
+    if text != "tab" and (len(text) != 1 or text == '"'):
+        raise ValueError("It must be one character, or the word tab")
+
+
+class FolderSource(Source):
+    """Reads each file of a folder once, and follows files that grow or are rotated. It changes no file.
+
+    Each record has the header `file.name`. Subfolders, links and names that begin with a dot are left out.
+    """
+
+    class_name = "ottla.connect.FolderSource"
+    plugin_version = __version__
+    can_resume_exactly = True
+    poll_interval_ms = 500
+
+    folder: Path = setting(importance="HIGH")
+    """The folder to watch."""
+    topic: str = setting(check=not_empty, importance="HIGH")
+    """The topic that gets the records."""
+    pattern: str = "*"
+    """The names of the files to read, such as `*.csv`. A file that is renamed later is still read to its end."""
+    format: Literal["lines", "json", "csv"] = "lines"
+    """`lines`: each line is a text. `json`: each line is JSON. `csv`: each row is a struct of texts, and the
+    first row has the names of its fields."""
+    csv_delimiter: str = setting(default=",", check=_check_delimiter)
+    """The character between the fields of a row, or `tab`."""
+    encoding: str = setting(default="utf-8", check=_check_encoding)
+    """The encoding of files without a byte order mark."""
+    last_line_wait_ms: int = setting(default=60_000, at_least=-1)
+    """A last line without a line break is read when its file has not changed for this time. -1: never."""
+    record_max_bytes: int = setting(default=1_000_000, at_least=1024, at_most=2**28)
+    """A longer line is a wrong record."""
+
+    def open(self) -> None:
+        csv.field_size_limit(max(csv.field_size_limit(), self.record_max_bytes))
+        self._tracker = Tracker(self.folder, self.task.offsets())
+        self._unread: deque[TrackedFile] = deque()
+        self._changed_s: dict[TrackedFile, tuple[os.stat_result, float]] = {}
+        """When each file with unread bytes was first seen as it is. Its own time may be of another clock."""
+
+    async def poll(self) -> list[SourceRecord]:
+        now_s = current_ports().wall_s()
+        for partition in self._tracker.forget_missing(now_s) if not self._unread else ():
+            await self.task.advance(partition, None)
+        return await asyncio.to_thread(self._next_records, now_s)
+
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        types = {"filename": str, "position": int, "checksum": int}
+        if partition is None or any(type(offset.get(key)) is not each for key, each in types.items()):
+            raise ConnectError(f"An offset has {', '.join(types)}. To read a file again, delete its offset.")
+
+    def _next_records(self, now_s: float) -> list[SourceRecord]:
+        """Read a part of the oldest file that has a record. Scan the folder when all known ones are read."""
+        if not self._unread:
+            self._unread += self._tracker.scan(self._is_wanted, now_s)
+            self._changed_s = {file: self._last_change(file, now_s) for file in self._unread}
+        while self._unread:
+            position = self._unread[0].position
+            if records := self._read(self._unread[0], now_s):
+                return records
+            if self._unread[0].position == position:
+                self._unread.popleft()
+        return []
+
+    def _is_wanted(self, name: str) -> bool:
+        return fnmatchcase(name, self.pattern) and not name.startswith(".")
+
+    def _last_change(self, file: TrackedFile, now_s: float) -> tuple[os.stat_result, float]:
+        assert file.seen is not None, "the scan has found it"
+        known = self._changed_s.get(file)
+        return known if known is not None and is_unchanged(known[0], file.seen) else (file.seen, now_s)
+
+    def _read(self, file: TrackedFile, now_s: float) -> list[SourceRecord]:
+        path, (seen, changed_s) = self.folder / file.name, self._changed_s[file]
+        try:
+            descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        except FileNotFoundError:
+            return []
+        try:
+            now = os.fstat(descriptor)
+            if not os.path.samestat(seen, now) or file.read_edges(descriptor) != file.edges:
+                return []  # the next scan finds out what has happened
+            if file.position >= seen.st_size:
+                return []  # so a file that always grows does not keep the others waiting
+            has_waited = 0 <= self.last_line_wait_ms <= (now_s - changed_s) * 1000
+            records = self._records(file, descriptor, is_finished=has_waited and is_unchanged(seen, now))
+            file.edges = file.read_edges(descriptor)
+        except ConnectError as error:
+            raise ConnectError(f"{path}: {error} Correct the file, or move it away.") from None
+        finally:
+            os.close(descriptor)
+        return records
+
+    def _records(self, file: TrackedFile, descriptor: int, *, is_finished: bool) -> list[SourceRecord]:
+        format_, records = self._new_format(), []
+        headers = (Header("file.name", file.printable_name, Schema(Type.STRING)),)
+        reader = Reader(descriptor, format_, encoding=self.encoding, record_bytes_max=self.record_max_bytes)
+        for piece in reader.read(file.position, is_in_line=file.is_in_line, is_finished=is_finished):
+            file.advance(piece.data, is_in_line=piece.is_in_line)
+            if piece.rejection is not None or piece.value is not SKIP:
+                records.append(
+                    SourceRecord(
+                        topic=self.topic,
+                        value=piece.value if piece.rejection is None else piece.data,
+                        value_schema=format_.schema if piece.rejection is None else None,
+                        headers=headers,
+                        source_partition=file.partition,
+                        source_offset=file.offset,
+                        rejection=piece.rejection,
+                    )
+                )
+        return records
+
+    def _new_format(self) -> Lines:
+        if self.format == "csv":
+            return Csv("\t" if self.csv_delimiter == "tab" else self.csv_delimiter)
+        return JsonLines() if self.format == "json" else Lines()

@@ -1,0 +1,24 @@
+"""Splits the bytes of a file that may still grow into lines."""
+
+import re
+from typing import Final
+
+_WIDE_LINE: Final = {
+    "utf-16-le": re.compile(rb"(?:..)*?(?:\r\0\n\0|\n\0|\r\0(?=..))", re.DOTALL),
+    "utf-16-be": re.compile(rb"(?:..)*?(?:\0\r\0\n|\0\n|\0\r(?=..))", re.DOTALL),
+}
+
+
+def complete_lines(data: bytes, encoding: str = "utf-8") -> list[bytes]:
+    r"""Return the lines that have ended, each with its `\n`, `\r\n` or `\r`.
+
+    A `\r` at the end of `data` ends no line yet, because `\n` may follow.
+    """
+    if encoding not in _WIDE_LINE:
+        lines = data.splitlines(keepends=True)
+        return lines if data.endswith(b"\n") else lines[:-1]
+    lines, position = [], 0
+    while found := _WIDE_LINE[encoding].match(data, position):
+        lines.append(found[0])
+        position = found.end()
+    return lines
