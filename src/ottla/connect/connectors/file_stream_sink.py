@@ -25,7 +25,9 @@ class FileStreamSink(Sink):
     def open(self) -> None:
         self._text = StringConverter()
         flags = os.O_RDWR | os.O_APPEND | os.O_CREAT
-        self._descriptor = os.dup(sys.stdout.fileno()) if self.file is None else os.open(self.file, flags, 0o666)
+        self._descriptor = (
+            os.dup(sys.stdout.fileno()) if self.file is None else os.open(self.file, flags, 0o666)
+        )
         status = os.fstat(self._descriptor)
         self._is_on_disk = self.file is not None and stat.S_ISREG(status.st_mode)
         if self._is_on_disk and status.st_size and os.pread(self._descriptor, 1, status.st_size - 1) != b"\n":

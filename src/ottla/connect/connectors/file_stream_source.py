@@ -67,9 +67,13 @@ class FileStreamSource(Source):
         if "position" not in offset:
             raise ConnectError("Offset objects should either be null or contain the key 'position'")
         if type(offset["position"]) is not int:
-            raise ConnectError("The value for the 'position' key in the offset is expected to be a Long value")
+            raise ConnectError(
+                "The value for the 'position' key in the offset is expected to be a Long value"
+            )
         if offset["position"] < 0:
-            raise ConnectError("The value for the 'position' key in the offset should be a non-negative value")
+            raise ConnectError(
+                "The value for the 'position' key in the offset should be a non-negative value"
+            )
         if partition is None:
             raise ConnectError("Partition objects cannot be null")
         if "filename" not in partition:
@@ -86,7 +90,9 @@ class FileStreamSource(Source):
             if len(data) < size:
                 break
         else:
-            raise ConnectError(f"The line at byte {self._position} of {self._path} has more than {size} bytes.")
+            raise ConnectError(
+                f"The line at byte {self._position} of {self._path} has more than {size} bytes."
+            )
         if is_replaced:
             _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)
             self.close()

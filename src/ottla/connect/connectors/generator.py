@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from random import Random  # noqa: TID251  # the values depend only on the seed and the number
 from typing import Any, Final
 
@@ -22,7 +22,7 @@ class GeneratorSource(Source):
     """Writes invented records for tests, from a template in JSON.
 
     Texts in the template can contain `{number}` (0, 1, 2 and so on), `{now}` (milliseconds since 1970),
-    `{60..100}` (a random integer) and `{ana|ben}` (a random choice). Alone in a text, a number stays a number.
+    `{60..100}` (a random integer) and `{ana|ben}` (a random choice). A number alone stays a number.
     """
 
     class_name = "ottla.connect.GeneratorSource"
@@ -59,7 +59,9 @@ class GeneratorSource(Source):
     async def poll(self) -> list[SourceRecord]:
         now_s = current_ports().wall_s()
         added = max(0, now_s - self._polled_s) * self.records_per_second
-        self._due = min(self._due + added, _RECORDS_PER_POLL) if self.records_per_second else _RECORDS_PER_POLL
+        self._due = (
+            min(self._due + added, _RECORDS_PER_POLL) if self.records_per_second else _RECORDS_PER_POLL
+        )
         end = self._next + int(self._due)
         numbers = range(self._next, end if self.records_max is None else min(end, self.records_max))
         self._next, self._due, self._polled_s = self._next + len(numbers), self._due % 1, now_s
@@ -84,7 +86,7 @@ class GeneratorSource(Source):
 def _filled(template: Any, known: Mapping[str, int], random: Random) -> Any:
     def value_of(placeholder: re.Match[str]) -> int | str:
         if "|" in placeholder[1]:
-            return random.choice(placeholder[1].split("|"))
+            return str(random.choice(placeholder[1].split("|")))
         if placeholder[1] in known:
             return known[placeholder[1]]
         return random.randint(*sorted(map(int, placeholder[1].split(".."))))

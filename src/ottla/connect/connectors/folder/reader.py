@@ -27,7 +27,8 @@ class Reader:
     """An open file. A byte order mark decides its encoding."""
 
     def __init__(self, descriptor: int, format_: Lines, *, encoding: str, record_bytes_max: int) -> None:
-        self._descriptor, self._format, self._bytes_max = descriptor, format_, record_bytes_max
+        self._descriptor, self._format = descriptor, format_
+        self._bytes_max = record_bytes_max - record_bytes_max % 2  # UTF-16 must not be cut within a character
         start = os.pread(descriptor, len(codecs.BOM_UTF8), 0)
         self._mark = next((mark for mark in _MARKS if start.startswith(mark)), b"")
         self._encoding = _MARKS.get(self._mark, encoding)
@@ -72,7 +73,9 @@ class Reader:
     def _parse(self, lines: list[bytes], at: int, *, may_grow: bool) -> tuple[Piece | None, int]:
         """Return the record that begins with line `at`, and its number of lines. None: wait for more."""
         data = b""
-        for count, line in enumerate(lines[at : at + _LINES_PER_RECORD_MAX] if self._is_csv else [lines[at]], 1):
+        for count, line in enumerate(
+            lines[at : at + _LINES_PER_RECORD_MAX] if self._is_csv else [lines[at]], 1
+        ):
             data += line
             try:
                 return Piece(data, self._format.parse(data.decode(self._encoding))), count

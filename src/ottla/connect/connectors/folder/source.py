@@ -11,7 +11,7 @@ from typing import Literal
 
 from ottla import __version__
 from ottla.client.ports import current_ports
-from ottla.connect.api.connector import Source, SourceTask
+from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
@@ -27,7 +27,9 @@ def _check_encoding(name: str) -> None:
     except LookupError:
         raise ValueError("There is no such encoding") from None
     if not is_like_ascii:
-        raise ValueError("Use an encoding such as utf-8 or cp1252. Files in UTF-16 are detected by their mark")
+        raise ValueError(
+            "Use an encoding such as utf-8 or cp1252. Files in UTF-16 are detected by their mark"
+        )
 
 
 def _check_delimiter(text: str) -> None:
@@ -51,7 +53,7 @@ class FolderSource(Source):
     topic: str = setting(check=not_empty, importance="HIGH")
     """The topic that gets the records."""
     pattern: str = "*"
-    """The names of the files to read, such as `*.csv`. A file that is renamed later is still read to its end."""
+    """The names of the files to read, such as `*.csv`. A file that is renamed is still read to its end."""
     format: Literal["lines", "json", "csv"] = "lines"
     """`lines`: each line is a text. `json`: each line is JSON. `csv`: each row is a struct of texts, and the
     first row has the names of its fields."""

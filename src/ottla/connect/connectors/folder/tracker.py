@@ -1,7 +1,7 @@
 """Knows how far each file of a folder was read, whatever happens to its name.
 
-A file continues an offset if its first `position` bytes have the offset's checksum. So a renamed file goes on,
-and a new file with an old name starts at its beginning. Each file has a source partition with a random id.
+A file continues an offset if its first `position` bytes have the offset's checksum. So a renamed file goes
+on, and a new file with an old name starts at its beginning. A file's source partition is a random id.
 """
 
 import os

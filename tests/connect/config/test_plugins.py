@@ -1,0 +1,73 @@
+"""A configuration can name the code in `plugin.path`, and no other."""
+
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from ottla.connect import ConfigException, Source, SourceRecord, Transformation
+from ottla.connect.config.plugins import Plugins, UnknownPlugin
+from ottla.connect.config.worker_config import WorkerConfig
+
+PROVIDER = "org.apache.kafka.common.config.provider"
+
+
+@pytest.fixture
+def plugins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Plugins]:
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    code = "import os\nfrom shutil import rmtree\ndef loud(record): return record.replace(value='A')"
+    (tmp_path / "ward_steps.py").write_text(code)
+    (tmp_path / "ward_broken.py").write_text("def (")
+    (tmp_path / "shutil.py").write_text("")
+    yield Plugins([str(tmp_path)])
+    sys.modules.pop("ward_steps", None)
+
+
+@pytest.mark.parametrize(
+    "name", ["org.apache.kafka.connect.file.FileStreamSourceConnector", "FileStreamSourceConnector", "FileStreamSource"]
+)
+def test_kafkas_connectors_have_its_names_and_aliases(name: str, plugins: Plugins) -> None:
+    assert plugins.find(Source, name).__name__ == "FileStreamSource"
+
+
+def test_a_plain_function_is_a_transformation(plugins: Plugins) -> None:
+    changed = plugins.find(Transformation, "ward_steps.loud")().apply(SourceRecord(topic="t", value="a"))
+    assert changed == SourceRecord(topic="t", value="A")
+
+
+@pytest.mark.parametrize("name", ["os.system", "shutil.rmtree", "ward_steps.rmtree", "ward_steps.os.system", "", "."])
+def test_other_code_can_not_be_named(name: str, plugins: Plugins) -> None:
+    with pytest.raises(UnknownPlugin):
+        plugins.find(Transformation, name)
+
+
+def test_a_module_that_can_not_be_imported_is_explained(plugins: Plugins) -> None:
+    with pytest.raises(UnknownPlugin, match=r"ward_broken can't be imported: .*ward_broken\.py, line 1"):
+        plugins.find(Source, "ward_broken.Lab")
+
+
+def worker_with_providers(allowed: Path) -> WorkerConfig:
+    return WorkerConfig.configured(
+        {
+            "allowed.paths": str(allowed),
+            "config.providers": "dir,env",
+            "config.providers.dir.class": f"{PROVIDER}.DirectoryConfigProvider",
+            "config.providers.env.class": f"{PROVIDER}.EnvVarConfigProvider",
+        }
+    )
+
+
+def test_providers_give_a_connector_only_what_the_worker_allows(tmp_path: Path) -> None:
+    for folder in ("open", "closed"):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "key").write_text(folder)
+    (tmp_path / "open/link").symlink_to(tmp_path / "closed/key")
+    given = {name: f"${{dir:{tmp_path}/{name}}}" for name in ("open:key", "closed:key", "open:link")}
+    given["env"] = "${env:PATH}"
+    assert worker_with_providers(tmp_path / "open").resolve(given) == given | {"open:key": "open"}
+
+
+def test_a_connector_can_not_define_providers(tmp_path: Path) -> None:
+    with pytest.raises(ConfigException, match="Define them in the worker"):
+        worker_with_providers(tmp_path).resolve({"config.providers": "file"})

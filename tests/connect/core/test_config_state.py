@@ -1,0 +1,71 @@
+"""The records of the configuration topic mean what they mean in Kafka, also after compaction."""
+
+import pytest
+
+from ottla.connect.core.config_state import (
+    ConfigState,
+    Target,
+    connector_entry,
+    fencing_entry,
+    removal_entries,
+    target_entry,
+    task_entries,
+)
+from ottla.connect.core.entries import Entry
+from ottla.connect.core.task_spec import TaskId
+
+CONNECTOR = connector_entry("lab-1", {"a": "1"})
+TASKS = task_entries("lab-1", [{"b": "2"}, {"b": "3"}])
+FIRST = TaskId("lab-1", 0)
+
+
+def state_of(*entries: Entry) -> ConfigState:
+    state = ConfigState()
+    for offset, (key, value) in enumerate(entries):
+        state.apply(offset, key, value)
+    return state
+
+
+def test_a_task_has_the_keys_of_its_connector_and_its_own() -> None:
+    spec = state_of(CONNECTOR, *TASKS).spec(FIRST)
+    assert spec is not None
+    assert (spec.properties, spec.count_of_tasks) == ({"a": "1", "b": "2"}, 2)
+
+
+def test_tasks_do_not_exist_before_their_commit() -> None:
+    assert state_of(CONNECTOR, *TASKS[:-1]).task_ids() == []
+
+
+def test_a_commit_whose_tasks_were_compacted_away_has_no_tasks() -> None:
+    assert state_of(CONNECTOR, *TASKS[1:]).task_ids() == []
+
+
+def test_tasks_of_an_earlier_configuration_do_not_run() -> None:
+    assert state_of(CONNECTOR, *TASKS, connector_entry("lab-1", {"a": "2"})).spec(FIRST) is None
+
+
+def test_a_connector_that_is_created_again_has_neither_its_old_tasks_nor_its_old_state() -> None:
+    state = state_of(CONNECTOR, *TASKS, target_entry("lab-1", Target.PAUSED), *removal_entries("lab-1"), CONNECTOR)
+    assert (state.task_ids(), state.target("lab-1")) == ([], Target.STARTED)
+
+
+def test_a_state_is_read_from_the_field_of_old_workers_if_there_is_no_other() -> None:
+    assert state_of((b"target-state-a", b'{"state":"PAUSED"}')).target("a") is Target.PAUSED
+    assert state_of(target_entry("a", Target.STOPPED)).target("a") is Target.STOPPED
+
+
+def test_a_late_fencing_of_a_former_leader_does_not_let_later_tasks_start() -> None:
+    fencing = fencing_entry("lab-1", state_of(CONNECTOR, *TASKS).task_sets["lab-1"])
+    assert state_of(CONNECTOR, *TASKS, fencing).is_fenced("lab-1")
+    assert not state_of(CONNECTOR, *TASKS, *TASKS, fencing).is_fenced("lab-1")
+
+
+def test_a_fencing_of_a_java_worker_counts() -> None:
+    assert state_of(CONNECTOR, *TASKS, (b"tasks-fencing-lab-1", b'{"task-count":2}')).is_fenced("lab-1")
+
+
+@pytest.mark.parametrize("key", [b"", b"\xff", b"connector-a", b"task-a-x", b"commit-a", b"target-state-a"])
+@pytest.mark.parametrize("value", [b"\xff", b"1", b"[]", b'{"properties":1,"tasks":"x","state":"ASLEEP"}'])
+def test_a_malformed_record_is_refused(key: bytes, value: bytes) -> None:
+    with pytest.raises(ValueError):  # noqa: PT011
+        state_of((key, value))

@@ -1,0 +1,54 @@
+"""The offset file of a standalone worker."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.storage.file_log import FileLog, decode, encode
+from ottla.connect.storage.offset_store import OffsetStore
+
+OFFSET = SourceOffset({"filename": "a"}, {"position": 3})
+
+
+async def store_and_load(path: Path, *offsets: SourceOffset) -> list[SourceOffset]:
+    store = OffsetStore(FileLog(path))
+    async with store.reading():
+        await store.store("lab", offsets)
+        return list((await store.load("lab")).values())
+
+
+@given(st.dictionaries(st.binary(), st.binary()))
+def test_entries_read_back_equal(values: dict[bytes, bytes]) -> None:
+    assert decode(encode(values)) == values
+
+
+def test_a_file_that_is_cut_anywhere_is_refused() -> None:
+    content = encode({b"a": b"1", b"b": b"2"})
+    for size in range(1, len(content)):
+        with pytest.raises(ValueError, match="not a"):
+            decode(content[:size])
+
+
+def test_offsets_outlast_the_worker(tmp_path: Path) -> None:
+    asyncio.run(store_and_load(tmp_path / "offsets", OFFSET))
+    assert asyncio.run(store_and_load(tmp_path / "offsets")) == [OFFSET]
+
+
+def test_an_offset_that_java_has_written_with_another_order_of_fields_can_be_deleted(tmp_path: Path) -> None:
+    (tmp_path / "offsets").write_bytes(encode({b'["lab",{"b":1,"a":2}]': b'{"row":1}'}))
+    asyncio.run(store_and_load(tmp_path / "offsets", SourceOffset({"a": 2, "b": 1}, None)))
+    assert decode((tmp_path / "offsets").read_bytes()) == {}
+
+
+def test_two_workers_can_not_share_a_file(tmp_path: Path) -> None:
+    async def story() -> None:
+        async with OffsetStore(FileLog(tmp_path / "offsets")).reading():
+            await store_and_load(tmp_path / "offsets")
+
+    with pytest.raises(ConnectError, match="Another worker uses"):
+        asyncio.run(story())
