@@ -11,9 +11,18 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ottla.testing.brokers import broker, broker_process
+    from ottla.testing.connect.checks import check_sink, check_source
+    from ottla.testing.connect.sink_driver import SinkDriver
+    from ottla.testing.connect.source_driver import SourceDriver
     from ottla.testing.kafka import Kafka
 
-__all__ = ["Kafka", "broker", "broker_process"]
+__all__ = ["Kafka", "SinkDriver", "SourceDriver", "broker", "broker_process", "check_sink", "check_source"]
+_OF_CONNECT = {
+    "SinkDriver": "connect.sink_driver",
+    "SourceDriver": "connect.source_driver",
+    "check_sink": "connect.checks",
+    "check_source": "connect.checks",
+}
 
 
 if not TYPE_CHECKING:  # type checkers would accept any misspelt name
@@ -22,4 +31,4 @@ if not TYPE_CHECKING:  # type checkers would accept any misspelt name
         """Import the broker lazily: pytest loads this package even without the broker's dependencies."""
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module("ottla.testing.brokers"), name)
+        return getattr(import_module(f"ottla.testing.{_OF_CONNECT.get(name, 'brokers')}"), name)

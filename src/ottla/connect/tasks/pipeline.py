@@ -90,11 +90,11 @@ class Pipeline:
             _link(alias, properties, predicates, worker) for alias in _unique("transforms", config.transforms)
         ]
 
-    def encode(self, record: SourceRecord) -> Encoded | None:
+    def encode(self, record: SourceRecord, *, is_transformed: bool = False) -> Encoded | None:
         """Return the record for Kafka, or None if a transformation has dropped it. Raises StageError."""
         if record.rejection is not None:
             raise StageError(Stage.TASK_POLL, self._source_class, DataError(record.rejection))
-        if self._chain:
+        if self._chain and not is_transformed:
             transformed = self.transform(record)
             if transformed is None:
                 return None

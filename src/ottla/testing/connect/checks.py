@@ -1,0 +1,75 @@
+"""Checks what every connector must do: stop promptly, resume from its offsets, and lose nothing in a crash."""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from ottla.connect.api.connector import Sink, Source
+from ottla.connect.api.records import SourceRecord
+from ottla.testing.connect.driver import Config
+from ottla.testing.connect.sink_driver import SinkDriver
+from ottla.testing.connect.source_driver import SourceDriver
+
+
+def check_source(source: type[Source], prepare: Callable[[], Config], values: Sequence[Any]) -> None:
+    """Restart a source after each of its records in turn. Raises AssertionError or TimeoutError.
+
+    Args:
+        prepare: Fills the other system anew, and returns the keys of the connector. Called for each turn.
+        values: The different values that the source must then read, in their order. It may repeat some after
+            a restart, unless it has `can_resume_exactly`.
+
+    Example:
+        ```python
+        check_source(Counter, lambda: {"topic": "numbers"}, [1, 2, 3])
+        ```
+    """
+    for count in range(len(values)):
+        with SourceDriver(source, prepare()) as driver:
+            before = _values(driver.read(count))
+            assert before == list(values[:count]), f"The source has read {before}, not {values[:count]}."
+            driver.restart()
+            after = _values(driver.read(1))
+            first = values.index(after[0]) if after[0] in values else len(values)
+            where = f"After a restart behind {count} records, the source continues with {after[0]!r}"
+            assert first <= count, f"{where}, so it loses {values[count]!r}."
+            is_exact = first == count or not source.can_resume_exactly
+            assert is_exact, f"{where}, although it has can_resume_exactly."
+            after += _values(driver.read(len(values) - first - 1))
+            assert after == list(values[first:]), f"{where}, and has read {after}."
+
+
+def check_sink(
+    sink: type[Sink], prepare: Callable[[], Config], values: Sequence[Any], target: Callable[[], Sequence[Any]]
+) -> None:
+    """Restart a sink after each write and each commit in turn. Raises AssertionError or TimeoutError.
+
+    Args:
+        prepare: Empties the target, and returns the keys of the connector. Called for each turn.
+        values: Different values to write. The target may repeat some, unless the sink has `stored_offsets`.
+        target: Returns the values that are durable in the target, as another program sees them.
+
+    Example:
+        ```python
+        check_sink(Table, new_database, [{"bed": 1}, {"bed": 2}], read_rows)
+        ```
+    """
+    for crash in range(2 * len(values)):
+        with SinkDriver(sink, prepare()) as driver:
+            for at, value in enumerate(values):
+                driver.write(value)
+                if crash == 2 * at:
+                    driver.restart()
+                    driver.write()
+                driver.commit()
+                assert value in target(), f"{value!r} is not in the target after `flush`. A crash loses it."
+                if crash == 2 * at + 1:
+                    driver.restart()
+        found = list(target())
+        lost = [value for value in values if value not in found]
+        assert not lost, f"After a restart, the target has lost {lost}."
+        is_exact = len(found) == len(values) or sink.stored_offsets is Sink.stored_offsets
+        assert is_exact, f"The target has {found}, although the sink has `stored_offsets`."
+
+
+def _values(records: list[SourceRecord]) -> list[Any]:
+    return [record.value for record in records]

@@ -1,0 +1,107 @@
+"""What the drivers of sources and sinks share."""
+
+import asyncio
+from abc import ABC, abstractmethod
+from collections.abc import Coroutine, Mapping, Sequence
+from concurrent.futures import wait
+from pathlib import Path
+from typing import Any, Final, Self, TypeVar
+
+from ottla.connect.api.calling import Caller
+from ottla.connect.api.connector import Connector
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.config.connector_config import configure_connector
+from ottla.connect.config.plugins import Plugins
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.tasks.pipeline import Pipeline
+from ottla.testing.loop_thread import LoopThread
+
+Result = TypeVar("Result")
+Config = Mapping[str, object]
+"""The keys of a connector. Values that are no texts are converted."""
+_WORKER: Final = {
+    "allowed.paths": "/",
+    "plugin.path": ".",
+    "key.converter.schemas.enable": "false",
+    "value.converter.schemas.enable": "false",
+}
+"""The formats are those of `ottla connect start`."""
+
+
+class Driver(ABC):
+    """Runs the first task of a connector on an event loop in a thread, and is its `Task`."""
+
+    connector, id, count = "test", 0, 1
+
+    def __init__(
+        self, connector: type[Connector], config: Config, plugins: Sequence[type[Plugin]], timeout_s: float
+    ) -> None:
+        self._worker = WorkerConfig.configured(_WORKER)
+        self._worker.plugins = Plugins(self._worker.plugin_path, known=[connector, *plugins])
+        texts = {key: _text(value) for key, value in config.items()}
+        self._properties = {"name": self.connector, "connector.class": connector.class_name, **texts}
+        self._timeout_s, self._is_open, self._loop = timeout_s, False, LoopThread()
+        try:
+            self._run("start", self._start())
+        except BaseException:
+            self._loop.close()
+            raise
+
+    def allows(self, path: Path) -> bool:
+        return self._worker.allows(path)
+
+    def restart(self) -> None:
+        """End the task without a commit, as a crash does, and start a new one at the committed offsets."""
+        self._run("stop", self._stop())
+        self._run("start", self._start())
+
+    def close(self) -> None:
+        """Stop the task. The end of a `with` block calls this method."""
+        try:
+            if self._is_open:
+                self._run("stop", self._stop())
+        finally:
+            self._loop.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    async def _start(self) -> None:
+        self._caller = Caller()
+        connector, config, _ = configure_connector(self._properties, self._worker)
+        first, *_ = await self._caller.call(connector.split, config.tasks_max)
+        self._configured = configure_connector({**self._properties, **first}, self._worker)
+        self._pipeline = Pipeline(self._configured, self._worker)
+        await self._open()
+        self._is_open = True
+
+    @abstractmethod
+    async def _open(self) -> None: ...
+
+    async def _stop(self) -> None:
+        self._is_open = False
+        try:
+            await self._caller.call(self._configured.connector.close)
+        finally:
+            self._caller.close()
+
+    def _run(self, action: str, work: Coroutine[Any, Any, Result]) -> Result:
+        future = self._loop.submit(work)
+        if not wait([future], self._timeout_s).done:
+            place = self._loop.describe()
+            future.cancel()
+            raise TimeoutError(f"The connector did not {action} within {self._timeout_s:g} s.\n{place}")
+        return future.result()
+
+
+async def cancel(task: "asyncio.Task[None]") -> None:
+    """Cancel a task, and wait for its end."""
+    task.cancel()
+    await asyncio.wait([task])
+
+
+def _text(value: object) -> str:
+    return ",".join(map(str, value)) if isinstance(value, list | tuple) else str(value)

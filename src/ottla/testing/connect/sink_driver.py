@@ -1,0 +1,105 @@
+"""Runs a sink without a broker."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.ports import wall_ms
+from ottla.connect.api.connector import MaybeAsync, Sink
+from ottla.connect.api.errors import DataError, Retry
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.api.schema import Schema
+from ottla.connect.tasks.pipeline import StageError
+from ottla.protocol.ids import TopicPartition
+from ottla.testing.connect.driver import Config, Driver, Result
+
+_PAUSE_S: Final = 0.001
+
+
+class SinkDriver(Driver):
+    """Stands in for the worker, and for the first topic in `topics` with one partition.
+
+    It has the arguments of `SourceDriver`. A method of the sink that raises Retry is called again at once.
+
+    Example:
+        ```python
+        with SinkDriver(Table, {"topics": "pulse", "file": tmp_path / "ward.db"}) as sink:
+            sink.write({"bed": 7, "bpm": 72})
+            sink.commit()
+        ```
+    """
+
+    def __init__(
+        self, sink: type[Sink], config: Config, *, plugins: Sequence[type[Plugin]] = (), timeout_s: float = 5
+    ) -> None:
+        self.wrong_offsets: list[int] = []
+        """The offsets of the records that `errors.tolerance=all` has skipped. The first record has 0."""
+        self._log: list[RawRecord] = []
+        self._committed = 0
+        super().__init__(sink, {"topics": "test", **config}, plugins, timeout_s)
+
+    def write(self, *values: Any, key: Any = None, schema: Schema | None = None) -> None:
+        """Append records to the topic, and give them to the sink in one call. Raises the errors of the sink.
+
+        After a restart, the uncommitted records come first. Bytes are not converted.
+        """
+        topic, pipeline = self._partition.topic, self._pipeline
+        raw_key = key if isinstance(key, bytes) else pipeline.key_converter.serialize(topic, None, key)
+        for value in values:
+            raw = value if isinstance(value, bytes) else pipeline.value_converter.serialize(topic, schema, value)
+            self._log.append(ConsumerRecord(topic, 0, len(self._log), wall_ms(), raw_key, raw))
+        self._run("write the records", self._deliver())
+
+    def commit(self) -> None:
+        """Call the sink's `flush`, and commit the records that it has got."""
+        self._run("flush", self._call(self._sink.flush))
+        self._committed = self._position
+
+    def reject(self, record: SinkRecord, reason: str) -> None:
+        self._rejected.append((record.offset, DataError(reason)))
+
+    async def _open(self) -> None:
+        sink = self._configured.connector
+        assert isinstance(sink, Sink), "the argument has this type"
+        self._sink, self._rejected = sink, list[tuple[int, Exception]]()
+        self._partition = TopicPartition(self._properties["topics"].partition(",")[0].strip(), 0)
+        sink.task = self
+        await self._call(sink.open)
+        stored = await self._call(sink.stored_offsets, [self._partition])
+        self._position = stored.get(self._partition, self._committed)
+
+    async def _deliver(self) -> None:
+        records = []
+        for raw in self._log[self._position :]:
+            try:
+                records.append(self._pipeline.decode(raw))
+            except StageError as error:
+                if not error.is_wrong_record:
+                    raise
+                self._rejected.append((raw.offset, error))
+        await self._write([record for record in records if record is not None])
+        rejected, self._rejected = sorted(self._rejected, key=lambda each: each[0]), []
+        if rejected and self._configured.config.errors_tolerance == "none":
+            raise rejected[0][1]
+        self.wrong_offsets += [offset for offset, _ in rejected]
+        self._position = len(self._log)
+
+    async def _write(self, records: list[SinkRecord]) -> None:
+        try:
+            if records:
+                await self._call(self._sink.write, list(records))
+        except DataError as error:
+            if len(records) == 1:
+                self._rejected.append((records[0].offset, error))
+                return
+            for record in records:
+                await self._write([record])
+
+    async def _call(self, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
+        while True:
+            with suppress(Retry):
+                return await self._caller.call(method, *arguments)
+            await asyncio.sleep(_PAUSE_S)

@@ -1,0 +1,170 @@
+"""Runs a source without a broker."""
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
+from typing import Final, NamedTuple
+
+from ottla.connect.api.calling import poll_source, run_source
+from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import Retry, TaskStopped
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.core.source_offsets import SourceOffset, decode_offset, encode_key, encode_offset
+from ottla.connect.tasks.pipeline import StageError
+from ottla.testing.connect.driver import Config, Driver, cancel
+
+_PAUSE_S: Final = 0.001
+_BUFFERED_MAX: Final = 10_000
+
+
+class _Buffered(NamedTuple):
+    record: SourceRecord | None
+    offset: SourceOffset | None
+    on_durable: Callable[[], object] | None = None
+
+
+class SourceDriver(Driver):
+    """Stands in for the worker and for Kafka. A record becomes durable when your test reads it.
+
+    Args:
+        config: The keys of the connector, also those of converters and transformations.
+        plugins: Further classes that `config` names.
+        timeout_s: A method raises TimeoutError after this time, with the place where the source waits.
+
+    Example:
+        ```python
+        with SourceDriver(Counter, {"topic": "numbers"}) as source:
+            assert [record.value for record in source.read(2)] == [1, 2]
+            source.restart()
+            assert source.read(1)[0].value == 3
+        ```
+    """
+
+    def __init__(
+        self,
+        source: type[Source],
+        config: Config,
+        *,
+        plugins: Sequence[type[Plugin]] = (),
+        timeout_s: float = 5,
+    ) -> None:
+        self.wrong_records: list[SourceRecord] = []
+        """The records that `errors.tolerance=all` has skipped."""
+        self._stored: dict[bytes, SourceOffset] = {}
+        super().__init__(source, config, plugins, timeout_s)
+
+    def read(self, count: int | None = None) -> list[SourceRecord]:
+        """Return the next records after their transformations. Raises the errors of the source.
+
+        Args:
+            count: How many records to wait for. Default: those until a `poll` returns none, or those that
+                `run` has passed so far.
+        """
+        return self._run(f"pass {count or 'its'} records", self._read(count))
+
+    # --- the task, as the source sees it ---------------------------------------------------------
+
+    def offset(self, partition: Position) -> Position | None:
+        return self._latest.get(encode_key("", partition), SourceOffset(None, None)).offset
+
+    def offsets(self) -> list[tuple[Position, Position]]:
+        return [(each.partition or {}, each.offset) for each in self._latest.values() if each.offset]
+
+    async def enqueue(self, record: SourceRecord, on_durable: Callable[[], object] | None = None) -> None:
+        self._accept(record, on_durable)
+        while len(self._buffer) > _BUFFERED_MAX:  # noqa: ASYNC110
+            await asyncio.sleep(_PAUSE_S)
+
+    async def send(self, record: SourceRecord) -> None:
+        durable = asyncio.Event()
+        self._accept(record, durable.set)
+        await durable.wait()
+
+    async def advance(self, partition: Position, offset: Position | None) -> None:
+        self._buffer.append(_Buffered(None, self._note(SourceOffset(partition, offset))))
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        """As on a worker that delivers at least once, the records of a failed block stay."""
+        yield
+
+    # --- the work --------------------------------------------------------------------------------
+
+    async def _open(self) -> None:
+        source = self._configured.connector
+        assert isinstance(source, Source), "the argument has this type"
+        self._source, self._latest, self._buffer = source, dict(self._stored), deque[_Buffered]()
+        source.task = self
+        await self._caller.call(source.open)
+        is_pushed = type(source).run is not Source.run
+        self._running = asyncio.create_task(self._run_source()) if is_pushed else None
+
+    async def _run_source(self) -> None:
+        while True:
+            with suppress(Retry):
+                return await run_source(self._source, self._caller)
+            await asyncio.sleep(_PAUSE_S)
+
+    async def _stop(self) -> None:
+        if self._running is not None:
+            await cancel(self._running)
+        self._source.blocking.stop()
+        await super()._stop()
+        if self._running is not None and not self._running.cancelled():
+            with suppress(TaskStopped):
+                self._running.result()
+
+    async def _read(self, count: int | None) -> list[SourceRecord]:
+        records: list[SourceRecord] = []
+        while count is None or len(records) < count:
+            if self._buffer:
+                records += self._make_durable(self._buffer.popleft())
+            elif not await self._fill():
+                if count is None:
+                    break
+                await asyncio.sleep(_PAUSE_S)
+        return records
+
+    async def _fill(self) -> bool:
+        """Let the source work. Return whether it has passed anything."""
+        if self._running is None:
+            with suppress(Retry):
+                for record in await poll_source(self._source, self._caller):
+                    self._accept(record, None)
+        elif self._running.done():
+            self._running.result()
+        await asyncio.sleep(0)
+        return bool(self._buffer)
+
+    def _accept(self, record: SourceRecord, on_durable: Callable[[], object] | None) -> None:
+        offset = SourceOffset(record.source_partition, record.source_offset)
+        self._buffer.append(_Buffered(record, None if offset.offset is None else self._note(offset), on_durable))
+
+    def _note(self, offset: SourceOffset) -> SourceOffset:
+        """Return the offset as it reads back from Kafka."""
+        _, copy = decode_offset(*encode_offset("", offset))
+        self._latest[encode_key("", copy.partition)] = copy
+        return copy
+
+    def _make_durable(self, buffered: _Buffered) -> list[SourceRecord]:
+        record, offset, on_durable = buffered
+        written = None if record is None else self._convert(record)
+        if offset is not None:
+            self._stored[encode_key("", offset.partition)] = offset
+        if on_durable is not None:
+            on_durable()
+        return [] if written is None else [written]
+
+    def _convert(self, record: SourceRecord) -> SourceRecord | None:
+        try:
+            transformed = record if record.rejection else self._pipeline.transform(record)
+            if transformed is not None:
+                self._pipeline.encode(transformed, is_transformed=True)
+        except StageError as error:
+            if not error.is_wrong_record or self._configured.config.errors_tolerance == "none":
+                raise
+            self.wrong_records.append(record)
+            return None
+        return transformed

@@ -1,0 +1,89 @@
+"""Kafka's two connectors for one file."""
+
+from pathlib import Path
+
+import pytest
+
+from ottla.connect import ConnectError
+from ottla.connect.connectors.file_stream_sink import FileStreamSink
+from ottla.connect.connectors.file_stream_source import FileStreamSource
+from ottla.testing import SinkDriver, SourceDriver, check_sink, check_source
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    return tmp_path / "lines.txt"
+
+
+def lines(driver: SourceDriver, count: int | None = None) -> list[str]:
+    return [record.value for record in driver.read(count)]
+
+
+def append(file: Path, data: bytes) -> None:
+    with file.open("ab") as output:
+        output.write(data)
+
+
+def test_the_source_resumes_exactly_after_any_line(file: Path) -> None:
+    file.write_bytes("José\n\r\nwindows\r\nmac\rlast\n".encode())
+    values = ["José", "", "windows", "mac", "last"]
+    check_source(FileStreamSource, lambda: {"file": file, "topic": "t"}, values)
+
+
+def test_a_line_counts_when_it_has_ended(file: Path) -> None:
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
+        found = []
+        for byte in "é\r\nb\n".encode():
+            found += lines(source)
+            append(file, bytes([byte]))
+        assert found + lines(source) == ["é", "b"]
+
+
+def test_a_line_may_be_longer_than_one_read(file: Path) -> None:
+    file.write_text("a" * 3_000_000 + "\n")
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
+        assert len(lines(source, 1)[0]) == 3_000_000
+
+
+def test_a_rotated_file_is_read_to_its_end_before_the_new_one(file: Path) -> None:
+    file.write_text("a\n")
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
+        source.read(1)
+        append(file, b"b\n")
+        file.rename(file.with_suffix(".1"))
+        file.write_text("a new file\n")
+        assert lines(source, 2) == ["b", "a new file"]
+
+
+def test_a_truncated_file_is_read_from_its_beginning(file: Path) -> None:
+    file.write_text("a long line\n")
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
+        source.read(1)
+        file.write_text("b\n")
+        assert lines(source, 1) == ["b"]
+
+
+def test_a_source_without_a_file_says_what_to_set() -> None:
+    with pytest.raises(ConnectError, match="Set the key file"):
+        SourceDriver(FileStreamSource, {"topic": "t"})
+
+
+def test_the_sink_loses_nothing(file: Path) -> None:
+    def prepare() -> dict[str, Path]:
+        file.unlink(missing_ok=True)
+        return {"file": file}
+
+    check_sink(FileStreamSink, prepare, ["a", "b"], lambda: file.read_text().splitlines())
+
+
+def test_the_sink_prints_values_as_java_does(file: Path) -> None:
+    with SinkDriver(FileStreamSink, {"file": file}) as sink:
+        sink.write(None, {"bed": 7}, [True])
+    assert file.read_text() == "null\n{bed=7}\n[true]\n"
+
+
+def test_the_sink_does_not_continue_a_line_that_was_cut(file: Path) -> None:
+    file.write_text("whole\ncu")
+    with SinkDriver(FileStreamSink, {"file": file}) as sink:
+        sink.write("cut")
+    assert file.read_text() == "whole\ncu\ncut\n"

@@ -1,0 +1,145 @@
+"""Each record in the files of a folder is read once, however the files grow or are renamed."""
+
+import csv
+import io
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from ottla.connect import ConnectError
+from ottla.connect.connectors.folder.source import FolderSource
+from ottla.testing import SourceDriver, check_source
+from tests.connect.connectors.test_file_stream import append
+
+TOLERANT = {"errors.tolerance": "all"}
+AT_ONCE = {"last.line.wait.ms": 0}
+
+
+def watching(folder: Path, **config: object) -> SourceDriver:
+    return SourceDriver(FolderSource, {"folder": folder, "topic": "t", **config})
+
+
+def values(source: SourceDriver) -> list[Any]:
+    """Return all that can be read now. The second read scans the folder again."""
+    return [record.value for _ in range(2) for record in source.read()]
+
+
+def test_it_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
+    (tmp_path / "a.csv").write_text('bed,note\n1,"two\nlines"\n\n2,\n')
+    (tmp_path / "b.csv").write_text("ward\nnorth\n")
+    rows = [{"bed": "1", "note": "two\nlines"}, {"bed": "2", "note": ""}, {"ward": "north"}]
+    check_source(FolderSource, lambda: {"folder": tmp_path, "topic": "t", "format": "csv"}, rows)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+def test_a_file_that_grows_byte_by_byte_gives_the_same_rows(encoding: str, tmp_path: Path) -> None:
+    text = ("\ufeff" if encoding == "utf-16-be" else "") + 'name,note\r\nJosé,"a\r\nb"\r\n\u0a0d\u0d0a,\r\n'
+    found = []
+    with watching(tmp_path, format="csv") as source:
+        for byte in text.encode(encoding):
+            append(tmp_path / "a", bytes([byte]))
+            found += values(source)
+            source.restart()
+    assert found == [{"name": "José", "note": "a\r\nb"}, {"name": "\u0a0d\u0d0a", "note": ""}]
+
+
+@settings(max_examples=25)
+@given(st.lists(st.lists(st.text('a,"\r\n é', max_size=400), min_size=2, max_size=2), max_size=8))
+def test_rows_read_back_as_they_were_written(rows: list[list[str]]) -> None:
+    text = io.StringIO()
+    csv.writer(text).writerows([["x", "y"], *rows])
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "a").write_bytes(text.getvalue().encode())
+        with watching(Path(folder), format="csv", **{"record.max.bytes": 2_000}) as source:
+            assert [list(row.values()) for row in values(source)] == rows
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+@pytest.mark.parametrize("pattern", ["*", "*.log"])
+@pytest.mark.parametrize("copies", [True, False], ids=["copied and truncated", "renamed"])
+def test_rotation_loses_and_repeats_nothing(copies: bool, pattern: str, is_running: bool, tmp_path: Path) -> None:
+    log, rotated = tmp_path / "a.log", tmp_path / "a.log.1"
+    log.write_text("1\n")
+    with watching(tmp_path, pattern=pattern) as source:
+        found = values(source)
+        append(log, b"2\n")
+        if copies:
+            rotated.write_bytes(log.read_bytes())
+        else:
+            log.rename(rotated)
+        log.write_text("3\n4\n5\n")
+        if not is_running:
+            source.restart()
+        found += values(source)
+        source.restart()
+        assert sorted(found + values(source)) == ["1", "2", "3", "4", "5"]
+
+
+def test_a_new_file_with_an_old_name_and_the_same_header_is_read_from_its_beginning(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("bed\n1\n")
+    with watching(tmp_path, format="csv") as source:
+        values(source)
+        (tmp_path / "a").write_text("bed\n2\n3\n")
+        assert values(source) == [{"bed": "2"}, {"bed": "3"}]
+
+
+def test_two_files_with_the_same_content_are_both_read(tmp_path: Path) -> None:
+    with watching(tmp_path) as source:
+        (tmp_path / "a").write_text("ok\n")
+        values(source)
+        (tmp_path / "b").write_text("ok\n")
+        assert values(source) == ["ok"]
+
+
+def test_a_file_that_was_away_for_a_while_is_not_read_again(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("1\n")
+    with watching(tmp_path) as source:
+        values(source)
+        (tmp_path / "a").unlink()
+        values(source)
+        (tmp_path / "a").write_text("1\n2\n")
+        assert values(source) == ["2"]
+
+
+def test_a_last_line_without_a_line_break_waits(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("1\n2")
+    with watching(tmp_path) as patient, watching(tmp_path, **AT_ONCE) as hasty:
+        assert (values(patient), values(hasty)) == (["1"], ["1", "2"])
+
+
+def test_the_late_rest_of_a_last_line_is_a_wrong_record(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("half")
+    with watching(tmp_path, **AT_ONCE, **TOLERANT) as source:
+        values(source)
+        append(tmp_path / "a", b" written\nnext\n")
+        source.restart()
+        assert (values(source), [each.value for each in source.wrong_records]) == (["next"], [b" written\n"])
+
+
+@pytest.mark.parametrize(
+    ("format_", "wrong"),
+    [("json", b"{"), ("json", b"NaN"), ("json", b"[" * 900), ("json", b"\xff"), ("json", b"1" * 5_000), ("csv", b"1,2"), ("csv", b'"a"b'), ("csv", b'"open')],
+    ids=lambda each: repr(each)[:12],
+)
+def test_a_wrong_line_affects_only_itself(format_: str, wrong: bytes, tmp_path: Path) -> None:
+    (tmp_path / "a").write_bytes(b"1\n" + wrong + b"\n2\n")
+    with watching(tmp_path, format=format_, **AT_ONCE, **TOLERANT, **{"record.max.bytes": 1024}) as source:
+        assert values(source) == ([1, 2] if format_ == "json" else [{"1": "2"}])
+        assert b"".join(each.value for each in source.wrong_records) == wrong + b"\n"
+
+
+def test_a_header_that_can_not_be_read_names_its_file(tmp_path: Path) -> None:
+    (tmp_path / "a").write_bytes(b"n\xe4me\nana\n")
+    with watching(tmp_path, format="csv", **TOLERANT) as source, pytest.raises(ConnectError, match="/a: The head"):
+        source.read()
+
+
+def test_links_and_hidden_files_are_left_out(tmp_path: Path) -> None:
+    (tmp_path / ".upload").write_text("a\n")
+    (tmp_path / "link").symlink_to(__file__)
+    with watching(tmp_path) as source:
+        assert values(source) == []

@@ -1,0 +1,113 @@
+"""The checks of connectors find planted bugs."""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import pytest
+
+from ottla.client import TopicPartition
+from ottla.connect import DataError, Sink, SinkRecord, Source, SourceRecord
+from ottla.testing import SinkDriver, SourceDriver, check_sink, check_source
+
+QUEUE: list[int] = []
+TARGET: list[Any] = []
+
+
+class Counter(Source):
+    can_resume_exactly = True
+    error: int = 0
+
+    async def open(self) -> None:
+        self._next = (self.task.offset({}) or {"next": 0})["next"]
+
+    def poll(self) -> list[SourceRecord]:
+        self._next += 1
+        offset = {"next": self._next + self.error}
+        return [SourceRecord(topic="t", value=self._next, source_partition={}, source_offset=offset)]
+
+
+class Subscriber(Source):
+    acknowledges_early: bool = False
+
+    async def run(self) -> None:
+        for value in list(QUEUE):
+            if self.acknowledges_early:
+                QUEUE.pop(0)
+            await self.task.send(SourceRecord(topic="t", value=value))
+            if not self.acknowledges_early:
+                QUEUE.pop(0)
+
+
+class Buffering(Sink):
+    flushes: bool = True
+
+    def open(self) -> None:
+        self._buffer: list[Any] = []
+
+    def write(self, records: Sequence[SinkRecord]) -> None:
+        if any(record.value == "wrong" for record in records):
+            raise DataError("It is wrong.")
+        self._buffer += [record.value for record in records]
+
+    def flush(self) -> None:
+        while self.flushes and self._buffer:
+            TARGET.append(self._buffer.pop(0))
+
+
+class Forgetful(Buffering):
+    def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
+        return dict.fromkeys(partitions, 0)
+
+
+def filled(**config: object) -> dict[str, object]:
+    QUEUE[:], TARGET[:] = [1, 2, 3], []
+    return {key.replace("_", "."): value for key, value in config.items()}
+
+
+@pytest.mark.parametrize("source", [Counter, Subscriber])
+def test_a_correct_source_passes(source: type[Source]) -> None:
+    check_source(source, filled, [1, 2, 3])
+
+
+@pytest.mark.parametrize(("error", "text"), [(1, "so it loses 2"), (-1, "although it has can_resume_exactly")])
+def test_an_offset_that_is_wrong_by_one_is_found(error: int, text: str) -> None:
+    with pytest.raises(AssertionError, match=text):
+        check_source(Counter, lambda: filled(error=error), [1, 2, 3])
+
+
+def test_an_acknowledgement_before_the_record_is_durable_is_found() -> None:
+    with pytest.raises(AssertionError, match="so it loses 1"):
+        check_source(Subscriber, lambda: filled(acknowledges_early=True), [1, 2, 3])
+
+
+def test_a_source_that_does_not_stop_is_found() -> None:
+    released = asyncio.Event()
+
+    class Stubborn(Subscriber):
+        async def close(self) -> None:
+            await released.wait()
+
+    with pytest.raises(TimeoutError, match=r"did not stop within 0\.5 s(.|\n)*Stubborn\.close"):
+        SourceDriver(Stubborn, {}, timeout_s=0.5).close()
+
+
+def test_a_correct_sink_passes() -> None:
+    check_sink(Buffering, filled, ["a", "b"], lambda: TARGET)
+
+
+def test_a_sink_that_does_not_flush_is_found() -> None:
+    with pytest.raises(AssertionError, match="'a' is not in the target after `flush`"):
+        check_sink(Buffering, lambda: filled(flushes=False), ["a", "b"], lambda: TARGET)
+
+
+def test_wrong_stored_offsets_are_found() -> None:
+    with pytest.raises(AssertionError, match="although the sink has `stored_offsets`"):
+        check_sink(Forgetful, filled, ["a", "b"], lambda: TARGET)
+
+
+def test_wrong_records_are_skipped_if_they_are_tolerated() -> None:
+    with SinkDriver(Buffering, filled(errors_tolerance="all")) as sink:
+        sink.write("a", b"no JSON", "wrong", "b")
+        sink.commit()
+    assert (TARGET, sink.wrong_offsets) == (["a", "b"], [1, 2])
