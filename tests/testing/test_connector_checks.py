@@ -70,7 +70,9 @@ def test_a_correct_source_passes(source: type[Source]) -> None:
     check_source(source, filled, [1, 2, 3])
 
 
-@pytest.mark.parametrize(("error", "text"), [(1, "so it loses 2"), (-1, "although it has can_resume_exactly")])
+@pytest.mark.parametrize(
+    ("error", "text"), [(1, "so it loses 2"), (-1, "although it has can_resume_exactly")]
+)
 def test_an_offset_that_is_wrong_by_one_is_found(error: int, text: str) -> None:
     with pytest.raises(AssertionError, match=text):
         check_source(Counter, lambda: filled(error=error), [1, 2, 3])

@@ -22,7 +22,14 @@ class Lab(Configurable):
 
 
 def test_texts_become_values_of_the_annotated_types() -> None:
-    given = {"host": " a ", "port": "1", "ssl.enable": "TRUE", "wards": "x, y", "mode": "PUSH", "key.file": "k"}
+    given = {
+        "host": " a ",
+        "port": "1",
+        "ssl.enable": "TRUE",
+        "wards": "x, y",
+        "mode": "PUSH",
+        "key.file": "k",
+    }
     lab = Lab.configured(given)
     assert (lab.host, lab.port, lab.uses_tls, lab.wards, lab.mode) == ("a", 1, True, ["x", "y"], "push")
     assert lab.key_file == Path("k")

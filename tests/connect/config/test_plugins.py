@@ -25,7 +25,12 @@ def plugins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Plugins
 
 
 @pytest.mark.parametrize(
-    "name", ["org.apache.kafka.connect.file.FileStreamSourceConnector", "FileStreamSourceConnector", "FileStreamSource"]
+    "name",
+    [
+        "org.apache.kafka.connect.file.FileStreamSourceConnector",
+        "FileStreamSourceConnector",
+        "FileStreamSource",
+    ],
 )
 def test_kafkas_connectors_have_its_names_and_aliases(name: str, plugins: Plugins) -> None:
     assert plugins.find(Source, name).__name__ == "FileStreamSource"
@@ -36,7 +41,9 @@ def test_a_plain_function_is_a_transformation(plugins: Plugins) -> None:
     assert changed == SourceRecord(topic="t", value="A")
 
 
-@pytest.mark.parametrize("name", ["os.system", "shutil.rmtree", "ward_steps.rmtree", "ward_steps.os.system", "", "."])
+@pytest.mark.parametrize(
+    "name", ["os.system", "shutil.rmtree", "ward_steps.rmtree", "ward_steps.os.system", "", "."]
+)
 def test_other_code_can_not_be_named(name: str, plugins: Plugins) -> None:
     with pytest.raises(UnknownPlugin):
         plugins.find(Transformation, name)

@@ -61,7 +61,9 @@ def test_rows_read_back_as_they_were_written(rows: list[list[str]]) -> None:
 @pytest.mark.parametrize("is_running", [True, False])
 @pytest.mark.parametrize("pattern", ["*", "*.log"])
 @pytest.mark.parametrize("copies", [True, False], ids=["copied and truncated", "renamed"])
-def test_rotation_loses_and_repeats_nothing(copies: bool, pattern: str, is_running: bool, tmp_path: Path) -> None:
+def test_rotation_loses_and_repeats_nothing(
+    copies: bool, pattern: str, is_running: bool, tmp_path: Path
+) -> None:
     log, rotated = tmp_path / "a.log", tmp_path / "a.log.1"
     log.write_text("1\n")
     with watching(tmp_path, pattern=pattern) as source:
@@ -122,7 +124,16 @@ def test_the_late_rest_of_a_last_line_is_a_wrong_record(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("format_", "wrong"),
-    [("json", b"{"), ("json", b"NaN"), ("json", b"[" * 900), ("json", b"\xff"), ("json", b"1" * 5_000), ("csv", b"1,2"), ("csv", b'"a"b'), ("csv", b'"open')],
+    [
+        ("json", b"{"),
+        ("json", b"NaN"),
+        ("json", b"[" * 900),
+        ("json", b"\xff"),
+        ("json", b"1" * 5_000),
+        ("csv", b"1,2"),
+        ("csv", b'"a"b'),
+        ("csv", b'"open'),
+    ],
     ids=lambda each: repr(each)[:12],
 )
 def test_a_wrong_line_affects_only_itself(format_: str, wrong: bytes, tmp_path: Path) -> None:
@@ -134,7 +145,10 @@ def test_a_wrong_line_affects_only_itself(format_: str, wrong: bytes, tmp_path: 
 
 def test_a_header_that_can_not_be_read_names_its_file(tmp_path: Path) -> None:
     (tmp_path / "a").write_bytes(b"n\xe4me\nana\n")
-    with watching(tmp_path, format="csv", **TOLERANT) as source, pytest.raises(ConnectError, match="/a: The head"):
+    with (
+        watching(tmp_path, format="csv", **TOLERANT) as source,
+        pytest.raises(ConnectError, match="/a: The head"),
+    ):
         source.read()
 
 

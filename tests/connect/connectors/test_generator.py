@@ -17,7 +17,11 @@ def test_placeholders_are_filled_in_at_any_depth() -> None:
     template = '{"bed": "bed-{7..7}", "signs": [{"bpm": "{60..60}", "unit": "{bpm|bpm}"}], "other": "{x}"}'
     with SourceDriver(GeneratorSource, {**FAST, "template": template, "key.field": "bed"}) as source:
         [record] = source.read(1)
-    assert (record.key, record.value["signs"], record.value["other"]) == ("bed-7", [{"bpm": 60, "unit": "bpm"}], "{x}")
+    assert (record.key, record.value["signs"], record.value["other"]) == (
+        "bed-7",
+        [{"bpm": 60, "unit": "bpm"}],
+        "{x}",
+    )
 
 
 def test_it_is_silent_after_its_last_record() -> None:

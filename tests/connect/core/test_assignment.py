@@ -26,7 +26,11 @@ class Group:
     def rebalance(self, count: int) -> Plan:
         members = [Share(name, name[0], held) for name, held in self.held.items()]
         self.plan = self.assignor.plan(
-            members, tasks(count), previous=self.plan, has_stopped=lambda _: self.has_stopped, now_ms=self.now_ms
+            members,
+            tasks(count),
+            previous=self.plan,
+            has_stopped=lambda _: self.has_stopped,
+            now_ms=self.now_ms,
         )
         self.held = {share.member_id: share.tasks for share in self.plan.shares}
         return self.plan

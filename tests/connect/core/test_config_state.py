@@ -45,7 +45,9 @@ def test_tasks_of_an_earlier_configuration_do_not_run() -> None:
 
 
 def test_a_connector_that_is_created_again_has_neither_its_old_tasks_nor_its_old_state() -> None:
-    state = state_of(CONNECTOR, *TASKS, target_entry("lab-1", Target.PAUSED), *removal_entries("lab-1"), CONNECTOR)
+    state = state_of(
+        CONNECTOR, *TASKS, target_entry("lab-1", Target.PAUSED), *removal_entries("lab-1"), CONNECTOR
+    )
     assert (state.task_ids(), state.target("lab-1")) == ([], Target.STARTED)
 
 

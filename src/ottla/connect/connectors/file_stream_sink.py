@@ -10,7 +10,7 @@ from ottla import KAFKA_VERSION
 from ottla.connect.api.connector import Sink
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.api.settings import setting
-from ottla.connect.converters.string import StringConverter
+from ottla.connect.converters.string_converter import StringConverter
 
 
 class FileStreamSink(Sink):

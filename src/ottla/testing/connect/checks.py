@@ -1,4 +1,4 @@
-"""Checks what every connector must do: stop promptly, resume from its offsets, and lose nothing in a crash."""
+"""Checks what every connector must do: stop promptly, resume at its offsets, and lose nothing."""
 
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -39,7 +39,10 @@ def check_source(source: type[Source], prepare: Callable[[], Config], values: Se
 
 
 def check_sink(
-    sink: type[Sink], prepare: Callable[[], Config], values: Sequence[Any], target: Callable[[], Sequence[Any]]
+    sink: type[Sink],
+    prepare: Callable[[], Config],
+    values: Sequence[Any],
+    target: Callable[[], Sequence[Any]],
 ) -> None:
     """Restart a sink after each write and each commit in turn. Raises AssertionError or TimeoutError.
 

@@ -49,7 +49,11 @@ class SinkDriver(Driver):
         topic, pipeline = self._partition.topic, self._pipeline
         raw_key = key if isinstance(key, bytes) else pipeline.key_converter.serialize(topic, None, key)
         for value in values:
-            raw = value if isinstance(value, bytes) else pipeline.value_converter.serialize(topic, schema, value)
+            raw = (
+                value
+                if isinstance(value, bytes)
+                else pipeline.value_converter.serialize(topic, schema, value)
+            )
             self._log.append(ConsumerRecord(topic, 0, len(self._log), wall_ms(), raw_key, raw))
         self._run("write the records", self._deliver())
 

@@ -140,7 +140,9 @@ class SourceDriver(Driver):
 
     def _accept(self, record: SourceRecord, on_durable: Callable[[], object] | None) -> None:
         offset = SourceOffset(record.source_partition, record.source_offset)
-        self._buffer.append(_Buffered(record, None if offset.offset is None else self._note(offset), on_durable))
+        self._buffer.append(
+            _Buffered(record, None if offset.offset is None else self._note(offset), on_durable)
+        )
 
     def _note(self, offset: SourceOffset) -> SourceOffset:
         """Return the offset as it reads back from Kafka."""
