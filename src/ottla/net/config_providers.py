@@ -77,11 +77,12 @@ def _provider(prefix: str, properties: Mapping[str, str], allows: Callable[[Path
 
     def read(path: str, key: str) -> str | None:
         # Links are resolved, so that none leads out of the allowed paths.
-        if not path or (allowed and not any(map(Path(path).resolve().is_relative_to, allowed))):
-            return None
-        if not allowed and allows is not None and not allows(Path(path)):
-            return None
-        return readers[class_name](Path(path), key)
+        file = Path(path, key) if readers[class_name] is _from_directory else Path(path)
+        if allowed:
+            is_allowed = any(map(file.resolve().is_relative_to, allowed))
+        else:
+            is_allowed = allows is None or allows(file)
+        return readers[class_name](Path(path), key) if path and is_allowed else None
 
     return read
 

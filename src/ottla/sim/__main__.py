@@ -60,6 +60,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--shares", type=int, metavar="SEED", help="one history of a cluster and the workers of a share group"
     )
+    parser.add_argument("--connect", type=int, metavar="SEED", help="one history of three Connect workers")
     parser.add_argument(
         "--node-chain", type=int, metavar="SEED", help="one history of one node and an exactly-once chain"
     )

@@ -5,6 +5,7 @@ Connect. It can't name any other module, or a function that such a module has me
 """
 
 import logging
+import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
@@ -52,7 +53,7 @@ class Plugins:
         """
         for candidates in self._candidates(name):
             for plugin in _of_kind(candidates, kind):
-                if name in _names(plugin, kind.__name__):
+                if name in _names(plugin):
                     return plugin
         raise UnknownPlugin(f"Class {name} could not be found.")
 
@@ -113,11 +114,12 @@ def _of_kind(candidates: Sequence[Any], kind: Callable[..., Kind]) -> list[type[
     return [each for each in classes if kind in each.__mro__ and not isabstract(each)]
 
 
-def _names(plugin: type[Plugin], suffix: str) -> set[str]:
+def _names(plugin: type[Plugin]) -> set[str]:
     """Return the full names of a plugin, and Kafka's aliases: the simple name, with and without its kind."""
     simple = plugin.class_name.rpartition(".")[2]
     python_name = f"{plugin.__module__}.{plugin.__qualname__}"
-    return {plugin.class_name, python_name, simple, simple.removesuffix(suffix)}
+    short = re.sub("(Connector|Converter|Transformation|Predicate)$", "", simple)
+    return {plugin.class_name, python_name, simple, short}
 
 
 def _as_transformation(name: str, function: Callable[[Record], Record | None]) -> type[Transformation]:

@@ -19,6 +19,7 @@ from ottla.testing.loop_thread import LoopThread
 Result = TypeVar("Result")
 Config = Mapping[str, object]
 """The keys of a connector. Values that are no texts are converted."""
+_CANCEL_S: Final = 0.05
 _WORKER: Final = {
     "allowed.paths": "/",
     "plugin.path": ".",
@@ -93,6 +94,7 @@ class Driver(ABC):
         if not wait([future], self._timeout_s).done:
             place = self._loop.describe()
             future.cancel()
+            wait([self._loop.submit(asyncio.sleep(_CANCEL_S))], 2 * _CANCEL_S)
             raise TimeoutError(f"The connector did not {action} within {self._timeout_s:g} s.\n{place}")
         return future.result()
 
