@@ -36,8 +36,13 @@ def with_jaas_file(properties: Mapping[str, str], environment: Mapping[str, str]
 
 def client_login_module(environment: Mapping[str, str]) -> str | None:
     """Return the login module for clients, from the section `KafkaClient`. Raises ConfigException."""
-    modules = _sections(environment).get("KafkaClient", [])
+    modules = login_modules("KafkaClient", environment)
     return modules[0].text if modules else None
+
+
+def login_modules(section: str, environment: Mapping[str, str]) -> list[LoginModule]:
+    """Return the login modules of one section. Raises ConfigException."""
+    return _sections(environment).get(section, [])
 
 
 def _sections(environment: Mapping[str, str]) -> dict[str, list[LoginModule]]:

@@ -24,6 +24,24 @@ class WorkerConfig(Configurable):
     """Brokers for the first connection."""
     listeners: list[str] = setting(default=["http://localhost:8083"])
     """Addresses of the REST interface. Beyond localhost they need TLS and a login."""
+    rest_advertised_host_name: str | None = None
+    """The host name under which other workers reach this one. Default: that of the listener."""
+    rest_advertised_port: int | None = setting(default=None, type="INT")
+    """The port under which other workers reach this one. Default: that of the listener."""
+    rest_advertised_listener: Literal["http", "https"] | None = None
+    """The listener that other workers use. Default: the first one that is not on localhost."""
+    rest_password_file: Path | None = None
+    """A file with lines `NAME: PASSWORD`. These users log in to the REST interface, instead of Kafka's."""
+    rest_extension_classes: list[str] = setting(default=[])
+    """Kafka's `BasicAuthSecurityRestExtension`, which takes the password file from the JAAS file."""
+    rest_behind_proxy: bool = False
+    """Whether a proxy protects the REST interface, so that it may run without TLS or a login."""
+    admin_listeners: list[str] | None = None
+    """Addresses for `/admin/loggers`. Default: `listeners`. Empty: none."""
+    access_control_allow_origin: list[str] = setting(default=[])
+    """Sites whose pages may call the REST interface, such as `https://portal.example`."""
+    access_control_allow_methods: list[str] = setting(default=[])
+    """The methods that these pages may use. Default: GET, HEAD and POST."""
     key_converter: str = f"{_CONVERTERS}.json.JsonConverter"
     """The format of keys in Kafka, unless a connector has its own."""
     value_converter: str = f"{_CONVERTERS}.json.JsonConverter"
@@ -134,12 +152,6 @@ class DistributedConfig(WorkerConfig):
     """How long the tasks of a crashed worker wait for its return. Those of a stopped worker move at once."""
     exactly_once_source_support: Literal["disabled", "preparing", "enabled"] = "disabled"
     """`enabled`: sources write records and offsets in transactions. Set `preparing` on all workers first."""
-    rest_advertised_host_name: str | None = None
-    """The host name under which other workers reach this one. Default: that of the listener."""
-    rest_advertised_port: int | None = setting(default=None, type="INT")
-    """The port under which other workers reach this one. Default: that of the listener."""
-    rest_advertised_listener: Literal["http", "https"] | None = None
-    """The listener that other workers use. Default: the first one."""
 
     @property
     def is_exactly_once(self) -> bool:

@@ -91,6 +91,11 @@ def override_errors(properties: Mapping[str, str], worker: WorkerConfig) -> dict
     return errors
 
 
+def is_connection_key(key: str) -> bool:
+    """Return whether a key of a client decides who gets its credentials."""
+    return _with_dots(key).startswith(_CONNECTION)
+
+
 def _properties(
     client: str, defaults: Mapping[str, str], connector: Mapping[str, str], worker: WorkerConfig
 ) -> dict[str, str]:

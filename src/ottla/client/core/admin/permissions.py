@@ -3,6 +3,8 @@
 from ottla.client.core.call import ANYONE, COORDINATOR_RETRIABLE, Call, Coordinator, raise_error
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.messages.describe_cluster_request import DescribeClusterRequest
+from ottla.protocol.wire.messages.describe_cluster_response import DescribeClusterResponse
 from ottla.protocol.wire.messages.heartbeat_request import HeartbeatRequest
 from ottla.protocol.wire.messages.heartbeat_response import HeartbeatResponse
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
@@ -25,7 +27,23 @@ def _permitted(response: MetadataResponse) -> frozenset[Operation]:
         raise ApiError(ErrorCode(topic.error_code))
     if topic.error_code:
         return frozenset()
-    return frozenset([each for each in Operation if topic.topic_authorized_operations >> each & 1])
+    return _operations(topic.topic_authorized_operations)
+
+
+def cluster_permissions() -> Call[frozenset[Operation]]:
+    """Return which operations this client may perform on the cluster."""
+
+    def read(response: DescribeClusterResponse) -> frozenset[Operation]:
+        raise_error(response.error_code, response.error_message)
+        return _operations(response.cluster_authorized_operations)
+
+    return Call(
+        "describeCluster", ANYONE, DescribeClusterRequest(include_cluster_authorized_operations=True), read
+    )
+
+
+def _operations(bits: int) -> frozenset[Operation]:
+    return frozenset([each for each in Operation if bits >> each & 1])
 
 
 def check_group_permission(group: str) -> Call[None]:

@@ -1,0 +1,26 @@
+"""Reads the parts of requests that several paths share."""
+
+import json
+
+from ottla.connect.herder.errors import BadRequest
+from ottla.web.messages import Request
+
+
+def read_properties(given: object) -> tuple[dict[str, str], list[str]]:
+    """Return the texts of a JSON object, and its keys with null. Numbers and flags become texts."""
+    if not isinstance(given, dict):
+        raise BadRequest('A configuration must be a JSON object, such as {"topic": "lines"}.')
+    for key, value in given.items():
+        if isinstance(value, dict | list):
+            raise BadRequest(f'The value of {key} must be a text. Write a list with commas: "a,b".')
+    texts = {
+        key: value if isinstance(value, str) else json.dumps(value)
+        for key, value in given.items()
+        if value is not None
+    }
+    return texts, [key for key in given if key not in texts]
+
+
+def read_flag(request: Request, name: str, default: str = "false") -> bool:
+    """As in Java, any other text than `true` is false."""
+    return request.parameter(name, default).lower() == "true"

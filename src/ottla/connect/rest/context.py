@@ -1,0 +1,65 @@
+"""What the handlers of one worker share."""
+
+import asyncio
+from contextlib import suppress
+from typing import Any, Final
+from weakref import WeakValueDictionary
+
+from ottla.connect.api.connector import Source
+from ottla.connect.core.config_state import Properties
+from ottla.connect.herder.herder import Herder
+from ottla.connect.rest import validation
+from ottla.connect.rest.secrets import Secrets
+from ottla.protocol.errors import KafkaError
+from ottla.web.messages import Request, Response
+from ottla.web.peers import Peers
+
+_REFRESH_S: Final = 2
+_VALIDATIONS_MAX: Final = 4
+"""Each is a process."""
+
+
+class Context:
+    """The herder of a worker, and its connections to the other workers."""
+
+    def __init__(self, herder: Herder, peers: Peers) -> None:
+        self.herder, self.state, self._peers = herder, herder.state, peers
+        self._validating = asyncio.Semaphore(_VALIDATIONS_MAX)
+        self._locks = WeakValueDictionary[str, asyncio.Lock]()
+
+    async def catch_up(self) -> None:
+        """Read the newest configurations. While the brokers are away, the known ones must suffice."""
+        with suppress(TimeoutError, KafkaError):
+            async with asyncio.timeout(_REFRESH_S):
+                await self.herder.refresh()
+
+    def changing(self, name: str) -> asyncio.Lock:
+        """Return the lock for requests that read the configuration of a connector, and then change it."""
+        return self._locks.setdefault(name, asyncio.Lock())
+
+    def type_of(self, name: str) -> str:
+        found = self.state.connector_class(name)
+        return "unknown" if found is None else "source" if issubclass(found, Source) else "sink"
+
+    def secrets_of(self, name: str) -> Secrets:
+        stored = self.state.configs.connectors.get(name)
+        return Secrets({} if stored is None else stored.properties, self.state.config.plugins)
+
+    def without_secrets(self, name: str, text: str) -> str:
+        return self.secrets_of(name).scrub(text)
+
+    async def validate(self, properties: Properties, nulls: list[str]) -> dict[str, Any]:
+        """Return Kafka's `ConfigInfos`. Raises BadRequest if the class is missing, and ConnectError."""
+        async with self._validating:
+            result = await self.state.host.call(validation.validate, dict(properties), nulls)
+        if isinstance(result, Exception):
+            raise result
+        return result
+
+    async def ask(self, url: str, request: Request, raw_path: str, timeout_s: float) -> Response:
+        """Send a request to another worker, as its user. Raises PeerUnreachable."""
+        headers = {name: request.headers[name] for name in ("Authorization",) if name in request.headers}
+        headers["Content-Type"] = request.headers.get("Content-Type", "application/json")
+        return await self._peers.call(
+            request.method, url, raw_path, timeout_s=timeout_s, headers=headers, body=request.body
+        )

@@ -1,0 +1,34 @@
+"""The paths `/` and `/health` (KIP-1017)."""
+
+import asyncio
+from contextlib import suppress
+from http import HTTPStatus
+from typing import Final
+
+from ottla import KAFKA_VERSION, __version__
+from ottla.connect.rest.context import Context
+from ottla.protocol.errors import KafkaError
+from ottla.web.messages import Request, Response, json_response
+
+STARTING: Final = "Worker is still starting up."
+_CHECK_S: Final = 10
+
+
+async def get_versions(context: Context, _: Request) -> Response:
+    """Tools compare `version` with releases of Kafka, so ours is in `commit`."""
+    versions = {"version": KAFKA_VERSION, "commit": f"ottla-{__version__}"}
+    return json_response({**versions, "kafka_cluster_id": context.herder.cluster_id})
+
+
+async def get_health(context: Context, _: Request) -> Response:
+    """A healthy worker is a member of its group, and can read its configurations."""
+    with suppress(TimeoutError, KafkaError):
+        async with asyncio.timeout(_CHECK_S):
+            await context.state.changes.until(lambda: context.state.plan)
+            await context.herder.refresh()
+        text = "Worker has completed startup and is ready to handle requests."
+        return json_response({"status": "healthy", "message": text})
+    if not context.herder.is_started:
+        return json_response({"status": "starting", "message": STARTING}, HTTPStatus.SERVICE_UNAVAILABLE)
+    text = "Worker was unable to handle this request and may be unable to handle other requests."
+    return json_response({"status": "unhealthy", "message": text}, HTTPStatus.INTERNAL_SERVER_ERROR)

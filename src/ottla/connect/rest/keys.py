@@ -1,0 +1,85 @@
+"""Describes the keys of configurations, as Kafka's `ConfigKeyInfo`."""
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cache
+from typing import Any, Final, NamedTuple
+
+from ottla.connect.api.connector import Connector, Source
+from ottla.connect.api.settings import HIDDEN, Configurable, Definition, definitions, documentation
+from ottla.connect.config.connector_config import SinkConfig, SourceConfig
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.protocol.config_exception import java_text
+
+CONVERTERS: Final = ("key.converter", "value.converter", "header.converter")
+_GROUPS: Final = {
+    "transforms": "Transforms",
+    "predicates": "Predicates",
+    "errors.": "Error Handling",
+    "topic.creation.": "Topic Creation",
+    "exactly.once.": "Exactly Once Support",
+    "transaction.": "Exactly Once Support",
+    "offsets.": "offsets.topic",
+    "": "Common",
+}
+"""The groups of the keys that all connectors have, by the beginning of the key."""
+
+
+class Key(NamedTuple):
+    """A key with its whole name, such as `transforms.mask.fields`."""
+
+    definition: Definition
+    documentation: str
+    group: str | None = None
+    order: int = -1
+
+    @property
+    def name(self) -> str:
+        return self.definition.key
+
+    def text_of(self, value: object) -> str | None:
+        """Return a value of this key as Kafka shows it."""
+        if value is None:
+            return None
+        if self.definition.type == "PASSWORD":
+            return HIDDEN
+        return ",".join(value) if isinstance(value, list) else java_text(value)
+
+    def describe(self) -> dict[str, Any]:
+        definition = self.definition
+        return {
+            "name": self.name,
+            "type": definition.type,
+            "required": definition.is_required,
+            "default_value": None if definition.is_required else self.text_of(definition.default),
+            "importance": definition.importance,
+            "documentation": self.documentation,
+            "group": self.group,
+            "order_in_group": self.order,
+            "width": "NONE",
+            "display_name": self.name,
+            "dependents": [],
+        }
+
+
+_documentation: Callable[[type], dict[str, str]] = cache(documentation)  # it parses the source of the class
+
+
+def keys_of(configurable: type[Configurable], prefix: str = "", group: str | None = None) -> list[Key]:
+    texts = _documentation(configurable)
+    return [
+        Key(replace(each, key=prefix + each.key), texts.get(each.attribute, ""), group, at if group else -1)
+        for at, each in enumerate(definitions(configurable), 1)
+    ]
+
+
+def common_keys(connector: type[Connector], worker: WorkerConfig) -> list[Key]:
+    """Return the keys that all sources or all sinks have. The default converters are the worker's."""
+    keys = []
+    for key in keys_of(SourceConfig if issubclass(connector, Source) else SinkConfig, group="Common"):
+        definition = key.definition
+        if key.name in CONVERTERS:
+            definition = replace(definition, default=getattr(worker, definition.attribute))
+        group = next(name for start, name in _GROUPS.items() if key.name.startswith(start))
+        keys.append(key._replace(definition=definition, group=group))
+    return keys

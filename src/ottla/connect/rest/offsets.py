@@ -1,0 +1,44 @@
+"""The paths that read and change the offsets of a connector (KIP-875)."""
+
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.herder.errors import BadRequest
+from ottla.connect.rest.context import Context
+from ottla.web.messages import Request, Response, json_response
+
+_SHAPE = 'The body must be {"offsets": [{"partition": {...}, "offset": {...}}]}. An offset may be null.'
+
+
+async def read(context: Context, request: Request) -> Response:
+    offsets = await context.herder.read_offsets(request.parts["name"])
+    return json_response({"offsets": [each._asdict() for each in offsets]})
+
+
+async def alter(context: Context, request: Request) -> Response:
+    body = request.json()
+    if not isinstance(body, dict) or not isinstance(given := body.get("offsets") or [], list):
+        raise BadRequest(_SHAPE)
+    if not given:
+        raise BadRequest("Partitions / offsets need to be provided for an alter offsets request")
+    await context.herder.change_offsets(request.parts["name"], [_offset(each) for each in given])
+    return json_response({"message": "The offsets for this connector have been altered successfully"})
+
+
+async def reset(context: Context, request: Request) -> Response:
+    await context.herder.change_offsets(request.parts["name"], None)
+    return json_response({"message": "The offsets for this connector have been reset successfully"})
+
+
+def _offset(given: object) -> SourceOffset:
+    # A misspelt `offset` must not count as null, which deletes the offset.
+    if not isinstance(given, dict) or not given.keys() <= set(SourceOffset._fields):
+        raise BadRequest(_SHAPE)
+    parts = [given.get(name) for name in SourceOffset._fields]
+    if not all(part is None or isinstance(part, dict) for part in parts):
+        raise BadRequest(_SHAPE)
+    for name, value in (pair for part in parts for pair in (part or {}).items()):
+        if isinstance(value, dict | list):
+            kind = "MAP" if isinstance(value, dict) else "ARRAY"
+            raise BadRequest(
+                f"Offsets may only contain primitive types as values, but field {name} contains {kind}"
+            )
+    return SourceOffset(*parts)

@@ -1,0 +1,90 @@
+"""`GET /ottla/overview`: all connectors and tasks, with the progress that only their workers know."""
+
+import asyncio
+import json
+from http import HTTPStatus
+from typing import Any, Final
+
+from ottla.connect.core.status_state import State, Subject
+from ottla.connect.core.task_spec import TaskId
+from ottla.connect.rest.context import Context
+from ottla.web.messages import Request, Response, json_response
+from ottla.web.peers import PeerUnreachable
+
+_ASK_S: Final = 3
+_UNKNOWN: Final = dict.fromkeys(("records", "wrong_records", "lag", "last_error"))
+_Progress = dict[str, dict[str, Any]]
+"""By the name of a task, such as `lines-0`."""
+
+
+async def get_overview(context: Context, request: Request) -> Response:
+    """With `?scope=worker`, return only the progress of this worker's tasks. Workers ask each other so."""
+    if request.parameter("scope") == "worker":
+        return json_response(_progress_here(context))
+    plan = context.state.plan
+    urls = [context.state.url] if plan is None else sorted({share.url for share in plan.shares})
+    answers, _ = await asyncio.gather(
+        asyncio.gather(*(_progress_at(context, request, url) for url in urls)), context.catch_up()
+    )
+    progress = {task: each for found, _ in answers for task, each in found.items()}
+    workers = [
+        {"url": url, "is_leader": plan is not None and url == plan.leader_url, "error": error}
+        for url, (_, error) in zip(urls, answers, strict=True)
+    ]
+    connectors = [_connector(context, name, progress) for name in sorted(context.state.configs.connectors)]
+    return json_response({"workers": workers, "connectors": connectors})
+
+
+def _connector(context: Context, name: str, progress: _Progress) -> dict[str, Any]:
+    return {
+        "name": name,
+        "type": context.type_of(name),
+        "class": context.herder.properties_of(name).get("connector.class"),
+        **_status(context, name, name),
+        "tasks": [
+            {"id": task.task, **_status(context, name, task), **progress.get(str(task), _UNKNOWN)}
+            for task in context.state.configs.task_ids(name)
+        ],
+    }
+
+
+def _status(context: Context, name: str, subject: Subject) -> dict[str, Any]:
+    status = context.state.statuses.statuses.get(subject)
+    if status is None:
+        return {"state": State.UNASSIGNED, "worker_id": None, "trace": None}
+    trace = status.trace and context.without_secrets(name, status.trace)
+    return {"state": status.state, "worker_id": status.worker_id, "trace": trace}
+
+
+async def _progress_at(context: Context, request: Request, url: str) -> tuple[_Progress, str | None]:
+    """Return the progress of a worker's tasks, or the reason why it is unknown."""
+    if url == context.state.url:
+        is_member = context.state.plan is not None
+        return _progress_here(context), None if is_member else "The worker is not a member of its group."
+    try:
+        response = await context.ask(url, request, "/ottla/overview?scope=worker", _ASK_S)
+        if response.status != HTTPStatus.OK:
+            return {}, response.error_message
+        return {
+            task: {key: each[key] for key in _UNKNOWN} for task, each in json.loads(response.body).items()
+        }, None
+    except PeerUnreachable as error:
+        return {}, str(error)
+    except (ValueError, LookupError, TypeError, AttributeError):
+        return {}, f"The program at {url} is not a worker of Ottla."
+
+
+def _progress_here(context: Context) -> _Progress:
+    return {str(task): _task_progress(context, task) for task in context.herder.supervisor.tasks}
+
+
+def _task_progress(context: Context, task: TaskId) -> dict[str, Any]:
+    supervised = context.herder.supervisor.tasks[task]
+    progress = supervised.progress
+    error = progress.last_error or supervised.last_failure
+    return {
+        "records": progress.records,
+        "wrong_records": progress.wrong_records,
+        "lag": progress.lag,
+        "last_error": error and context.without_secrets(task.connector, error),
+    }

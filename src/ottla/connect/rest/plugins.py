@@ -1,0 +1,71 @@
+"""The paths that list plugins and their keys, and validate configurations."""
+
+from collections.abc import Callable
+from typing import Final
+
+from ottla.connect.api.connector import Connector, Sink, Source
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.transformation import Predicate, Transformation
+from ottla.connect.config.plugins import UnknownPlugin
+from ottla.connect.herder.errors import BadRequest, NotFound
+from ottla.connect.rest.bodies import read_flag, read_properties
+from ottla.connect.rest.context import Context
+from ottla.connect.rest.keys import common_keys, keys_of
+from ottla.web.messages import Request, Response, json_response
+
+_CONNECTORS: Final[dict[str, Callable[..., Plugin]]] = {"sink": Sink, "source": Source}
+_OTHERS: Final[dict[str, Callable[..., Plugin]]] = {
+    "transformation": Transformation,
+    "predicate": Predicate,
+    "converter": Converter,
+    "header_converter": Converter,
+}
+
+
+async def list_plugins(context: Context, request: Request) -> Response:
+    kinds = _CONNECTORS if read_flag(request, "connectorsOnly", "true") else _CONNECTORS | _OTHERS
+    return json_response(
+        [
+            {"class": plugin.class_name, "type": name, "version": plugin.plugin_version}
+            for name, kind in kinds.items()
+            for plugin in context.state.config.plugins.all(kind)
+            if not (name == "converter" and issubclass(plugin, Converter) and plugin.is_only_for_headers)
+        ]
+    )
+
+
+async def list_keys(context: Context, request: Request) -> Response:
+    plugin = _find(context, request.parts["plugin"])
+    version = request.parameter("version", "latest")
+    if version not in ("", "latest", plugin.plugin_version):
+        raise BadRequest(
+            f"Plugin {plugin.class_name} not found that matches the version range [{version},{version}], "
+            f"available versions: [{plugin.plugin_version}]"
+        )
+    keys = keys_of(plugin)
+    if issubclass(plugin, Connector):
+        own = {each.name for each in keys}
+        keys += [each for each in common_keys(plugin, context.state.config) if each.name not in own]
+    return json_response([each.describe() for each in keys])
+
+
+async def validate(context: Context, request: Request) -> Response:
+    given, nulls = read_properties(request.json())
+    included, wanted = given.get("connector.class"), request.parts["plugin"]
+    if included is not None and not included.removesuffix("Connector").endswith(
+        wanted.removesuffix("Connector")
+    ):
+        raise BadRequest(f"Included connector type {included} does not match request type {wanted}")
+    await context.catch_up()
+    properties = context.secrets_of(given.get("name", "")).restore(given)
+    return json_response(await context.validate(properties, nulls))
+
+
+def _find(context: Context, name: str) -> type[Plugin]:
+    for kind in (Connector, *_OTHERS.values()):
+        try:
+            return context.state.config.plugins.find(kind, name)
+        except UnknownPlugin:
+            continue
+    raise NotFound(f"Unknown plugin {name}.")

@@ -1,0 +1,155 @@
+"""Hides the secrets of a connector in responses, and keeps them when a client sends `[hidden]` back.
+
+A user who may change a connector need not know its password. So that this user can't send the password to
+another host, a secret is kept only while the other settings of its plugin or client stay the same. Changes of
+the keys that all connectors have, of `topic`, and of numbers other than ports are harmless.
+"""
+
+import re
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache, cached_property
+from typing import Final
+
+from ottla.connect.api.connector import Connector
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.settings import HIDDEN, KafkaType, definitions
+from ottla.connect.api.transformation import Predicate, Transformation
+from ottla.connect.config.connector_config import SinkConfig, SourceConfig
+from ottla.connect.config.plugins import Plugins
+from ottla.connect.core.config_state import Properties
+from ottla.connect.herder.errors import BadRequest
+from ottla.connect.rest.keys import CONVERTERS
+from ottla.connect.tasks.clients import CLIENTS, is_connection_key
+from ottla.protocol.config_exception import ConfigException
+
+_SECRET_KEY: Final = re.compile(
+    r"(password|passwd|pwd|passphrase|secret|token|credentials?|jaas.config|user.info|authorization"
+    r"|(api|access|secret|private|keystore|account).?key)$",
+    re.IGNORECASE,
+)
+_SECRET_IN_VALUE: Final = re.compile(
+    r"://[^/:@\s]{0,256}:([^/@\s]{1,1024})@|(?:password|pwd|secret|token)\s{0,9}=\s{0,9}[\"']?([^\s\"';&]+)",
+    re.IGNORECASE,
+)
+"""The password in a URL, a connection string or a JAAS line."""
+_VARIABLE: Final = re.compile(r"\s*\$\{[^}:]+:[^}]*\}\s*")
+_OVERRIDES: Final = tuple(f"{client}.override" for client in CLIENTS)
+_NUMBERS: Final = ("SHORT", "INT", "LONG", "DOUBLE")
+_SCRUBBED_LENGTH_MIN: Final = 4
+"""A shorter secret would match parts of ordinary words."""
+
+
+class Secrets:
+    """The secrets in the properties of one connector."""
+
+    def __init__(self, properties: Properties, plugins: Plugins) -> None:
+        self._properties, self._plugins = properties, plugins
+
+    def is_secret(self, key: str, text: str) -> bool:
+        """Return whether a value is hidden. A variable such as `${file:PATH:KEY}` is not."""
+        if not text.strip() or _VARIABLE.fullmatch(text):
+            return False
+        if self._types.get(key) == "PASSWORD" or _SECRET_KEY.search(key[-32:]):
+            return True
+        return any(not each.startswith("${") for each in _passwords_in(text))
+
+    def masked(self) -> dict[str, str]:
+        return {key: HIDDEN if key in self._secrets else text for key, text in self._properties.items()}
+
+    def mask_task(self, task: Properties) -> dict[str, str]:
+        """Return the properties of a task, to which the connector may have copied a secret."""
+        masked = self.masked()
+        return {
+            key: masked[key]
+            if text == self._properties.get(key)
+            else HIDDEN
+            if self.is_secret(key, text)
+            else self.scrub(text)
+            for key, text in task.items()
+        }
+
+    def scrub(self, text: str) -> str:
+        """Return a message without the secrets that it quotes."""
+        parts = {part for each in self._secrets.values() for part in (each.strip(), *_passwords_in(each))}
+        for part in sorted(parts, key=len, reverse=True):
+            if len(part) >= _SCRUBBED_LENGTH_MIN:
+                text = text.replace(part, HIDDEN)
+        return text
+
+    def restore(self, given: Properties) -> dict[str, str]:
+        """Return new properties with the stored secrets instead of `[hidden]`. Raises BadRequest."""
+        kept = [key for key, text in given.items() if text.strip() == HIDDEN]
+        for key in kept:
+            if key not in self._secrets:
+                raise BadRequest(f"{key} is {HIDDEN}, but the connector has no such secret. Give its value.")
+        restored = {**given, **{key: self._secrets[key] for key in kept}}
+        changed = [
+            key
+            for key in {**self._properties, **restored}
+            if restored.get(key) != self._properties.get(key) and not self._is_harmless(key)
+        ]
+        for key in kept:
+            for other in (each for each in changed if self._owner(each) == self._owner(key)):
+                raise BadRequest(
+                    f"{key} must be given again, because {other} changes. A hidden secret stays only while "
+                    "the settings that it is used with stay the same."
+                )
+        return restored
+
+    @cached_property
+    def _secrets(self) -> dict[str, str]:
+        return {key: text for key, text in self._properties.items() if self.is_secret(key, text)}
+
+    @cached_property
+    def _types(self) -> dict[str, KafkaType]:
+        """The types of the keys of all plugins, also of those that `transforms` no longer lists."""
+        types: dict[str, KafkaType] = {}
+        for key, name in self._properties.items():
+            if (found := _named_plugin(key)) is not None:
+                with suppress(ConfigException):  # then the names of its keys decide
+                    plugin: type = self._plugins.find(found[0], name.strip())
+                    types |= {found[1] + each: kind for each, kind in _types_of(plugin).items()}
+        return types
+
+    @cached_property
+    def _prefixes(self) -> list[str]:
+        found = [named[1].removesuffix(".") for key in self._properties if (named := _named_plugin(key))]
+        return sorted(filter(None, {*found, *CONVERTERS, *_OVERRIDES}), key=len)
+
+    def _owner(self, key: str) -> str:
+        """Return the prefix of the plugin or client that gets a key, or "" for the connector."""
+        found = next((each for each in self._prefixes if f"{key}.".startswith(f"{each}.")), "")
+        is_new_link = not found and key.startswith(("transforms.", "predicates."))
+        return key.partition(".")[0] if is_new_link else found
+
+    def _is_harmless(self, key: str) -> bool:
+        owner = self._owner(key)
+        if owner in _OVERRIDES:
+            return not is_connection_key(key.removeprefix(f"{owner}."))
+        if key in self._types:
+            return key == "topic" or (self._types[key] in _NUMBERS and "port" not in key.lower())
+        is_common = key in _types_of(SourceConfig) or key in _types_of(SinkConfig)
+        return (is_common and _named_plugin(key) is None) or key.startswith("topic.creation.")
+
+
+def _named_plugin(key: str) -> tuple[Callable[..., Plugin], str] | None:
+    """Return the kind of plugin that a key names, and the prefix of that plugin's keys."""
+    if key == "connector.class":
+        return Connector, ""
+    if key in CONVERTERS:
+        return Converter, f"{key}."
+    for start, kind in (("transforms.", Transformation), ("predicates.", Predicate)):
+        if key.startswith(start) and key.endswith(".type"):
+            return kind, key.removesuffix("type")
+    return None
+
+
+@cache
+def _types_of(configurable: type) -> dict[str, KafkaType]:
+    return {each.key: each.type for each in definitions(configurable)}
+
+
+def _passwords_in(text: str) -> list[str]:
+    return [found[1] or found[2] for found in _SECRET_IN_VALUE.finditer(text)]

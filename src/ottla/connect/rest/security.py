@@ -1,0 +1,117 @@
+"""Decides how the REST interface of a worker is protected, and refuses unsafe configurations."""
+
+import os
+import socket
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from ottla.client import Admin
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.net.client_settings import ClientSettings
+from ottla.net.jaas_file import login_modules
+from ottla.net.tls.settings import TlsSettings
+from ottla.protocol.config_exception import ConfigException, invalid
+from ottla.web.cluster_login import ClusterLogin, has_http_credentials, requires_login
+from ottla.web.listeners import Listener, parse_listener
+from ottla.web.own_logins import CertificateLogin, PasswordFile
+from ottla.web.peers import Peers
+from ottla.web.service import Service
+from ottla.web.tls import peer_context, tls_settings
+from ottla.web.users import Login
+
+_BASIC_AUTH: Final = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension"
+_OWN_LOGINS: Final = "rest.password.file, or listeners.https.ssl.client.auth=required"
+_OPT_OUT: Final = "If a proxy protects the worker, set rest.behind.proxy=true."
+
+
+def rest_service(config: WorkerConfig, key: str = "listeners") -> Service:
+    """Return the service at `listeners` or `admin.listeners`. Raises ConfigException."""
+    listeners = _listeners(key, config.listeners if key == "listeners" else config.admin_listeners or [])
+    has_tls = any(each.scheme == "https" for each in listeners)
+    tls = tls_settings(config.properties, f"{key}.https.") if has_tls else None
+    service = Service(
+        name="The REST interface",
+        listeners=listeners,
+        tls=tls,
+        login=_login(config, tls),
+        is_behind_proxy=config.rest_behind_proxy,
+        host_names=[(config.rest_advertised_host_name or "").lower()],
+        allowed_origins=config.access_control_allow_origin,
+    )
+    for listener in listeners:
+        if (lacks := service.weakness(listener)) and not config.rest_behind_proxy:
+            tls_advice = f"Use https://, and set {key}.https.ssl.keystore.location. " * ("TLS" in lacks)
+            login_advice = f"Set {_OWN_LOGINS}. " * (service.login is None)
+            raise ConfigException(
+                f"The listener {listener.url} is open to other machines, so it needs {lacks}. "
+                f"{tls_advice}{login_advice}For this machine only, "
+                f"set {key}=http://localhost:{listener.port}. {_OPT_OUT}"
+            )
+    methods = [each.upper() for each in config.access_control_allow_methods]
+    return replace(service, allowed_methods=methods) if methods else service
+
+
+def advertised_url(config: WorkerConfig, listeners: list[Listener]) -> str:
+    """Return the address for other workers. Raises ConfigException."""
+    scheme = config.rest_advertised_listener
+    candidates = [each for each in listeners if scheme in (None, each.scheme)]
+    if not candidates and not config.rest_behind_proxy:
+        raise invalid("rest.advertised.listener", scheme, "No listener has this protocol")
+    listener = min(candidates or listeners, key=lambda each: each.is_local)
+    host = config.rest_advertised_host_name or (socket.getfqdn() if listener.is_wildcard else listener.host)
+    return Listener(scheme or listener.scheme, host, config.rest_advertised_port or listener.port).url
+
+
+def other_workers(config: WorkerConfig, service: Service) -> Peers:
+    """Return the client for other workers, which uses the key store and trust store of the listener."""
+    tls = peer_context(tls_settings(config.properties, "listeners.https."))
+    return Peers(tls, allows_plain=service.login is None or config.rest_behind_proxy)
+
+
+def _listeners(key: str, texts: list[str]) -> list[Listener]:
+    try:
+        listeners = [parse_listener(each) for each in texts]
+    except ValueError as error:
+        raise invalid(key, ",".join(texts), str(error)) from None
+    if not listeners:
+        raise invalid(key, "", "Give an address, such as http://localhost:8083")
+    return listeners
+
+
+def _login(config: WorkerConfig, tls: TlsSettings | None) -> Login | None:
+    if (path := _password_file(config)) is not None:
+        return PasswordFile(path)
+    cluster = _cluster_settings(config)
+    if has_http_credentials(cluster):
+        return ClusterLogin(cluster)
+    if tls is not None and tls.client_auth == "required":
+        return CertificateLogin()
+    if requires_login(cluster) and not config.rest_behind_proxy:
+        raise ConfigException(
+            "The cluster requires a login, so the REST interface needs one too. The worker can't pass on the "
+            f"certificates or Kerberos tickets of its users. Set {_OWN_LOGINS}. {_OPT_OUT}"
+        )
+    return None
+
+
+def _cluster_settings(config: WorkerConfig) -> ClientSettings:
+    try:
+        return Admin(**config.client).cluster.settings
+    except (ValueError, TypeError) as error:
+        raise ConfigException(str(error)) from None
+
+
+def _password_file(config: WorkerConfig) -> Path | None:
+    for name in config.rest_extension_classes:
+        if name != _BASIC_AUTH:
+            raise invalid("rest.extension.classes", name, f"The only extension is {_BASIC_AUTH}")
+    if config.rest_password_file is not None or not config.rest_extension_classes:
+        return config.rest_password_file
+    match login_modules("KafkaConnect", os.environ):
+        case [module] if module.name.endswith(".PropertyFileLoginModule") and "file" in module.options:
+            return Path(module.options["file"])
+    raise ConfigException(
+        "BasicAuthSecurityRestExtension needs a JAAS file in KAFKA_OPTS whose section KafkaConnect has one "
+        "PropertyFileLoginModule with the option `file`. Or set rest.password.file."
+    )

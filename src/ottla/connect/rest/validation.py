@@ -1,0 +1,226 @@
+"""Validates the configuration of a connector, in a child process because it runs the code of plugins.
+
+First each key is checked alone, so that the user sees all mistakes at once. If none has an error, a task is
+created but not run. So validation refuses exactly what a task would refuse.
+"""
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import MISSING, dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+from ottla.connect.api.connector import Connector, Sink
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import explain
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.settings import HIDDEN, Definition
+from ottla.connect.api.transformation import Predicate, Transformation
+from ottla.connect.config.connector_config import SinkConfig
+from ottla.connect.config.plugins import UnknownPlugin
+from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
+from ottla.connect.core.config_state import Properties
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.task_spec import TaskId, TaskSpec
+from ottla.connect.herder.errors import BadRequest
+from ottla.connect.rest.keys import CONVERTERS, Key, common_keys, keys_of
+from ottla.connect.rest.secrets import Secrets
+from ottla.connect.tasks.clients import CLIENTS, override_errors
+from ottla.connect.tasks.pipeline import Condition
+from ottla.connect.tasks.runner import create_runner
+from ottla.connect.tasks.sink_runner import subscription
+from ottla.protocol.config_exception import ConfigException, invalid
+
+_OVERRIDES: Final = tuple(f"{client}.override." for client in CLIENTS)
+_CLASS: Final = "connector.class"
+_WORD: Final = re.compile(r"\w+(?:[.-]\w+)*")
+
+
+@dataclass
+class _Entry:
+    """The result for one key (`ConfigInfo`)."""
+
+    key: Key | None
+    value: Any = None
+    errors: list[str] = field(default_factory=list)
+    recommended: Sequence[str] = ()
+
+
+async def validate(
+    worker: WorkerConfig, given: Properties, nulls: Sequence[str]
+) -> dict[str, Any] | BadRequest:
+    """Return Kafka's `ConfigInfos`, or an error without a known class. `nulls` are keys without a value."""
+    try:
+        properties = worker.resolve(given)
+    except ConfigException as error:
+        return BadRequest(str(error))
+    if _CLASS not in properties:
+        shown = ", ".join(f"{key}={text}" for key, text in Secrets(given, worker.plugins).masked().items())
+        return BadRequest(f"Connector config {{{shown}}} contains no connector type")
+    try:
+        connector = worker.plugins.find(Connector, properties[_CLASS].strip())
+    except UnknownPlugin as error:
+        known = ", ".join(each.class_name for each in worker.plugins.all(Connector))
+        return BadRequest(
+            f"Failed to find any class that implements Connector and which name matches {given[_CLASS]}, "
+            f"available connectors are: {known}. {error} Your own connectors must be in plugin.path."
+        )
+    validation = _Validation(worker, given, properties)
+    validation.check(connector, nulls)
+    return validation.describe()
+
+
+class _Validation:
+    def __init__(self, worker: WorkerConfig, given: Properties, properties: Properties) -> None:
+        """`properties` are those `given`, with the values of their variables."""
+        self._worker, self._given, self._properties = worker, given, properties
+        self._secrets = Secrets(given, worker.plugins)
+        self._entries: dict[str, _Entry] = {}
+
+    def check(self, connector: type[Connector], nulls: Sequence[str]) -> None:
+        self._check_keys(common_keys(connector, self._worker))
+        self._check_name()
+        self._check_chain("transforms", Transformation)
+        self._check_chain("predicates", Predicate)
+        self._check_keys(keys_of(connector))
+        for name in CONVERTERS:
+            self._check_converter(name)
+        for name in self._given:
+            if name.startswith(_OVERRIDES):
+                self._entries[name] = _Entry(None, self._given[name])
+        for name, reason in override_errors(self._properties, self._worker).items():
+            self._refuse(name, reason)
+        for name in nulls:
+            self._refuse(name, "Null value can not be supplied as the configuration value.")
+        if issubclass(connector, Sink):
+            self._check_sink()
+        if not any(entry.errors for entry in self._entries.values()):
+            self._check_task()
+
+    def describe(self) -> dict[str, Any]:
+        entries = self._entries.values()
+        return {
+            "name": self._given[_CLASS],
+            "error_count": sum(len(entry.errors) for entry in entries),
+            "groups": list({entry.key.group: None for entry in entries if entry.key and entry.key.group}),
+            "configs": [self._describe(name, entry) for name, entry in self._entries.items()],
+        }
+
+    def _describe(self, name: str, entry: _Entry) -> dict[str, Any]:
+        """Show neither a secret nor the value of a variable."""
+        given, resolved = self._given.get(name, ""), self._properties.get(name, "")
+        shown, errors = entry.key.text_of(entry.value) if entry.key else entry.value, entry.errors
+        is_secret = self._secrets.is_secret(name, given)
+        if is_secret or given != resolved:
+            shown = HIDDEN if is_secret else given
+            errors = [each.replace(resolved.strip() or shown, shown) for each in errors]
+        value = {"name": name, "value": shown, "recommended_values": list(entry.recommended)}
+        return {
+            "definition": entry.key and entry.key.describe(),
+            "value": {**value, "errors": errors, "visible": True},
+        }
+
+    def _refuse(self, name: str, reason: str) -> None:
+        self._entries.setdefault(name, _Entry(None)).errors.append(reason)
+
+    def _check_keys(self, keys: Sequence[Key]) -> None:
+        for key in keys:
+            text = self._properties.get(key.name)
+            entry = self._entries[key.name] = _Entry(key, recommended=key.definition.choices)
+            try:
+                entry.value = key.definition.parse(text)
+                if isinstance(entry.value, Path) and not self._worker.allows(entry.value):
+                    raise invalid(
+                        key.name, text, "The worker does not allow it. Add its folder to allowed.paths"
+                    )
+            except ConfigException as error:
+                entry.value = text
+                entry.errors.append(str(error))
+
+    def _check_name(self) -> None:
+        name = self._entries["name"].value
+        if name == "":
+            self._refuse("name", str(invalid("name", name, "String may not be empty")))
+        elif codes := [str(ord(each)) for each in name or "" if each < " " or "\x7f" <= each <= "\x9f"]:
+            text = "String may not contain control sequences but had the following ASCII chars: "
+            self._refuse("name", str(invalid("name", name, text + ", ".join(codes))))
+
+    def _check_chain(self, name: str, kind: Callable[..., Plugin]) -> None:
+        """Check `transforms` or `predicates`, and the keys of each alias."""
+        for alias in dict.fromkeys(self._entries[name].value):
+            prefix, group = f"{name}.{alias}.", f"{name.title()}: {alias}"
+            definition = Definition(
+                attribute="type", annotation=str, key=f"{prefix}type", type="CLASS", default=MISSING
+            )
+            self._check_keys([Key(definition, f"The class of {alias}.", group, order=0)])
+            if (plugin := self._find(definition.key, kind)) is not None:
+                condition = keys_of(Condition, prefix, group) if kind is Transformation else []
+                self._check_keys([*keys_of(plugin, prefix, group), *condition])
+
+    def _check_converter(self, name: str) -> None:
+        plugin = self._find(name, Converter)
+        if plugin is not None and self._properties.get(name, "").strip():
+            keys = keys_of(plugin, f"{name}.")
+            self._check_keys([each for each in keys if each.name != f"{name}.converter.type"])
+
+    def _find(self, name: str, kind: Callable[..., Plugin]) -> type[Plugin] | None:
+        entry = self._entries[name]
+        entry.recommended = [each.class_name for each in self._worker.plugins.all(kind)]
+        if not entry.value:
+            if not entry.errors and name not in CONVERTERS:
+                self._refuse(name, str(invalid(name, "", "String may not be empty")))
+            return None
+        try:
+            return self._worker.plugins.find(kind, entry.value)
+        except UnknownPlugin as error:
+            self._refuse(name, str(invalid(name, entry.value, str(error))))
+            return None
+
+    def _check_sink(self) -> None:
+        names = ("topics", "topics.regex", "errors.deadletterqueue.topic.name")
+        known = {name: self._properties.get(name, "") for name in (*names, "name", _CLASS)}
+        try:
+            subscription(SinkConfig.configured(known))
+        except ConfigException as error:
+            for name in [each for each in names[:2] if known[each].strip()] or names[:2]:
+                self._refuse(name, str(error))
+        if isinstance(self._worker, DistributedConfig):
+            group, override = self._worker.group_id, "consumer.override.group.id"
+            conflict = f"conflicts with Connect worker group {group}"
+            if self._properties.get(override, "").strip() == group:
+                self._refuse(override, f"Consumer group {group} {conflict}")
+            elif override not in self._properties and f"connect-{known['name']}" == group:
+                self._refuse("name", f"Consumer group for sink connector named {known['name']} {conflict}")
+
+    def _check_task(self) -> None:
+        try:
+            create_runner(
+                TaskSpec(TaskId(self._given["name"], 0), 1, self._given), self._worker, _NoOffsets()
+            )
+        except Exception as error:  # noqa: BLE001  # the code of a plugin can raise anything
+            reason = self._secrets.scrub(explain(error))
+            for name, text in self._given.items():
+                if text != (resolved := self._properties[name].strip()) != text.strip() and resolved:
+                    reason = reason.replace(resolved, text)
+            self._refuse(self._key_of(error, reason), reason)
+
+    def _key_of(self, error: Exception, reason: str) -> str:
+        """Return the key that an error is about: its own, the first one that it names, or the class."""
+        if isinstance(error, ConfigException) and error.key is not None:
+            return error.key
+        words = _WORD.findall(reason) or [""]
+        if f"{words[0]}.type" in self._entries:
+            return f"{words[0]}.type"
+        known = {*self._entries, *self._given} - {"name"}
+        candidates = (prefix + word for word in words for prefix in ("", f"{words[0]}.", *_OVERRIDES))
+        return next((each for each in candidates if each in known), _CLASS)
+
+
+class _NoOffsets:
+    """The storage of a task that never runs."""
+
+    async def load(self) -> list[SourceOffset]:
+        return []
+
+    async def store(self, offsets: Sequence[SourceOffset]) -> None:
+        raise AssertionError("the task never runs")

@@ -1,0 +1,1 @@
+"""What all HTTP services share: listeners with TLS, logins, limits, and calls between instances."""

@@ -1,0 +1,37 @@
+"""Keeps web pages from using a service through the browser of its user."""
+
+from collections.abc import Collection
+from http import HTTPStatus
+from ipaddress import ip_address
+from urllib.parse import urlsplit
+
+from ottla.web.errors import HttpError
+
+HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff", "Server": "Ottla"}
+"""Of all responses."""
+
+
+def check_host(host: str, names: Collection[str]) -> None:
+    """Refuse a name that a foreign page has pointed to this machine (DNS rebinding). Raises HttpError."""
+    try:
+        name = urlsplit(f"//{host}").hostname or ""
+        if name != "localhost" and name not in names:
+            ip_address(name)
+    except ValueError:
+        text = "This service is only for its own machine. Use localhost in the address."
+        raise HttpError(HTTPStatus.FORBIDDEN, text) from None
+
+
+def check_origin(origin: str | None, host: str, allowed: Collection[str]) -> dict[str, str]:
+    """Refuse requests of foreign pages. Return the headers that an allowed one needs. Raises HttpError."""
+    if origin is None or origin.partition("://")[2].lower() == host.lower():
+        return {}
+    if not (origin.isascii() and origin.isprintable() and (origin in allowed or "*" in allowed)):
+        raise HttpError(
+            HTTPStatus.FORBIDDEN, "This service does not take requests from pages of other sites."
+        )
+    return {
+        "Access-Control-Allow-Origin": origin,
+        "Access-Control-Allow-Headers": "Authorization, Content-Type",
+        "Vary": "Origin",
+    }

@@ -1,0 +1,91 @@
+"""Verifies credentials by logging in to the cluster with them, and asks it for the user's permissions."""
+
+from dataclasses import fields, replace
+from http import HTTPStatus
+from typing import Any, Final
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.permissions import cluster_permissions, topic_permissions
+from ottla.net.client_settings import ClientSettings, SaslMechanism
+from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import AuthenticationFailed, KafkaError
+from ottla.web.errors import HttpError, unavailable
+from ottla.web.users import Credentials, User, not_logged_in
+
+_WITH_PASSWORD: Final[tuple[SaslMechanism, ...]] = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
+_TIMEOUT_MS: Final = 10_000
+_ADVICE: Final = "Log in with your name and password for the Kafka cluster, or with a Bearer token."
+
+
+def requires_login(settings: ClientSettings) -> bool:
+    """Return whether a client with these settings proves its identity to the cluster."""
+    has_certificate = settings.ssl_keystore_location or settings.ssl_keystore_key
+    return settings.security_protocol.startswith("SASL") or bool(has_certificate)
+
+
+def has_http_credentials(settings: ClientSettings) -> bool:
+    """Return whether the login is a password or a token. A service can't pass on other proofs."""
+    return settings.sasl_mechanism in (*_WITH_PASSWORD, "OAUTHBEARER")
+
+
+class ClusterLogin:
+    """Logins of the listener that the service itself uses."""
+
+    def __init__(self, settings: ClientSettings) -> None:
+        """The connections of users get the addresses and TLS of `settings`, but not their login."""
+        assert has_http_credentials(settings), "otherwise the brokers would not check the credentials"
+        names = [each.name for each in fields(ClientSettings) if each.name.startswith(("ssl_", "bootstrap_"))]
+        self._shared: dict[str, Any] = {name: getattr(settings, name) for name in names}
+        self._shared["security_protocol"] = settings.security_protocol
+        own = settings.sasl_mechanism
+        self._mechanisms = (own,) if own in _WITH_PASSWORD else _WITH_PASSWORD
+
+    async def verify(self, credentials: Credentials) -> User:
+        for settings in self._attempts(credentials):
+            user = _ClusterUser(replace(settings, default_api_timeout_ms=_TIMEOUT_MS))
+            if await user.permissions(None) is not None:
+                return user
+        raise not_logged_in(_ADVICE)
+
+    def _attempts(self, credentials: Credentials) -> list[ClientSettings]:
+        if credentials.token:
+            return [
+                ClientSettings(
+                    **self._shared, sasl_mechanism="OAUTHBEARER", sasl_oauth_token=credentials.token
+                )
+            ]
+        login: dict[str, Any] = {"sasl_username": credentials.name, "sasl_password": credentials.password}
+        mechanisms = self._mechanisms if credentials.name else ()
+        return [ClientSettings(**self._shared, **login, sasl_mechanism=each) for each in mechanisms]
+
+
+class _ClusterUser(User):
+    """Keeps its permissions as long as its session lasts, and no connection."""
+
+    def __init__(self, settings: ClientSettings) -> None:
+        self._settings = settings
+        self._permissions: dict[str | None, frozenset[Operation]] = {}
+
+    async def require(self, operation: Operation, topic: str | None) -> None:
+        permitted = await self.permissions(topic)
+        if permitted is None:
+            raise not_logged_in(_ADVICE)
+        if operation not in permitted:
+            resource = "the cluster" if topic is None else f"the topic {topic}"
+            text = f"This request needs the Kafka permission {operation.name} on {resource}."
+            raise HttpError(HTTPStatus.FORBIDDEN, text)
+
+    async def permissions(self, topic: str | None) -> frozenset[Operation] | None:
+        """Return None if the cluster refuses the login. Raises HttpError if it does not respond."""
+        if topic not in self._permissions:
+            cluster = Cluster(self._settings.addresses, self._settings, lambda _: None)
+            try:
+                call = cluster_permissions() if topic is None else topic_permissions(topic)
+                self._permissions[topic] = await cluster.call(call)
+            except AuthenticationFailed:
+                return None
+            except KafkaError as error:
+                raise unavailable(f"The cluster can't check the login now: {error}") from None
+            finally:
+                await cluster.close()
+        return self._permissions[topic]

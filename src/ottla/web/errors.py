@@ -1,0 +1,17 @@
+"""The error with which a service refuses a request."""
+
+from collections.abc import Mapping
+from http import HTTPStatus
+
+
+class HttpError(Exception):
+    """Becomes the response `{"error_code": 404, "message": "..."}`, as in Kafka Connect."""
+
+    def __init__(self, status: int, message: str = "", headers: Mapping[str, str] | None = None) -> None:
+        super().__init__(message or f"HTTP {status} {HTTPStatus(status).phrase}")
+        self.status, self.headers = status, headers or {}
+
+
+def unavailable(message: str, status: int = HTTPStatus.SERVICE_UNAVAILABLE) -> HttpError:
+    """Return the error for a request that can succeed in a moment."""
+    return HttpError(status, message, {"Retry-After": "1"})

@@ -1,0 +1,74 @@
+"""The addresses at which a service listens, and their sockets."""
+
+import asyncio
+import errno
+import socket
+from contextlib import ExitStack
+from ipaddress import ip_address
+from typing import NamedTuple
+from urllib.parse import urlsplit
+
+from ottla.protocol.config_exception import ConfigException
+
+_NO_SUCH_FAMILY = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
+"""The errors of a machine that resolves `localhost` to `::1`, but has no IPv6."""
+
+
+class ListenFailed(ConfigException):
+    """The port is taken, or the host is not this machine."""
+
+
+class Listener(NamedTuple):
+    """An address such as `https://host:8083`. An empty host means all interfaces."""
+
+    scheme: str
+    host: str
+    port: int
+
+    @property
+    def url(self) -> str:
+        return f"{self.scheme}://{f'[{self.host}]' if ':' in self.host else self.host}:{self.port}"
+
+    @property
+    def is_local(self) -> bool:
+        return is_loopback(self.host)
+
+    @property
+    def is_wildcard(self) -> bool:
+        return self.host in ("", "0.0.0.0", "::")
+
+
+def parse_listener(text: str) -> Listener:
+    """Raises ValueError."""
+    url = urlsplit(text.strip())
+    if url.scheme not in ("http", "https") or url.port is None or url.path not in ("", "/"):
+        raise ValueError("A listener has the form http://HOST:PORT or https://HOST:PORT")
+    return Listener(url.scheme, url.hostname or "", url.port)
+
+
+def is_loopback(host: str) -> bool:
+    """Return whether only this machine can reach a host. Other names than `localhost` could change."""
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return host.lower() == "localhost"
+
+
+async def bind(listener: Listener, sockets: ExitStack) -> list[socket.socket]:
+    """Return a socket for each address of the host. All have the same port. Raises ListenFailed."""
+    bound: list[socket.socket] = []
+    try:
+        found = await asyncio.get_running_loop().getaddrinfo(
+            listener.host or None, listener.port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
+        )
+        for family, host in sorted({(each[0], str(each[4][0])) for each in found}):
+            port = bound[0].getsockname()[1] if bound else listener.port
+            try:
+                bound.append(sockets.enter_context(socket.create_server((host, port), family=family)))
+            except OSError as error:
+                if not bound or error.errno not in _NO_SUCH_FAMILY:
+                    raise
+    except (OSError, UnicodeError) as error:
+        reason = str(getattr(error, "strerror", error)).partition(" (while")[0]
+        raise ListenFailed(f"Can't listen at {listener.url}: {reason}.") from None
+    return bound

@@ -1,0 +1,76 @@
+"""Requests and responses, as handlers see them."""
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any, Final, NamedTuple
+
+from ottla.web.errors import HttpError
+from ottla.web.users import User
+
+JSON: Final = "application/json"
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
+class Request:
+    """A request whose user has logged in, with its whole body."""
+
+    method: str
+    base_url: str
+    """The address of the service as the client has written it, such as `https://host:8083/base`."""
+    raw_path: str
+    """The path below the base path, with its percent escapes."""
+    parts: Mapping[str, str]
+    """The variable parts of the path, by their names in the route."""
+    parameters: Sequence[tuple[str, str]]
+    """The query string. A name can be repeated."""
+    headers: Mapping[str, str]
+    body: bytes
+    user: User
+
+    def parameter(self, name: str, default: str = "") -> str:
+        return next((value for each, value in self.parameters if each == name), default)
+
+    def json(self) -> Any:
+        """Return the body. Raises HttpError."""
+        kind = self.headers.get("Content-Type", JSON).partition(";")[0].strip().lower()
+        if kind != JSON and not kind.endswith("+json"):
+            raise HttpError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE)
+        try:
+            value = json.loads(self.body)
+            json.dumps(value, ensure_ascii=False, allow_nan=False).encode()  # refuses NaN and lone surrogates
+        except json.JSONDecodeError as error:
+            raise HttpError(HTTPStatus.BAD_REQUEST, f"The body is not JSON: {error}.") from None
+        except (ValueError, RecursionError):
+            text = "The body has an invalid character or number, or is nested too deeply."
+            raise HttpError(HTTPStatus.BAD_REQUEST, text) from None
+        return value
+
+
+class Response(NamedTuple):
+    """A response with its whole body."""
+
+    status: int
+    body: bytes = b""
+    content_type: str = JSON
+    headers: Mapping[str, str] = {}
+
+    @property
+    def error_message(self) -> str:
+        """The text of an `HttpError`, or the status if another program has responded."""
+        try:
+            return str(json.loads(self.body)["message"])
+        except (ValueError, LookupError, TypeError):
+            return f"HTTP {self.status}"
+
+
+def json_response(
+    value: object, status: int = HTTPStatus.OK, headers: Mapping[str, str] | None = None
+) -> Response:
+    text = json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+    return Response(status, text.encode(errors="backslashreplace"), headers=headers or {})
+
+
+def error_response(error: HttpError) -> Response:
+    return json_response({"error_code": error.status, "message": str(error)}, error.status, error.headers)

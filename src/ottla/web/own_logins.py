@@ -1,0 +1,59 @@
+"""Logins that a service verifies without the cluster. Their users may do everything."""
+
+import logging
+from collections.abc import Collection
+from hmac import compare_digest
+from http import HTTPStatus
+from pathlib import Path
+
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.properties_file import parse_properties
+from ottla.web.errors import HttpError, unavailable
+from ottla.web.users import ANYONE, Credentials, User, not_logged_in
+
+_log = logging.getLogger("ottla.web")
+
+
+class PasswordFile:
+    """A file with lines such as `ana: secret`, as for Kafka's `PropertyFileLoginModule`. It may change."""
+
+    def __init__(self, path: Path) -> None:
+        """Raises ConfigException."""
+        self._path = path
+        if not any(self._read().values()):
+            raise ConfigException(f"The password file {path} has no user. Add a line `NAME: PASSWORD`.")
+
+    async def verify(self, credentials: Credentials) -> User:
+        try:
+            expected = self._read().get(credentials.name, "").strip()
+        except ConfigException as error:
+            _log.error("%s", error)
+            raise unavailable("The service can't read its password file.") from None
+        if compare_digest(expected.encode(errors="replace"), credentials.password.encode()) and expected:
+            return ANYONE
+        raise not_logged_in("Log in with a name and a password from the password file of this service.")
+
+    def _read(self) -> dict[str, str]:
+        try:
+            return parse_properties(self._path.read_bytes())
+        except OSError as error:
+            raise ConfigException(
+                f"The password file {self._path} can't be read: {error.strerror}."
+            ) from None
+        except ValueError:
+            raise ConfigException(f"The password file {self._path} is not a properties file.") from None
+
+
+class CertificateLogin:
+    """Client certificates, which the listener has verified with its trust store."""
+
+    def __init__(self, subjects: Collection[str] | None = None) -> None:
+        """`subjects` are those that may log in, such as `CN=ana`. Default: all."""
+        self._subjects = subjects
+
+    async def verify(self, credentials: Credentials) -> User:
+        if not credentials.subject:
+            raise HttpError(HTTPStatus.UNAUTHORIZED, "Connect with HTTPS and a client certificate.")
+        if self._subjects is not None and credentials.subject not in self._subjects:
+            raise HttpError(HTTPStatus.FORBIDDEN, f"The certificate of {credentials.subject} has no access.")
+        return ANYONE

@@ -1,0 +1,88 @@
+"""Calls other instances of a service. `aiohttp` is imported only for the first call."""
+
+import asyncio
+import ssl
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from ottla.net.client_settings import ClientSettings
+from ottla.net.tls.settings import TlsError
+from ottla.web.listeners import is_loopback
+from ottla.web.messages import Response
+from ottla.web.users import Credentials
+
+if TYPE_CHECKING:
+    from aiohttp import ClientSession
+
+_KEPT = ("Location", "Retry-After", "WWW-Authenticate")
+"""The headers of responses that callers get."""
+
+
+class PeerUnreachable(Exception):
+    """An instance has not responded. The text has its address, but not the path of the request."""
+
+
+class Peers:
+    """The connections to other instances. It follows no redirects, and uses no proxy."""
+
+    def __init__(self, tls: Callable[[], ssl.SSLContext] | None = None, *, allows_plain: bool = True) -> None:
+        """Without `allows_plain`, requests leave this machine only with TLS."""
+        self._tls, self._allows_plain = tls, allows_plain
+        self._session: ClientSession | None = None
+
+    async def call(
+        self,
+        method: str,
+        base_url: str,
+        raw_path: str,
+        *,
+        timeout_s: float,
+        headers: Mapping[str, str],
+        body: bytes = b"",
+    ) -> Response:
+        """Return the response, whatever its status. Raises PeerUnreachable."""
+        from aiohttp import ClientConnectorError, ClientError, ClientSession, DummyCookieJar
+        from yarl import URL
+
+        url = urlsplit(base_url)
+        if url.scheme != "https" and not (self._allows_plain or is_loopback(url.hostname or "")):
+            raise PeerUnreachable(f"{base_url} is not asked, because it has no TLS.")
+        if self._session is None:
+            self._session = ClientSession(cookie_jar=DummyCookieJar())
+        try:
+            async with (
+                asyncio.timeout(timeout_s),
+                self._session.request(
+                    method,
+                    URL(base_url.rstrip("/") + raw_path, encoded=True),
+                    headers=headers,
+                    data=body or None,
+                    allow_redirects=False,
+                    ssl=self._tls() if self._tls is not None and url.scheme == "https" else True,
+                ) as response,
+            ):
+                kept = {name: response.headers[name] for name in _KEPT if name in response.headers}
+                return Response(response.status, await response.read(), response.content_type, kept)
+        except TimeoutError:
+            reason = "timed out"
+        except (ClientConnectorError, TlsError) as error:
+            reason = str(error)
+        except (ClientError, ValueError) as error:  # its text can have the path, and so the key of a record
+            reason = type(error).__name__
+        raise PeerUnreachable(f"{base_url} does not respond: {reason}.")
+
+    async def aclose(self) -> None:
+        if self._session is not None:
+            await self._session.close()
+
+
+async def own_authorization(settings: ClientSettings) -> dict[str, str]:
+    """Return the header with which a client of the cluster logs in to a service. Raises PeerUnreachable."""
+    token = settings.sasl_oauth_token
+    try:
+        text = await asyncio.to_thread(token) if callable(token) else token
+    except Exception as error:  # noqa: BLE001  # each library for HTTP or a cloud has its own errors
+        raise PeerUnreachable(f"sasl_oauth_token raised {type(error).__name__}: {error}") from None
+    credentials = Credentials(settings.sasl_username or "", settings.sasl_password or "", text or "")
+    return {} if credentials.authorization is None else {"Authorization": credentials.authorization}

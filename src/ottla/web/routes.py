@@ -1,0 +1,43 @@
+"""Finds the handler of a request."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from http import HTTPStatus
+from typing import NamedTuple
+from urllib.parse import unquote
+
+from ottla.web.errors import HttpError
+from ottla.web.messages import Request, Response
+
+Handler = Callable[[Request], Awaitable[Response]]
+"""Raises HttpError to refuse the request."""
+
+
+class Route(NamedTuple):
+    """A method and a path, such as `/connectors/{name}`. Only the last part may be empty."""
+
+    method: str
+    path: str
+    handler: Handler
+    is_public: bool = False
+    """Whether it needs no login."""
+
+
+def find_route(routes: Sequence[Route], method: str, raw_path: str) -> tuple[Route, dict[str, str]]:
+    """Return the route with the variable parts of the path. A final slash is optional. Raises HttpError."""
+    for path in (raw_path.removesuffix("/"), raw_path):
+        found = {each.method: (each, parts) for each in routes if (parts := _match(each, path)) is not None}
+        if chosen := found.get("GET" if method == "HEAD" else method):
+            return chosen
+        if found:
+            raise HttpError(HTTPStatus.METHOD_NOT_ALLOWED, headers={"Allow": ", ".join(found)})
+    raise HttpError(HTTPStatus.NOT_FOUND)
+
+
+def _match(route: Route, raw_path: str) -> dict[str, str] | None:
+    expected, given = route.path.removesuffix("/").split("/"), raw_path.split("/")
+    if len(expected) != len(given) or not all(given[1:-1]):
+        return None
+    pairs = list(zip(expected, map(unquote, given), strict=True))
+    if any(name != part and not name.startswith("{") for name, part in pairs):
+        return None
+    return {name[1:-1]: part for name, part in pairs if name.startswith("{")}

@@ -1,0 +1,148 @@
+"""Runs a service. Each request passes the same stages.
+
+Host and Origin -> route -> login -> body -> handler
+"""
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
+from functools import partial
+from http import HTTPStatus
+from traceback import format_tb
+
+from aiohttp import web
+
+from ottla.web import browsers
+from ottla.web.connections import BoundedServer
+from ottla.web.errors import HttpError
+from ottla.web.listeners import Listener, bind
+from ottla.web.messages import Request, Response, error_response
+from ottla.web.routes import Route, find_route
+from ottla.web.service import Service
+from ottla.web.sessions import Sessions
+from ottla.web.users import ANYONE, User, read_credentials
+
+_HANDSHAKE_S = 10
+_log = logging.getLogger("ottla.web")
+
+
+@asynccontextmanager
+async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[list[Listener]]:
+    """Listen, and yield the listeners with their actual ports. Raises ConfigException."""
+    async with AsyncExitStack() as stack:
+        sockets = stack.enter_context(ExitStack())
+        sessions = None if service.login is None else Sessions(service.login)
+        if sessions is not None:
+            stack.push_async_callback(sessions.aclose)
+        listeners = []
+        for listener in service.listeners:
+            server = BoundedServer(
+                _Stages(service, listener, routes, sessions).respond,
+                idle_s=service.idle_s,
+                line_bytes_max=service.line_bytes_max,
+            )
+            stack.push_async_callback(server.aclose)
+            listen = partial(asyncio.get_running_loop().create_server, server)
+            if listener.scheme == "https":
+                from ottla.web.tls import listener_context  # imports cryptography
+
+                assert service.tls is not None, "the service checks its settings"
+                listen = partial(
+                    listen, ssl=listener_context(service.tls), ssl_handshake_timeout=_HANDSHAKE_S
+                )
+            bound = await bind(listener, sockets)
+            for each in bound:
+                stack.callback((await listen(sock=each)).close)
+            listeners.append(listener._replace(port=bound[0].getsockname()[1]))
+            if lacks := service.weakness(listener):
+                _log.warning(
+                    "%s at %s is open to other machines without %s.", service.name, listeners[-1].url, lacks
+                )
+        yield listeners
+
+
+class _Stages:
+    def __init__(
+        self, service: Service, listener: Listener, routes: Sequence[Route], sessions: Sessions | None
+    ) -> None:
+        self._service, self._listener, self._routes, self._sessions = service, listener, routes, sessions
+
+    async def respond(self, request: web.BaseRequest) -> web.Response:
+        headers = dict(browsers.HEADERS)
+        try:
+            async with asyncio.timeout(self._service.timeout_s):
+                headers |= self._check_browser(request)
+                is_preflight = request.method == "OPTIONS" and "Origin" in request.headers
+                response = Response(HTTPStatus.NO_CONTENT) if is_preflight else await self._handle(request)
+        except HttpError as error:
+            response = error_response(error)
+        except TimeoutError:
+            response = error_response(HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, "Request timed out"))
+        except Exception as error:  # noqa: BLE001  # it costs only this request
+            # The text of the error could quote a password or a record.
+            frames = "".join(format_tb(error.__traceback__))
+            _log.error("%s has failed with %s at\n%s", self._service.name, type(error).__name__, frames)
+            text = (
+                f"The request has failed with {type(error).__name__}. The log of the service has the place."
+            )
+            response = error_response(HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, text))
+        headers |= {**response.headers, **({"Content-Type": response.content_type} if response.body else {})}
+        return web.Response(status=response.status, body=response.body or None, headers=headers)
+
+    def _check_browser(self, request: web.BaseRequest) -> dict[str, str]:
+        service, host = self._service, self._host(request)
+        if self._listener.is_local and not service.is_behind_proxy:
+            browsers.check_host(host, service.host_names)
+        headers = browsers.check_origin(request.headers.get("Origin"), host, service.allowed_origins)
+        if headers and request.method not in ("OPTIONS", *service.allowed_methods):
+            raise HttpError(HTTPStatus.FORBIDDEN, f"Pages of other sites may not use {request.method}.")
+        return headers and {**headers, "Access-Control-Allow-Methods": ", ".join(service.allowed_methods)}
+
+    async def _handle(self, request: web.BaseRequest) -> Response:
+        base_path, raw_path = self._service.base_path, request.rel_url.raw_path
+        if not f"{raw_path}/".startswith(f"{base_path}/"):
+            raise HttpError(HTTPStatus.NOT_FOUND)
+        raw_path = raw_path.removeprefix(base_path)
+        route, parts = find_route(self._routes, request.method, raw_path)
+        user = ANYONE if route.is_public else await self._user(request)
+        return await route.handler(
+            Request(
+                method=route.method,
+                base_url=f"{self._listener.scheme}://{self._host(request)}{base_path}",
+                raw_path=raw_path,
+                parts=parts,
+                parameters=list(request.query.items()),
+                headers=request.headers,
+                body=b"" if route.method == "GET" else await self._body(request),
+                user=user,
+            )
+        )
+
+    def _host(self, request: web.BaseRequest) -> str:
+        return request.headers.get("Host") or self._listener.url.partition("://")[2]
+
+    async def _user(self, request: web.BaseRequest) -> User:
+        if self._sessions is None:
+            return ANYONE
+        subject, tls = "", request.get_extra_info("ssl_object")
+        if tls is not None and (certificate := tls.getpeercert(binary_form=True)):
+            from ottla.net.tls.distinguished_name import subject_of
+
+            subject = subject_of(certificate)
+        credentials = read_credentials(request.headers.get("Authorization", ""), subject)
+        return await self._sessions.user_of(credentials, request.remote or "")
+
+    async def _body(self, request: web.BaseRequest) -> bytes:
+        bytes_max, body = self._service.body_bytes_max, bytearray()
+        if request.headers.get("Expect", "").lower() == "100-continue":
+            await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
+        try:
+            while chunk := await request.content.readany():
+                body += chunk
+                if len(body) > bytes_max:
+                    text = f"The body is larger than {bytes_max} bytes."
+                    raise HttpError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text)
+        except (web.RequestPayloadError, ConnectionError):
+            raise HttpError(HTTPStatus.BAD_REQUEST, "The body is incomplete.") from None
+        return bytes(body)

@@ -1,0 +1,40 @@
+"""The settings of an HTTP service."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+from ottla.net.tls.settings import TlsSettings
+from ottla.web.listeners import Listener
+from ottla.web.users import Login
+
+
+@dataclass(frozen=True, kw_only=True)
+class Service:
+    """Where a service listens, who may use it, and its limits."""
+
+    name: str
+    """For log lines, such as "The REST interface"."""
+    listeners: Sequence[Listener]
+    tls: TlsSettings | None = None
+    """Required if a listener has the scheme `https`."""
+    login: Login | None = None
+    is_behind_proxy: bool = False
+    """Whether requests can have any `Host`, also at a listener on localhost."""
+    host_names: Collection[str] = ()
+    """Other names than `localhost` under which clients reach a listener on localhost."""
+    allowed_origins: Collection[str] = ()
+    """Sites whose pages may call the service, such as `https://portal.example`."""
+    allowed_methods: Collection[str] = ("GET", "HEAD", "POST")
+    """The methods that these pages may use."""
+    base_path: str = ""
+    """The beginning of all paths, such as `/console`."""
+    body_bytes_max: int = 2**20
+    line_bytes_max: int = 2**13
+    timeout_s: float = 90
+    """For one request, from the end of its headers."""
+    idle_s: float = 60
+
+    def weakness(self, listener: Listener) -> str | None:
+        """Return what a listener lacks that other machines can reach, such as "TLS and a login"."""
+        lacks = ["TLS"] * (listener.scheme == "http") + ["a login"] * (self.login is None)
+        return " and ".join(lacks) if lacks and not listener.is_local else None

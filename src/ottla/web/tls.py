@@ -1,0 +1,59 @@
+"""TLS of listeners, with Kafka's keys `ssl.*`."""
+
+import ssl
+from collections.abc import Callable, Mapping
+from functools import cache
+from typing import Any
+
+from ottla.net.tls.contexts import client_context, server_context
+from ottla.net.tls.current_context import CurrentContext
+from ottla.net.tls.settings import CLIENT_KEYS, TlsError, TlsSettings
+from ottla.protocol.config_exception import ConfigException, invalid
+
+_CLIENT_AUTH = ("required", "requested", "none")
+
+
+def tls_settings(properties: Mapping[str, str], prefix: str) -> TlsSettings:
+    """Return the keys `PREFIXssl.*`. If there are none, return the keys `ssl.*`. Raises ConfigException."""
+    if not any(key.startswith(f"{prefix}ssl.") for key in properties):
+        prefix = ""
+    given = {
+        key.removeprefix(prefix): text.strip() for key, text in properties.items() if key.startswith(prefix)
+    }
+    settings: dict[str, Any] = {field: given[key] for key, field in CLIENT_KEYS.items() if key in given}
+    for key in ("enabled.protocols", "cipher.suites"):
+        if names := given.get(f"ssl.{key}"):
+            settings[key.replace(".", "_")] = tuple(each.strip() for each in names.split(","))
+    if (client_auth := given.get("ssl.client.auth", "none").lower()) not in _CLIENT_AUTH:
+        raise invalid(
+            f"{prefix}ssl.client.auth", client_auth, f"String must be one of: {', '.join(_CLIENT_AUTH)}"
+        )
+    return TlsSettings(**settings, client_auth=client_auth)
+
+
+def listener_context(settings: TlsSettings) -> ssl.SSLContext:
+    """Return a context that gives each new connection the newest certificate. Raises ConfigException."""
+    if settings.client_auth != "none" and not (
+        settings.truststore_location or settings.truststore_certificates
+    ):
+        raise ConfigException(
+            "Client certificates need a trust store, or any certificate of a public authority could log in. "
+            "Set ssl.truststore.location."
+        )
+    try:
+        current = CurrentContext(server_context, lambda: settings)
+    except TlsError as error:
+        raise ConfigException(str(error)) from None
+
+    def renew(connection: Any, _name: str | None, _first: object) -> None:
+        connection.context = current()
+
+    context = current()
+    context.sni_callback = renew
+    return context
+
+
+def peer_context(settings: TlsSettings) -> Callable[[], ssl.SSLContext]:
+    """Return the source of contexts for calls of other instances. It reads its files at the first call."""
+    current = cache(lambda: CurrentContext(client_context, lambda: settings))
+    return lambda: current()()  # noqa: PLW0108  # `current` must not be called yet

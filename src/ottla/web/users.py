@@ -1,0 +1,65 @@
+"""Credentials, the users that they prove, and the interface of logins."""
+
+import binascii
+from base64 import b64decode, b64encode
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Final, Protocol
+
+from ottla.protocol.authorization import Operation
+from ottla.web.errors import HttpError
+
+
+@dataclass(frozen=True, repr=False)
+class Credentials:
+    """What a request offers as proof."""
+
+    name: str = ""
+    password: str = ""
+    token: str = ""
+    subject: str = ""
+    """Of a client certificate that TLS has verified."""
+
+    @property
+    def authorization(self) -> str | None:
+        """The value of the header `Authorization`."""
+        if self.token:
+            return f"Bearer {self.token}"
+        return f"Basic {b64encode(f'{self.name}:{self.password}'.encode()).decode()}" if self.name else None
+
+
+def read_credentials(authorization: str, subject: str) -> Credentials:
+    """Return the credentials of a request. A malformed header counts as none."""
+    scheme, _, text = authorization.strip().partition(" ")
+    if scheme.lower() == "bearer" and text.isascii() and text.isprintable():
+        return Credentials(token=text.strip(), subject=subject)
+    try:
+        pair = b64decode(text.strip(), validate=True).decode() if scheme.lower() == "basic" else ""
+    except (binascii.Error, ValueError):
+        pair = ""
+    name, _, password = pair.partition(":")
+    if not name or not password or "\0" in pair:  # SASL/PLAIN separates its fields with this character
+        return Credentials(subject=subject)
+    return Credentials(name, password, subject=subject)
+
+
+class User:
+    """A user who may do everything, because the service can't ask the cluster for permissions."""
+
+    async def require(self, operation: Operation, topic: str | None) -> None:
+        """Raise HttpError unless Kafka allows this user an operation on a topic. None means the cluster."""
+
+
+ANYONE: Final = User()
+
+
+class Login(Protocol):
+    """One way to verify credentials."""
+
+    async def verify(self, credentials: Credentials) -> User:
+        """Raises HttpError."""
+
+
+def not_logged_in(advice: str) -> HttpError:
+    challenge = {"WWW-Authenticate": 'Basic realm="Ottla", charset="UTF-8"'}
+    return HttpError(HTTPStatus.UNAUTHORIZED, f"User cannot access the resource. {advice}", challenge)
