@@ -107,15 +107,13 @@ class SubmittedRecords:
     def offset(self, fields: Position | None) -> Position | None:
         """Return the offset of the last submitted record of a partition, or else the stored one."""
         partition = self._partitions.get(_key(fields))
-        return None if partition is None or partition.last is None else dict(partition.last)
+        last = None if partition is None else partition.last
+        return None if last is None else dict(last)
 
     def offsets(self) -> list[tuple[Position, Position]]:
         """Return all partitions that have an offset, each with its `offset`."""
-        return [
-            (dict(each.fields), dict(each.last))
-            for each in self._partitions.values()
-            if each.fields is not None and each.last is not None
-        ]
+        pairs = [(each.fields, each.last) for each in list(self._partitions.values())]  # for any thread
+        return [(dict(fields), dict(last)) for fields, last in pairs if fields is not None and last is not None]
 
     def _wait_for(self, fields: Position | None) -> _Partition:
         key = _key(fields)

@@ -160,8 +160,7 @@ def _paths(key: str, text: str) -> list[str]:
     """Return the files that a client would read because of this key."""
     if key == "sasl.jaas.config":
         options = _jaas_options(text)
-        files = ("keytab", "ticketcache", ".location", ".file")
-        return [value for name, value in options.items() if name.lower().endswith(files)]
+        return [value for name, value in options.items() if name.endswith(("keyTab", "ticketCache", *_FILES))]
     if key.endswith(".url") and (url := urlsplit(text)).scheme not in ("http", "https"):
         return [url.path or "/", unquote(url.path)]
     return [text] if key.endswith(_FILES) else []

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
@@ -10,6 +10,10 @@ from ottla.connect.api.errors import explain
 from ottla.connect.tasks.steps import Steps
 from ottla.protocol.errors import ApiError, AuthenticationFailed, AuthorizationFailed, FencedInstanceId
 from ottla.protocol.ids import TopicPartition
+
+_WRITTEN_BYTES_MAX: Final = 67_108_864
+_RECORD_BYTES: Final = 250
+"""What Python needs for a record besides its content."""
 
 
 class _Next(NamedTuple):
@@ -25,8 +29,14 @@ class SinkOffsets:
     def __init__(self, consumer: Consumer[Any, Any], steps: Steps, timeout_ms: int) -> None:
         self._consumer, self._steps, self._timeout_ms = consumer, steps, timeout_ms
         self._written: dict[TopicPartition, _Next] = {}
+        self._written_bytes = 0
         self._flushed: dict[TopicPartition, _Next] = {}
         """It keeps partitions that have moved away before a commit, because they may come back."""
+
+    @property
+    def is_full(self) -> bool:
+        """Whether the sink should flush before the interval ends, because it may buffer all that it gets."""
+        return self._written_bytes >= _WRITTEN_BYTES_MAX
 
     @property
     def needs_flush(self) -> bool:
@@ -34,6 +44,8 @@ class SinkOffsets:
 
     def mark_written(self, records: Sequence[RawRecord]) -> None:
         """Called when the sink has these records, or they are dropped on purpose."""
+        self._written_bytes += sum(len(each.value or b"") + len(each.key or b"") for each in records)
+        self._written_bytes += len(records) * _RECORD_BYTES
         last = {record[:2]: record.offset for record in records}
         for (topic, partition), offset in last.items():
             self._written[TopicPartition(topic, partition)] = _Next(offset + 1, self._topic_id(topic))
@@ -42,6 +54,7 @@ class SinkOffsets:
     def mark_flushed(self) -> None:
         self._flushed |= self._written
         self._written.clear()
+        self._written_bytes = 0
 
     def forget_written(self, partitions: Iterable[TopicPartition]) -> None:
         for partition in partitions:

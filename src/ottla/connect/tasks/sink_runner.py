@@ -83,7 +83,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
                 async with self._using_sink:
                     if records and not self._ended.is_set():
                         await self._deliver_or_rewind(records)
-                    if now_s() >= due_s:
+                    if now_s() >= due_s or self._offsets.is_full:
                         await self._commit()
                         due_s = now_s() + interval_s
 

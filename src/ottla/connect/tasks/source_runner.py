@@ -56,7 +56,6 @@ class SourceRunner(BaseRunner):
         self._writer: SourceWriter
         self._writing: asyncio.Task[None] | None = None
         self._unstored: dict[Hashable, SourceOffset] = {}
-        self._sends: dict[asyncio.Future[None], None] = {}
 
     # --- for the source --------------------------------------------------------------------------
 
@@ -74,13 +73,7 @@ class SourceRunner(BaseRunner):
         self._check_running()
         if self._writer.is_in_block:
             raise ConnectError("`send` would wait forever inside `transaction`. Use `enqueue` there.")
-        durable: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._writer.accept((record,), partial(_complete, durable))
-        self._sends[durable] = None
-        try:
-            await durable
-        finally:
-            del self._sends[durable]
+        await self._writer.send(record)
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._check_running()
@@ -202,15 +195,7 @@ class SourceRunner(BaseRunner):
         if self._writing is not None:
             self._source.blocking.stop()
             self._writer.close()
-        for durable in self._sends:
-            if not durable.done():
-                durable.set_exception(TaskStopped())
         await super()._close()
-
-
-def _complete(durable: "asyncio.Future[None]") -> None:
-    if not durable.done():
-        durable.set_result(None)
 
 
 def _transaction_settings(configured: Configured, worker: WorkerConfig) -> TransactionSettings | None:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator, Hashable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Hashable, Iterable
 from contextlib import asynccontextmanager
 from functools import partial
 from inspect import iscoroutine
@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ottla.client.producer import Producer
 from ottla.client.producing.buffer import check_record
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.connect.api.errors import ConnectError, DataError, TaskStopped, explain
+from ottla.connect.api.errors import ConnectError, DataError, Retry, TaskStopped, explain
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import OnDurable, Submitted, SubmittedRecords
@@ -31,6 +31,7 @@ from ottla.protocol.errors import (
 _INBOX_BYTES_MAX: Final = 1_048_576
 _RECORD_BYTES: Final = 2_048
 """What a record in the inbox counts besides its text or bytes, whose other sizes are not known yet."""
+_ABANDONED_BYTES_MAX: Final = 16_777_216
 _SUBMITTED_MAX: Final = 20_000
 """The producer's `buffer.memory` limits their bytes, and this number limits the objects beside them."""
 _PRODUCER: Final = "ottla.client.Producer"
@@ -90,7 +91,8 @@ class SourceWriter:
         self.has_acknowledgements, self._has_work = asyncio.Event(), asyncio.Event()
         self._has_progressed = asyncio.Event()
         self._inbox: list[Outgoing] = []
-        self._inbox_bytes = 0
+        self._inbox_bytes = self._abandoned_bytes = 0
+        self._sends: dict[asyncio.Future[None], None] = {}
         self._refused: deque[tuple[Outgoing, Exception]] = deque()
         self._known_topics: set[str] = set()
         self._is_closed = False
@@ -116,15 +118,27 @@ class SourceWriter:
             append(outgoing)
 
     async def enqueue(self, record: SourceRecord, on_durable: OnDurable | None) -> None:
+        self._check_not_overrun()
         self.accept((record,), on_durable)
-        await self._make_room(len(record.value) if isinstance(record.value, str | bytes) else 0)
+        await self._make_room(_size(record))
+
+    async def send(self, record: SourceRecord) -> None:
+        self._check_not_overrun()
+        durable: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self.accept((record,), partial(_complete, durable))
+        self._sends[durable] = None
+        try:
+            await self._wait_or_abandon(durable, _size(record))
+        finally:
+            del self._sends[durable]
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
+        self._check_not_overrun()
         outgoing = Outgoing(None if offset is None else {**offset}, True, None, False, self, partition, None)
         self.submitted.submit(partition, outgoing)
         self._inbox.append(outgoing)
         self._has_work.set()
-        await self._make_room(0)
+        await self._make_room(_RECORD_BYTES)
 
     async def until_room(self) -> None:
         """Wait until the writer has taken the accepted records, and may get more."""
@@ -141,9 +155,21 @@ class SourceWriter:
         yield
 
     async def _make_room(self, size: int) -> None:
-        self._inbox_bytes += size + _RECORD_BYTES
-        if self._inbox_bytes >= _INBOX_BYTES_MAX:
-            await self.until_room()
+        self._inbox_bytes += size
+        if self._inbox_bytes >= _INBOX_BYTES_MAX or self.submitted.count >= _SUBMITTED_MAX:
+            await self._wait_or_abandon(self.until_room(), size)
+
+    async def _wait_or_abandon(self, waiting: Awaitable[None], size: int) -> None:
+        try:
+            await waiting
+        except asyncio.CancelledError:
+            self._abandoned_bytes += size
+            raise
+
+    def _check_not_overrun(self) -> None:
+        """Refuse records while those of too many cancelled calls wait. Such callers escape the waiting."""
+        if self._abandoned_bytes >= _ABANDONED_BYTES_MAX:
+            raise Retry("The buffer is full, because Kafka has not acknowledged earlier records.")
 
     # --- for the runner --------------------------------------------------------------------------
 
@@ -169,6 +195,9 @@ class SourceWriter:
     def close(self) -> None:
         """Make the calls that wait raise TaskStopped."""
         self._is_closed = True
+        for durable in self._sends:
+            if not durable.done():
+                durable.set_exception(TaskStopped())
         self._has_progressed.set()
 
     async def write(self) -> None:
@@ -300,7 +329,10 @@ class SourceWriter:
 
     def _advance(self) -> None:
         self._has_progressed.set()
-        self._on_acknowledged(self.submitted.advance())
+        callbacks = self.submitted.advance()
+        if not self._inbox and self.submitted.count < _SUBMITTED_MAX:
+            self._abandoned_bytes = 0
+        self._on_acknowledged(callbacks)
 
     def _on_acknowledged(self, callbacks: list[OnDurable]) -> None:
         call_all(callbacks)
@@ -310,6 +342,15 @@ class SourceWriter:
             raise TaskStopped
         self._has_progressed.clear()
         await self._has_progressed.wait()
+
+
+def _size(record: SourceRecord) -> int:
+    return _RECORD_BYTES + (len(record.value) if isinstance(record.value, str | bytes) else 0)
+
+
+def _complete(durable: "asyncio.Future[None]") -> None:
+    if not durable.done():
+        durable.set_result(None)
 
 
 def call_all(callbacks: list[OnDurable]) -> None:

@@ -1,0 +1,18 @@
+"""One broker for the tests of tasks."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.testing import Kafka, broker
+
+
+@pytest.fixture(scope="package")
+def kafka() -> Iterator[Kafka]:
+    with broker() as running:
+        yield running
+
+
+@pytest.fixture
+def kafka_topic(kafka: Kafka) -> str:
+    return kafka.topic()

@@ -1,0 +1,247 @@
+"""Tasks beside a simulated broker: outages, and a stop or a cancellation at every step."""
+
+import asyncio
+import json
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+
+import pytest
+
+from ottla.client import Admin, Consumer, Producer, TopicPartition
+from ottla.connect import ConnectError, Retry, SinkRecord, Source, SourceRecord
+from ottla.connect.core.source_offsets import SourceOffset, decode_offset
+from ottla.connect.tasks.runner import Runner
+from ottla.sim.machine import SimMachine
+from ottla.sim.single_node import HOST, PORT, single_node
+from ottla.sim.world import SimWorld
+from tests.connect.tasks.running import FILE, Collector, Storage, exactly_once, line, runner, running
+
+pytestmark = pytest.mark.integration
+SERVERS = f"{HOST}:{PORT}"
+SINK = {"name": "sink", "topics": "lines"}
+EXACTLY_ONCE = exactly_once("offsets")
+both_deliveries = pytest.mark.parametrize("worker", [{}, EXACTLY_ONCE], ids=["at least once", "exactly once"])
+
+
+def simulate(check: Callable[[SimMachine], Awaitable[None]]) -> None:
+    world = SimWorld(1)
+    machine = single_node(world, {"transaction.state.log.num.partitions": "1", "auto.create.topics.enable": "false"})
+
+    async def live() -> None:
+        await machine.start()
+        async with Admin(bootstrap_servers=SERVERS) as admin:
+            await admin.create_topic("lines", 3)
+            await admin.create_topic("offsets", 1)
+        await check(machine)
+
+    world.run(live())
+    assert not world.uncaught_errors
+
+
+async def read(topic: str) -> list[tuple[bytes, bytes]]:
+    async with Consumer(
+        topic, bootstrap_servers=SERVERS, auto_offset_reset="earliest", isolation_level="read_committed"
+    ) as consumer:
+        found: list[tuple[bytes, bytes]] = []
+        while records := await consumer.poll(timeout_ms=700):
+            found += [(each.key or b"", each.value or b"") for each in records]
+        return found
+
+
+async def numbers() -> list[int]:
+    return sorted(int(value) for _, value in await read("lines"))
+
+
+async def produce(*values: int) -> None:
+    async with Producer(bootstrap_servers=SERVERS) as producer:
+        for value in values:
+            await producer.enqueue("lines", str(value), key=str(value))
+
+
+class TopicStorage(Storage):
+    """Also has the offsets that transactions have written."""
+
+    async def load(self) -> list[SourceOffset]:
+        return [*self.offsets, *(decode_offset(*each)[1] for each in await read("offsets"))]
+
+
+class Counter(Source):
+    last: int
+
+    async def poll(self) -> list[SourceRecord]:
+        first = (self.task.offset(FILE) or {"line": 0})["line"] + 1
+        return [line("lines", at, at, str(at)) for at in range(first, min(first + 3, self.last + 1))]
+
+
+async def end_after(task: Runner, has_begun: Callable[[], object], iterations: int, how: str) -> None:
+    """Run a task, and stop or cancel it some iterations of the event loop after an event."""
+    before = asyncio.all_tasks()
+    run = asyncio.create_task(task.run())
+    while not has_begun():  # noqa: ASYNC110  # in virtual time
+        await asyncio.sleep(0.003)
+    for _ in range(iterations):
+        await asyncio.sleep(0.0002 * (_ % 2))
+    (task.stop if how == "stop" else run.cancel)()
+    with suppress(asyncio.CancelledError):
+        await run
+    await asyncio.sleep(0.1)
+    left = [each for each in asyncio.all_tasks() - before if "/server/" not in repr(each)]
+    assert not left
+
+
+@both_deliveries
+@pytest.mark.parametrize("how", ["stop", "cancel"])
+def test_a_source_that_ends_at_any_step_loses_nothing(worker: dict[str, str], how: str) -> None:
+    async def check(_: SimMachine) -> None:
+        storage, last = TopicStorage(), 0
+        for iterations in range(0, 45, 3):
+            last += 7
+            for at_start in (True, False):
+                task = runner(SERVERS, Counter(last=last), {"name": "source"}, worker, storage)
+                await end_after(task, lambda: at_start or task.progress.is_started, iterations, how)  # noqa: B023
+        async with running(runner(SERVERS, Counter(last=last), {"name": "source"}, worker, storage)):
+            await asyncio.sleep(5)
+        found = await numbers()
+        may_repeat = how == "cancel" and not worker
+        assert (sorted(set(found)) if may_repeat else found) == list(range(1, last + 1))
+
+    simulate(check)
+
+
+@pytest.mark.parametrize("how", ["stop", "cancel"])
+def test_a_sink_that_ends_at_any_step_loses_nothing(how: str) -> None:
+    async def check(_: SimMachine) -> None:
+        flushed, last = list[object](), 0
+        worker = {"offset.flush.interval.ms": "2", "consumer.max.poll.records": "2"}
+        worker["consumer.session.timeout.ms"] = "6000"
+        for iterations in range(0, 45, 3):
+            await produce(*range(last, last := last + 8))
+            for at_start in (True, False):
+                sink = Collector()
+                task = runner(SERVERS, sink, SINK, worker)
+                await end_after(task, lambda: at_start or sink.written, iterations, how)  # noqa: B023
+                flushed += sink.flushed
+        sink = Collector()
+        async with running(runner(SERVERS, sink, SINK)):
+            await asyncio.sleep(10)
+        found = sorted(int(str(each)) for each in flushed + sink.flushed)
+        assert flushed
+        assert (found if how == "stop" else sorted(set(found))) == list(range(last))
+
+    simulate(check)
+
+
+@pytest.mark.parametrize(("worker", "outage_s"), [({}, 200), (EXACTLY_ONCE, 20)])
+def test_a_source_outlasts_an_outage_and_shows_what_it_waits_for(worker: dict[str, str], outage_s: int) -> None:
+    async def check(machine: SimMachine) -> None:
+        source = Counter(last=3)
+        machine.kill()
+        async with running(runner(SERVERS, source, {}, worker)) as task:
+            await asyncio.sleep(15)
+            assert (task.progress.is_started, task.progress.step) == (False, "a connection to Kafka")
+            await machine.start()
+            await asyncio.sleep(10)
+            machine.kill()
+            source.last = 30
+            await asyncio.sleep(outage_s)
+            assert task.progress.step is not None
+            assert asyncio.get_running_loop().time() - task.progress.step_since_s > outage_s - 1
+            await machine.start()
+            await asyncio.sleep(15)
+            assert task.progress.step is None
+        assert await numbers() == list(range(1, 31))
+
+    simulate(check)
+
+
+def test_a_sink_outlasts_an_outage() -> None:
+    async def check(machine: SimMachine) -> None:
+        sink = Collector()
+        await produce(1)
+        async with running(runner(SERVERS, sink, SINK, {"offset.flush.interval.ms": "10000"})) as task:
+            await asyncio.sleep(5)
+            machine.kill()
+            await asyncio.sleep(130)
+            assert (task.progress.step, task.progress.lag) == ("a connection to Kafka", None)
+            await machine.start()
+            await produce(2)
+            await asyncio.sleep(60)
+            assert (task.progress.step, task.progress.lag) == (None, 0)
+        assert sink.flushed == ["1", "2"]
+
+    simulate(check)
+
+
+@both_deliveries
+def test_a_stop_during_an_outage_is_in_time_and_stores_no_offset_of_an_unwritten_record(worker: dict[str, str]) -> None:
+    async def check(machine: SimMachine) -> None:
+        source, storage, now_s = Counter(last=3), TopicStorage(), asyncio.get_running_loop().time
+        async with running(runner(SERVERS, source, {}, worker, storage)):
+            await asyncio.sleep(5)
+            machine.kill()
+            source.last = 9
+            await asyncio.sleep(5)
+            stopped_s = now_s()
+        assert now_s() - stopped_s < 5
+        await machine.start()
+        assert (await storage.load())[-1].offset == {"line": 3}
+
+    simulate(check)
+
+
+@both_deliveries
+@pytest.mark.parametrize("gives_up", [False, True])
+def test_a_source_can_not_fill_the_memory_during_an_outage(worker: dict[str, str], *, gives_up: bool) -> None:
+    class Flood(Source):
+        async def run(self) -> None:
+            await self.task.send(line("lines", "", 0))
+            await asyncio.sleep(3)
+            for number in range(1, 500):
+                with suppress(TimeoutError, Retry):
+                    async with asyncio.timeout(0.01 if gives_up else None):
+                        await self.task.enqueue(line("lines", "x" * 500_000, number))
+
+    async def check(machine: SimMachine) -> None:
+        source = Flood()
+        async with running(runner(SERVERS, source, {}, worker)):
+            await asyncio.sleep(3)
+            machine.kill()
+            await asyncio.sleep(10)
+            assert 2 < (source.task.offset(FILE) or {})["line"] * 0.5 < 60
+
+    simulate(check)
+
+
+def test_a_missing_topic_shows_as_the_step_until_it_exists() -> None:
+    class Elsewhere(Source):
+        async def run(self) -> None:
+            await self.task.send(line("later", 1, 1))
+
+    async def check(_: SimMachine) -> None:
+        async with running(runner(SERVERS, Elsewhere())) as task, Admin(bootstrap_servers=SERVERS) as admin:
+            await asyncio.sleep(10)
+            assert task.progress.step == "the topic later"
+            await admin.create_topic("later")
+            await asyncio.sleep(2)
+            assert task.progress.records == 1
+
+    simulate(check)
+
+
+def test_slow_sinks_that_push_each_other_out_of_the_group_still_finish() -> None:
+    class Slow(Collector):
+        async def write(self, records: Sequence[SinkRecord]) -> None:
+            await asyncio.sleep(20)
+            await super().write(records)
+
+    async def check(_: SimMachine) -> None:
+        await produce(*range(9))
+        first, second, worker = Slow(), Slow(), {"consumer.max.poll.interval.ms": "7000"}
+        async with running(runner(SERVERS, first, SINK, worker)) as one:
+            await asyncio.sleep(3)
+            async with running(runner(SERVERS, second, SINK, worker)) as other:
+                await asyncio.sleep(150)
+                assert (one.progress.lag, other.progress.lag) == (0, 0)
+        assert {int(str(each)) for each in first.flushed + second.flushed} == set(range(9))
+
+    simulate(check)

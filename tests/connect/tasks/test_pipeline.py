@@ -1,0 +1,76 @@
+"""Converters and chains of transformations."""
+
+import pytest
+
+from ottla.client import ConsumerRecord
+from ottla.connect import ConfigException, Header, SourceRecord
+from ottla.connect.tasks.pipeline import Pipeline, StageError
+from tests.connect.tasks.running import Lines, configured, worker_config
+
+
+def pipeline(keys: dict[str, str], worker: dict[str, str] | None = None) -> Pipeline:
+    return Pipeline(configured(Lines(), keys), worker_config(keys=worker))
+
+
+def value_of(chain: Pipeline, value: str) -> bytes | None:
+    encoded = chain.encode(SourceRecord(topic="t", value=value))
+    return None if encoded is None else encoded[1]
+
+
+def test_a_converter_has_the_settings_from_where_its_class_is_named() -> None:
+    worker, own = {"value.converter.suffix": "w"}, {"value.converter.suffix": "c"}
+    assert value_of(pipeline(own, worker), "a") == b"aw"
+    assert value_of(pipeline({**own, "value.converter": "task_plugins.Text"}, worker), "a") == b"ac"
+
+
+def test_a_record_keeps_all_its_fields_through_kafka() -> None:
+    chain, headers = pipeline({}), (Header("h", "1"), Header("h", None))
+    encoded = chain.encode(SourceRecord(topic="t", value="v", key="k", partition=2, timestamp_ms=5, headers=headers))
+    assert encoded == ("t", b"v", b"k", [("h", b"1"), ("h", None)], 2, 5)
+    record = chain.decode(ConsumerRecord("t", 2, 9, 5, b"k", b"v", (("h", b"1"), ("h", None))))
+    assert record is not None
+    assert (record.key, record.value, record.headers, record.offset, record.timestamp_ms) == ("k", "v", headers, 9, 5)
+
+
+@pytest.mark.parametrize(("negate", "expected"), [("false", [b"A", None]), ("true", [None, b"B"])])
+def test_transformations_apply_in_order_and_where_their_predicate_says(negate: str, expected: list[object]) -> None:
+    chain = pipeline(
+        {
+            "transforms": "up,out",
+            "transforms.up.type": "task_plugins.upper",
+            "transforms.out.type": "task_plugins.drop",
+            "transforms.out.predicate": "b",
+            "transforms.out.negate": negate,
+            "predicates": "b",
+            "predicates.b.type": "task_plugins.Begins",
+            "predicates.b.text": "B",
+        }
+    )
+    assert [value_of(chain, each) for each in "ab"] == expected
+
+
+@pytest.mark.parametrize(
+    ("function", "is_wrong_record"), [("upper", True), ("unwrap", False), ("offline", False), ("leave", False)]
+)
+def test_only_an_error_that_the_record_can_cause_makes_it_a_wrong_one(function: str, *, is_wrong_record: bool) -> None:
+    chain = pipeline({"transforms": "x", "transforms.x.type": f"task_plugins.{function}"})
+    with pytest.raises(StageError, match=r"TRANSFORMATION \(transforms.x\)") as caught:
+        chain.encode(SourceRecord(topic="t", value=["private"]))
+    assert (caught.value.is_wrong_record, "private" in str(caught.value)) == (is_wrong_record, False)
+
+
+@pytest.mark.parametrize(
+    ("keys", "text"),
+    [
+        ({"transforms": "x"}, '"transforms.x.type"'),
+        ({"transforms": "x,x"}, "Duplicate alias"),
+        ({"transforms": "x", "transforms.x.type": "os.system"}, "could not be found"),
+        ({"transforms": "x", "transforms.x.type": "task_plugins.Away"}, 'transforms.x: Missing .* "times"'),
+        ({"transforms": "x", "transforms.x.type": "task_plugins.drop", "transforms.x.predicate": "p"}, "predicates"),
+        ({"transforms": "x", "transforms.x.type": "task_plugins.drop", "transforms.x.negate": "true"}, "negated"),
+        ({"key.converter": "task_plugins.drop"}, "key.converter"),
+    ],
+)
+def test_a_wrong_key_is_named(keys: dict[str, str], text: str) -> None:
+    with pytest.raises(ConfigException, match=text):
+        pipeline(keys)

@@ -1,0 +1,356 @@
+"""Sources against a broker. Most of this holds both at least once and exactly once."""
+
+import asyncio
+import json
+import threading
+from collections.abc import Iterator
+from functools import partial
+from typing import Any
+
+import pytest
+
+from ottla.client import Admin
+from ottla.connect import ConfigException, ConnectError, Retry, Source, SourceRecord, TaskStopped
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.tasks.replay import Replayed, replay
+from ottla.testing import Kafka
+from tests.connect.tasks.running import (
+    FILE,
+    TOLERANT,
+    Lines,
+    Storage,
+    configured,
+    context,
+    exactly_once,
+    in_loop,
+    line,
+    read,
+    runner,
+    running,
+    until,
+    values,
+    worker_config,
+)
+
+pytestmark = pytest.mark.integration
+ERRORS = [ValueError("private"), SystemExit("private"), KeyboardInterrupt(), asyncio.CancelledError(), StopIteration()]
+
+
+class Delivery:
+    """A worker's keys, and the place of its offsets."""
+
+    def __init__(self, kafka: Kafka, *, is_exact: bool) -> None:
+        self.kafka, self.storage, self.is_exact = kafka, Storage(), is_exact
+        self.offsets_topic = kafka.topic() if is_exact else ""
+        self.worker = exactly_once(self.offsets_topic) if is_exact else {}
+
+    def runner(self, source: Source, keys: dict[str, str] | None = None) -> Any:
+        return runner(self.kafka.bootstrap, source, keys, self.worker, self.storage)
+
+    async def line(self) -> int | None:
+        if not self.is_exact:
+            return self.storage.line
+        stored = await values(self.kafka, self.offsets_topic)
+        return json.loads(stored[-1])["line"] if stored else None
+
+
+@pytest.fixture(params=["at least once", "exactly once"])
+def delivery(kafka: Kafka, request: pytest.FixtureRequest) -> Delivery:
+    return Delivery(kafka, is_exact=request.param == "exactly once")
+
+
+@pytest.fixture
+def exact(kafka: Kafka) -> Delivery:
+    return Delivery(kafka, is_exact=True)
+
+
+@in_loop
+async def test_a_source_continues_after_its_offset_and_stores_the_next_at_its_stop(
+    kafka: Kafka, kafka_topic: str, delivery: Delivery
+) -> None:
+    delivery.storage.offsets.append(SourceOffset(FILE, {"line": 1}))
+    async with running(delivery.runner(Lines().of(kafka_topic, "abc"))) as task:
+        await until(lambda: task.progress.records == 2)
+    assert (await values(kafka, kafka_topic), await delivery.line()) == (["b", "c"], 3)
+    assert (task.progress.topics, task.progress.step) == ({kafka_topic}, None)
+
+
+@in_loop
+async def test_offsets_are_stored_on_the_interval_and_again_after_a_failure(kafka: Kafka, kafka_topic: str) -> None:
+    storage = Storage()
+    storage.failures = 2
+    source = Lines().of(kafka_topic, "ab")
+    async with running(runner(kafka.bootstrap, source, {}, {"offset.flush.interval.ms": "5"}, storage)) as task:
+        await until(lambda: storage.line == 2)
+    assert task.progress.last_error == "The offsets were not stored: The disk is full."
+
+
+@in_loop
+async def test_dropped_records_advance_the_offset(kafka_topic: str, delivery: Delivery) -> None:
+    source = Lines().of(kafka_topic, "ab")
+    keys = {"transforms": "x", "transforms.x.type": "task_plugins.drop"}
+    async with running(delivery.runner(source, keys)) as task:
+        await until(lambda: task.progress.is_started and source.task.offset(FILE))
+    assert await delivery.line() == 2
+
+
+@in_loop
+async def test_send_and_on_durable_mean_that_readers_see_the_record(
+    kafka: Kafka, kafka_topic: str, delivery: Delivery
+) -> None:
+    durable, seen = list[int](), list[str]()
+
+    class Pushed(Source):
+        async def run(self) -> None:
+            for number in range(1, 1_200):
+                await self.task.enqueue(line(kafka_topic, number, number), partial(durable.append, number))
+            await self.task.send(line(kafka_topic, "last", 1_200))
+            seen.extend(await values(kafka, kafka_topic))
+            await self.task.advance(FILE, {"line": 2_000})
+
+    async with running(delivery.runner(Pushed(), {"transaction.boundary": "interval"})):
+        await until(lambda: seen)
+    assert (durable, len(seen), await delivery.line()) == (list(range(1, 1_200)), 1_200, 2_000)
+
+
+@in_loop
+async def test_a_plain_run_gets_records_from_other_threads_and_learns_of_the_stop(
+    kafka: Kafka, kafka_topic: str, delivery: Delivery
+) -> None:
+    events = []
+
+    class Callbacks(Source):
+        def run(self) -> None:
+            thread = threading.Thread(target=self.blocking.send, args=[line(kafka_topic, "a", 1)])
+            thread.start()
+            thread.join()
+            with self.blocking.transaction():
+                self.blocking.enqueue(line(kafka_topic, "b", 2))
+            events.append("sent")
+            self.blocking.wait_for_stop()
+            with pytest.raises(TaskStopped):
+                self.blocking.send(line(kafka_topic, "c", 3))
+            events.append("stopped")
+
+        def close(self) -> None:
+            events.append("closed")
+
+    async with running(delivery.runner(Callbacks())):
+        await until(lambda: events)
+    assert (events, await values(kafka, kafka_topic)) == (["sent", "stopped", "closed"], ["a", "b"])
+
+
+@in_loop
+async def test_a_poll_that_raises_retry_is_repeated_and_may_be_a_generator(kafka: Kafka, kafka_topic: str) -> None:
+    attempts = []
+
+    class Flaky(Source):
+        def poll(self) -> Iterator[SourceRecord]:
+            attempts.append(threading.current_thread())
+            if len(attempts) < 4:
+                raise Retry("The database is away.")
+            if not self.task.offset(FILE):
+                yield line(kafka_topic, "a", 1)
+
+    async with running(runner(kafka.bootstrap, Flaky())) as task:
+        await until(lambda: task.progress.records)
+    assert threading.current_thread() not in attempts
+    assert "The database is away." in str(task.progress.last_error)
+
+
+@in_loop
+async def test_a_wrong_record_ends_the_task_with_its_place_stage_and_fix(
+    kafka: Kafka, kafka_topic: str, delivery: Delivery
+) -> None:
+    with pytest.raises(ConnectError) as caught:
+        await delivery.runner(Lines().of(kafka_topic, ["a", "wrong secret", "c"])).run()
+    assert str(caught.value).startswith(
+        'The record at offset {"line":2} of source partition {"file":"a"} has failed in VALUE_CONVERTER '
+        "(task_plugins.Text): It is no text. Check that value.converter fits the values. To continue"
+    )
+    expected = ([], None) if delivery.is_exact else (["a"], 1)
+    assert (await values(kafka, kafka_topic), await delivery.line()) == expected
+
+
+@in_loop
+async def test_wrong_and_refused_records_become_dead_letters_and_the_others_arrive_once(
+    kafka: Kafka, delivery: Delivery
+) -> None:
+    topic, letters = kafka.topic(max_message_bytes=2_000, cleanup_policy="compact"), f"{kafka.topic()}-new"
+    source = Lines().of(topic, [])
+    given = [("a", "k"), ("wrong", "k"), ("x" * 3_000, "k"), ("b", "k"), ("no key", None), ("c", "k")]
+    source.records = [line(topic, value, at, key) for at, (value, key) in enumerate(given, 1)]
+    source.records += [
+        line(topic, "y" * 2_000_000, 7, "k"),
+        line(topic, b"\xff", 8, "k").replace(rejection="It is not UTF-8."),
+        line("no such name", "d", 9, "k"),
+        line(topic, "e", 10, "k").replace(timestamp_ms=-5),
+    ]
+    async with running(delivery.runner(source, {**TOLERANT, "errors.deadletterqueue.topic.name": letters})) as task:
+        await until(lambda: task.progress.wrong_records == 7)
+    assert (sorted(await values(kafka, topic)), await delivery.line()) == (["a", "b", "c"], 10)
+    found = {
+        json.loads(context(each)["source.offset"])["line"]: (context(each)["stage"], each.value)
+        for each in await read(kafka, letters)
+    }
+    assert found == {
+        2: ("VALUE_CONVERTER", b"wrong"),
+        3: ("KAFKA_PRODUCE", b"x" * 3_000),
+        5: ("KAFKA_PRODUCE", b"no key"),
+        7: ("KAFKA_PRODUCE", None),
+        8: ("TASK_POLL", b"\xff"),
+        9: ("KAFKA_PRODUCE", b"d"),
+        10: ("KAFKA_PRODUCE", b"e"),
+    }
+
+
+@in_loop
+async def test_a_record_that_the_topic_refuses_stops_the_offset_before_it(kafka: Kafka, delivery: Delivery) -> None:
+    source = Lines().of(kafka.topic(max_message_bytes=200), ["a", "x" * 300, "c"])
+    with pytest.raises(ConnectError, match=r'\{"line":2\}.* KAFKA_PRODUCE.* max.message.bytes'):
+        await delivery.runner(source).run()
+    assert await delivery.line() == (None if delivery.is_exact else 1)
+
+
+@in_loop
+async def test_a_replay_sends_a_dead_letter_once_its_cause_is_corrected(kafka: Kafka, kafka_topic: str) -> None:
+    keys = {**TOLERANT, "name": kafka_topic, "errors.deadletterqueue.topic.name": kafka.topic()}
+    source = Lines().of(kafka_topic, ["wrong", b"?"])
+    source.records[1] = source.records[1].replace(rejection="It is not a line.")
+    async with running(runner(kafka.bootstrap, source, keys)) as task:
+        await until(lambda: task.progress.wrong_records == 2)
+    worker = worker_config(kafka.bootstrap)
+    corrected = configured(source, {**keys, "value.converter": "task_plugins.Lenient"})
+    assert await replay(configured(source, keys), worker) == Replayed(sent=0, still_wrong=1, skipped=1)
+    assert await replay(corrected, worker) == Replayed(sent=1, still_wrong=0, skipped=0)
+    assert await replay(corrected, worker) == Replayed(sent=0, still_wrong=0, skipped=0)
+    assert await values(kafka, kafka_topic) == ["wrong"]
+
+
+@pytest.mark.parametrize(("timeout_ms", "is_enough"), [("0", False), ("-1", True), ("20000", True)])
+@in_loop
+async def test_a_transformation_is_retried_for_the_timeout_and_makes_no_dead_letter(
+    kafka: Kafka, kafka_topic: str, timeout_ms: str, *, is_enough: bool
+) -> None:
+    keys = {"transforms": "x", "transforms.x.type": "task_plugins.Away", "transforms.x.times": "3"}
+    keys |= {**TOLERANT, "errors.retry.timeout": timeout_ms}
+    task = runner(kafka.bootstrap, Lines().of(kafka_topic, "a"), keys)
+    if is_enough:
+        async with running(task):
+            await until(lambda: task.progress.records)
+    else:
+        with pytest.raises(ConnectError, match=r"The registry is away.* increase errors.retry.timeout"):
+            await task.run()
+    assert task.progress.wrong_records == 0
+
+
+@in_loop
+async def test_topics_are_created_by_the_first_group_that_matches(kafka: Kafka, kafka_topic: str) -> None:
+    keys = {
+        "groups": "wide",
+        "default.partitions": "2",
+        "default.replication.factor": "1",
+        "wide.include": r".*-\d",
+        "wide.exclude": ".*-2",
+        "wide.partitions": "3",
+    }
+    names = [f"{kafka_topic}-1", f"{kafka_topic}-2", kafka_topic]
+    source = Lines()
+    source.records = [line(name, "a", at) for at, name in enumerate(names, 1)]
+    async with running(runner(kafka.bootstrap, source, {f"topic.creation.{k}": v for k, v in keys.items()})) as task:
+        await until(lambda: task.progress.records == 3)
+    async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        assert [len(each.partitions) for each in await admin.describe_topics(names)] == [3, 2, 1]
+
+
+@pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
+@pytest.mark.parametrize("method", ["open", "poll", "close"])
+@pytest.mark.parametrize("is_plain", [True, False])
+@in_loop
+async def test_whatever_a_source_raises_ends_its_task_without_the_text(
+    kafka: Kafka, error: BaseException, method: str, *, is_plain: bool
+) -> None:
+    def fail(_: object) -> None:
+        raise error
+
+    async def fail_later(_: object) -> None:
+        raise error
+
+    async def stop(_: object) -> list[SourceRecord]:
+        task.stop()
+        return []
+
+    failing = type("Failing", (Source,), {"poll": stop, method: fail if is_plain else fail_later})
+    task = runner(kafka.bootstrap, failing())
+    with pytest.raises(ConnectError, match=f"The source's {method} has failed") as caught:
+        await task.run()
+    assert "private" not in str(caught.value)
+
+
+@in_loop
+async def test_an_offset_with_a_list_is_refused(kafka_topic: str, delivery: Delivery) -> None:
+    class Nested(Source):
+        async def run(self) -> None:
+            await self.task.send(line(kafka_topic, "a", 1).replace(source_offset={"lines": [1]}))
+            task.stop()
+
+    task = delivery.runner(Nested())
+    with pytest.raises(ConnectError, match="The field lines has a list"):
+        await task.run()
+
+
+def test_a_source_needs_poll_or_run() -> None:
+    with pytest.raises(ConfigException, match="either `poll` or `run`"):
+        runner("localhost:1", Source())
+
+
+@in_loop
+async def test_an_exception_aborts_the_block_of_a_transaction_and_its_offset(
+    kafka: Kafka, kafka_topic: str, exact: Delivery
+) -> None:
+    offsets = []
+
+    class Blocks(Source):
+        async def run(self) -> None:
+            offsets.append(self.task.offset(FILE))
+            if len(offsets) == 1:
+                await self.task.enqueue(line(kafka_topic, "before", 1))
+            async with self.task.transaction():
+                await self.task.enqueue(line(kafka_topic, f"attempt {len(offsets)}", 2))
+                await until(lambda: task.progress.records > len(offsets))
+                if len(offsets) == 1:
+                    raise Retry("The connection is lost.")
+            async with self.task.transaction():
+                await self.task.enqueue(line(kafka_topic, "open at the stop", 3))
+                await asyncio.Future()
+
+    async with running(exact.runner(Blocks(), {"transaction.boundary": "connector"})) as task:
+        await until(lambda: task.progress.records == 4)
+    assert offsets == [None, {"line": 1}]
+    assert (await values(kafka, kafka_topic), await exact.line()) == (["before", "attempt 2"], 2)
+
+
+@in_loop
+async def test_a_transaction_ends_after_its_interval_and_its_own_offsets_are_copied(
+    kafka: Kafka, kafka_topic: str, exact: Delivery
+) -> None:
+    own = kafka.topic()
+    keys = {"transaction.boundary": "interval", "transaction.boundary.interval.ms": "50", "name": kafka_topic}
+    async with running(exact.runner(Lines().of(kafka_topic, "ab"), {**keys, "offsets.storage.topic": own})):
+        [offset] = await read(kafka, own, 1)
+    assert (offset.key, offset.value) == (f'["{kafka_topic}",{{"file":"a"}}]'.encode(), b'{"line":2}')
+    assert (exact.storage.line, await exact.line()) == (2, None)
+
+
+@in_loop
+async def test_a_task_that_was_replaced_commits_nothing(kafka: Kafka, kafka_topic: str, exact: Delivery) -> None:
+    keys = {"transaction.boundary": "interval", "name": kafka_topic}
+    zombie = exact.runner(Lines().of(kafka_topic, ["zombie"]), keys)
+    haunting = asyncio.create_task(zombie.run())
+    await until(lambda: zombie.progress.records)
+    async with running(exact.runner(Lines().of(kafka_topic, ["new"]), keys)) as task:
+        await until(lambda: task.progress.records)
+        zombie.stop()
+        with pytest.raises(ConnectError, match="Another task may have replaced this one"):
+            await haunting
+    assert await values(kafka, kafka_topic) == ["new"]

@@ -1,0 +1,56 @@
+"""The offsets of a source."""
+
+from itertools import permutations
+
+import pytest
+
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.submitted_records import Submitted, SubmittedRecords
+
+A, B = {"file": "a", "host": 1}, {"file": "b"}
+
+
+def submit(records: SubmittedRecords, partition: dict[str, object], line: int | None) -> Submitted:
+    record = Submitted(None if line is None else {"line": line}, True, lambda: line, False)
+    records.submit(partition, record)
+    return record
+
+
+@pytest.mark.parametrize("order", list(permutations(range(4))))
+def test_offsets_and_callbacks_follow_the_unbroken_prefix_of_acknowledgements(order: tuple[int, ...]) -> None:
+    records = SubmittedRecords([])
+    submitted = [submit(records, A, line) for line in range(4)]
+    called, stored = list[object](), -1
+    for count, index in enumerate(order, 1):
+        submitted[index].is_acknowledged = True
+        called += [each() for each in records.advance()]
+        for _, offset in records.take_offsets().values():
+            stored = (offset or {})["line"]
+        prefix = min({0, 1, 2, 3, 4} - set(order[:count]))
+        assert (stored, called, records.count) == (prefix - 1, list(range(prefix)), 4 - prefix)
+
+
+def test_a_partition_does_not_wait_for_another_and_the_order_of_its_fields_does_not_matter() -> None:
+    records = SubmittedRecords([SourceOffset(dict(reversed(A.items())), {"line": 1})])
+    assert records.offset(A) == {"line": 1}
+    submit(records, A, 2)
+    submit(records, B, 7).is_acknowledged = True
+    records.advance()
+    assert list(records.take_offsets().values()) == [SourceOffset(B, {"line": 7})]
+    assert records.offsets() == [(A, {"line": 2}), (B, {"line": 7})]
+
+
+def test_a_deleted_offset_is_stored_as_none_and_forgotten() -> None:
+    records = SubmittedRecords([SourceOffset(A, {"line": 1})])
+    submit(records, A, None).is_acknowledged = True
+    records.advance()
+    assert (list(records.take_offsets().values()), records.offsets()) == ([SourceOffset(A, None)], [])
+
+
+def test_a_roll_back_returns_to_the_offsets_that_were_taken() -> None:
+    records = SubmittedRecords([SourceOffset(A, {"line": 1})])
+    submit(records, A, 2).is_acknowledged = True
+    records.advance()
+    submit(records, B, 1)
+    records.roll_back()
+    assert (records.offsets(), records.take_offsets(), records.count) == ([(A, {"line": 1})], {}, 0)
