@@ -82,7 +82,9 @@ class Collector(Sink):
 
 
 def line(topic: str, value: object, number: int, key: str | None = None) -> SourceRecord:
-    return SourceRecord(topic=topic, value=value, key=key, source_partition=FILE, source_offset={"line": number})
+    return SourceRecord(
+        topic=topic, value=value, key=key, source_partition=FILE, source_offset={"line": number}
+    )
 
 
 def worker_config(bootstrap: str = "localhost:9092", keys: Mapping[str, str] | None = None) -> WorkerConfig:
@@ -106,7 +108,12 @@ def exactly_once(offsets_topic: str) -> dict[str, str]:
 
 
 def configured(connector: Connector, keys: Mapping[str, str] | None = None) -> Configured:
-    properties = {"name": uuid4().hex, "connector.class": "x", "errors.retry.delay.max.ms": "5", **(keys or {})}
+    properties = {
+        "name": uuid4().hex,
+        "connector.class": "x",
+        "errors.retry.delay.max.ms": "5",
+        **(keys or {}),
+    }
     config = (SourceConfig if isinstance(connector, Source) else SinkConfig).configured(properties)
     return Configured(connector, config, properties)
 
@@ -135,7 +142,7 @@ async def running(task: Runner) -> AsyncIterator[Runner]:
 
 
 async def until(condition: Callable[[], object]) -> None:
-    while not condition():  # noqa: ASYNC110  # a task's progress has no event
+    while not condition():  # a task's progress has no event
         await asyncio.sleep(0.002)
 
 

@@ -20,13 +20,19 @@ OWN_LOGIN = 'PlainLoginModule required username="own" password="own";'
 
 def admin(overrides: dict[str, str], worker: dict[str, str] | None = None) -> dict[str, str]:
     keys = {f"admin.override.{key}": text for key, text in overrides.items()}
-    properties: dict[str, str] = admin_settings(configured(Collector(), keys), worker_config(keys=worker))["properties"]
+    properties: dict[str, str] = admin_settings(configured(Collector(), keys), worker_config(keys=worker))[
+        "properties"
+    ]
     return properties
 
 
 def test_the_connector_overrides_the_worker_which_overrides_the_defaults() -> None:
     worker = worker_config(keys={"consumer.max.poll.records": "1", "consumer.auto.offset.reset": "latest"})
-    keys = {"name": "n", "consumer.override.max.poll.records": "2", "consumer.override.enable_auto_commit": "true"}
+    keys = {
+        "name": "n",
+        "consumer.override.max.poll.records": "2",
+        "consumer.override.enable_auto_commit": "true",
+    }
     properties = consumer_settings(configured(Collector(), keys), worker)["properties"]
     names = ("max.poll.records", "auto.offset.reset", "enable.auto.commit", "group.id")
     assert [properties[name] for name in names] == ["2", "latest", "false", "connect-n"]
@@ -69,7 +75,10 @@ def test_a_connector_can_not_use_the_kerberos_ticket_of_the_worker_elsewhere() -
 
 
 def test_other_overrides_keep_the_login_of_the_worker() -> None:
-    assert admin({"request.timeout.ms": "1", "bootstrap.servers": "localhost:9092"}, LOGIN).items() >= LOGIN.items()
+    assert (
+        admin({"request.timeout.ms": "1", "bootstrap.servers": "localhost:9092"}, LOGIN).items()
+        >= LOGIN.items()
+    )
 
 
 @pytest.mark.parametrize(

@@ -1,14 +1,13 @@
 """Tasks beside a simulated broker: outages, and a stop or a cancellation at every step."""
 
 import asyncio
-import json
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 
 import pytest
 
-from ottla.client import Admin, Consumer, Producer, TopicPartition
-from ottla.connect import ConnectError, Retry, SinkRecord, Source, SourceRecord
+from ottla.client import Admin, Consumer, Producer
+from ottla.connect import Retry, SinkRecord, Source, SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset, decode_offset
 from ottla.connect.tasks.runner import Runner
 from ottla.sim.machine import SimMachine
@@ -25,7 +24,9 @@ both_deliveries = pytest.mark.parametrize("worker", [{}, EXACTLY_ONCE], ids=["at
 
 def simulate(check: Callable[[SimMachine], Awaitable[None]]) -> None:
     world = SimWorld(1)
-    machine = single_node(world, {"transaction.state.log.num.partitions": "1", "auto.create.topics.enable": "false"})
+    machine = single_node(
+        world, {"transaction.state.log.num.partitions": "1", "auto.create.topics.enable": "false"}
+    )
 
     async def live() -> None:
         await machine.start()
@@ -77,7 +78,7 @@ async def end_after(task: Runner, has_begun: Callable[[], object], iterations: i
     """Run a task, and stop or cancel it some iterations of the event loop after an event."""
     before = asyncio.all_tasks()
     run = asyncio.create_task(task.run())
-    while not has_begun():  # noqa: ASYNC110  # in virtual time
+    while not has_begun():  # in virtual time
         await asyncio.sleep(0.003)
     for _ in range(iterations):
         await asyncio.sleep(0.0002 * (_ % 2))
@@ -132,7 +133,9 @@ def test_a_sink_that_ends_at_any_step_loses_nothing(how: str) -> None:
 
 
 @pytest.mark.parametrize(("worker", "outage_s"), [({}, 200), (EXACTLY_ONCE, 20)])
-def test_a_source_outlasts_an_outage_and_shows_what_it_waits_for(worker: dict[str, str], outage_s: int) -> None:
+def test_a_source_outlasts_an_outage_and_shows_what_it_waits_for(
+    worker: dict[str, str], outage_s: int
+) -> None:
     async def check(machine: SimMachine) -> None:
         source = Counter(last=3)
         machine.kill()
@@ -173,7 +176,9 @@ def test_a_sink_outlasts_an_outage() -> None:
 
 
 @both_deliveries
-def test_a_stop_during_an_outage_is_in_time_and_stores_no_offset_of_an_unwritten_record(worker: dict[str, str]) -> None:
+def test_a_stop_during_an_outage_is_in_time_and_stores_no_offset_of_an_unwritten_record(
+    worker: dict[str, str],
+) -> None:
     async def check(machine: SimMachine) -> None:
         source, storage, now_s = Counter(last=3), TopicStorage(), asyncio.get_running_loop().time
         async with running(runner(SERVERS, source, {}, worker, storage)):

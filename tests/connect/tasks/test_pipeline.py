@@ -25,15 +25,25 @@ def test_a_converter_has_the_settings_from_where_its_class_is_named() -> None:
 
 def test_a_record_keeps_all_its_fields_through_kafka() -> None:
     chain, headers = pipeline({}), (Header("h", "1"), Header("h", None))
-    encoded = chain.encode(SourceRecord(topic="t", value="v", key="k", partition=2, timestamp_ms=5, headers=headers))
+    encoded = chain.encode(
+        SourceRecord(topic="t", value="v", key="k", partition=2, timestamp_ms=5, headers=headers)
+    )
     assert encoded == ("t", b"v", b"k", [("h", b"1"), ("h", None)], 2, 5)
     record = chain.decode(ConsumerRecord("t", 2, 9, 5, b"k", b"v", (("h", b"1"), ("h", None))))
     assert record is not None
-    assert (record.key, record.value, record.headers, record.offset, record.timestamp_ms) == ("k", "v", headers, 9, 5)
+    assert (record.key, record.value, record.headers, record.offset, record.timestamp_ms) == (
+        "k",
+        "v",
+        headers,
+        9,
+        5,
+    )
 
 
 @pytest.mark.parametrize(("negate", "expected"), [("false", [b"A", None]), ("true", [None, b"B"])])
-def test_transformations_apply_in_order_and_where_their_predicate_says(negate: str, expected: list[object]) -> None:
+def test_transformations_apply_in_order_and_where_their_predicate_says(
+    negate: str, expected: list[object]
+) -> None:
     chain = pipeline(
         {
             "transforms": "up,out",
@@ -50,9 +60,12 @@ def test_transformations_apply_in_order_and_where_their_predicate_says(negate: s
 
 
 @pytest.mark.parametrize(
-    ("function", "is_wrong_record"), [("upper", True), ("unwrap", False), ("offline", False), ("leave", False)]
+    ("function", "is_wrong_record"),
+    [("upper", True), ("unwrap", False), ("offline", False), ("leave", False)],
 )
-def test_only_an_error_that_the_record_can_cause_makes_it_a_wrong_one(function: str, *, is_wrong_record: bool) -> None:
+def test_only_an_error_that_the_record_can_cause_makes_it_a_wrong_one(
+    function: str, *, is_wrong_record: bool
+) -> None:
     chain = pipeline({"transforms": "x", "transforms.x.type": f"task_plugins.{function}"})
     with pytest.raises(StageError, match=r"TRANSFORMATION \(transforms.x\)") as caught:
         chain.encode(SourceRecord(topic="t", value=["private"]))
@@ -66,8 +79,14 @@ def test_only_an_error_that_the_record_can_cause_makes_it_a_wrong_one(function: 
         ({"transforms": "x,x"}, "Duplicate alias"),
         ({"transforms": "x", "transforms.x.type": "os.system"}, "could not be found"),
         ({"transforms": "x", "transforms.x.type": "task_plugins.Away"}, 'transforms.x: Missing .* "times"'),
-        ({"transforms": "x", "transforms.x.type": "task_plugins.drop", "transforms.x.predicate": "p"}, "predicates"),
-        ({"transforms": "x", "transforms.x.type": "task_plugins.drop", "transforms.x.negate": "true"}, "negated"),
+        (
+            {"transforms": "x", "transforms.x.type": "task_plugins.drop", "transforms.x.predicate": "p"},
+            "predicates",
+        ),
+        (
+            {"transforms": "x", "transforms.x.type": "task_plugins.drop", "transforms.x.negate": "true"},
+            "negated",
+        ),
         ({"key.converter": "task_plugins.drop"}, "key.converter"),
     ],
 )

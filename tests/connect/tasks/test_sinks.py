@@ -33,7 +33,9 @@ def keys_of(topic: str) -> dict[str, str]:
 
 async def committed(kafka: Kafka, topic: str, partition: int = 0) -> int | None:
     async with Consumer((), bootstrap_servers=kafka.bootstrap, group_id=f"connect-{topic}") as consumer:
-        return (await consumer.committed([TopicPartition(topic, partition)])).get(TopicPartition(topic, partition))
+        return (await consumer.committed([TopicPartition(topic, partition)])).get(
+            TopicPartition(topic, partition)
+        )
 
 
 class Choosy(Collector):
@@ -52,7 +54,9 @@ class Choosy(Collector):
 async def test_a_sink_commits_at_its_stop_what_it_has_flushed(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"a", b"b")
     sink = Collector()
-    async with running(runner(kafka.bootstrap, sink, {"name": kafka_topic, "topics.regex": rf"\Q{kafka_topic}\E"})) as task:
+    async with running(
+        runner(kafka.bootstrap, sink, {"name": kafka_topic, "topics.regex": rf"\Q{kafka_topic}\E"})
+    ) as task:
         await until(lambda: task.progress.records == 2)
         assert await committed(kafka, kafka_topic) is None
     assert (sink.flushed, sink.is_closed, await committed(kafka, kafka_topic)) == (["a", "b"], True, 2)
@@ -102,7 +106,9 @@ async def test_a_wrong_record_ends_the_task_and_the_commit_stops_before_it(
     kafka.produce(kafka_topic, b"a", value, b"c")
     with pytest.raises(ConnectError) as caught:
         await runner(kafka.bootstrap, Choosy(), keys_of(kafka_topic)).run()
-    assert f"The record at offset 1 of topic {kafka_topic}, partition 0, has failed in {stage}" in str(caught.value)
+    assert f"The record at offset 1 of topic {kafka_topic}, partition 0, has failed in {stage}" in str(
+        caught.value
+    )
     assert value.decode() not in str(caught.value)
     assert await committed(kafka, kafka_topic) == 1
 
@@ -116,7 +122,12 @@ async def test_wrong_records_become_dead_letters_with_kafkas_headers(kafka: Kafk
         await until(lambda: task.progress.wrong_records == 4)
     assert (sink.flushed, task.progress.records, await committed(kafka, kafka_topic)) == (["a", "b"], 2, 6)
     found = {context(each)["offset"]: each for each in await read(kafka, letters)}
-    assert {at: each.value for at, each in found.items()} == {"1": b"wrong", "2": b"rejected", "3": b"refused", "4": None}
+    assert {at: each.value for at, each in found.items()} == {
+        "1": b"wrong",
+        "2": b"rejected",
+        "3": b"refused",
+        "4": None,
+    }
     assert context(found["2"]) == {
         "topic": kafka_topic,
         "partition": "0",
@@ -137,7 +148,11 @@ async def test_wrong_records_become_dead_letters_with_kafkas_headers(kafka: Kafk
 @in_loop
 async def test_a_record_whose_dead_letter_is_refused_is_not_committed(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"wrong")
-    keys = {**keys_of(kafka_topic), **TOLERANT, "errors.deadletterqueue.topic.name": kafka.topic(cleanup_policy="compact")}
+    keys = {
+        **keys_of(kafka_topic),
+        **TOLERANT,
+        "errors.deadletterqueue.topic.name": kafka.topic(cleanup_policy="compact"),
+    }
     with pytest.raises(ConnectError, match="refuses its dead letter"):
         await runner(kafka.bootstrap, Collector(), keys).run()
     assert await committed(kafka, kafka_topic) is None
@@ -167,7 +182,10 @@ async def test_a_write_that_outlasts_the_poll_interval_is_committed_and_not_repe
             await super().write(records)
 
     kafka.produce(kafka_topic, b"a")
-    sink, worker = Slow(), {**QUICK, "consumer.max.poll.interval.ms": "250", "consumer.group.protocol": protocol}
+    sink, worker = (
+        Slow(),
+        {**QUICK, "consumer.max.poll.interval.ms": "250", "consumer.group.protocol": protocol},
+    )
     async with running(runner(kafka.bootstrap, sink, keys_of(kafka_topic), worker)) as task:
         await until(lambda: task.progress.lag == 1)
         await until(lambda: task.progress.lag == 0)
@@ -209,7 +227,9 @@ async def test_a_sink_that_retries_does_not_hold_up_a_rebalance_and_loses_nothin
 
 
 @in_loop
-async def test_a_write_that_hangs_is_cancelled_at_the_stop_and_commits_nothing(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_write_that_hangs_is_cancelled_at_the_stop_and_commits_nothing(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     class Hanging(Collector):
         async def write(self, records: Sequence[SinkRecord]) -> None:
             await asyncio.Future()
@@ -227,7 +247,10 @@ async def test_a_write_that_hangs_is_cancelled_at_the_stop_and_commits_nothing(k
         ({}, "Must configure one of topics or topics.regex"),
         ({"topics": "a", "topics.regex": "b"}, "mutually exclusive"),
         ({"topics.regex": "("}, "Invalid value"),
-        ({"topics.regex": "a.*", "errors.deadletterqueue.topic.name": "ab"}, "may not be included in the regex"),
+        (
+            {"topics.regex": "a.*", "errors.deadletterqueue.topic.name": "ab"},
+            "may not be included in the regex",
+        ),
         ({"topics": "a", "errors.deadletterqueue.topic.name": "a"}, "may not be included in the list"),
         ({"topics": "a", "consumer.override.max.poll.records": "0"}, "consumer.override"),
     ],

@@ -33,7 +33,13 @@ from tests.connect.tasks.running import (
 )
 
 pytestmark = pytest.mark.integration
-ERRORS = [ValueError("private"), SystemExit("private"), KeyboardInterrupt(), asyncio.CancelledError(), StopIteration()]
+ERRORS = [
+    ValueError("private"),
+    SystemExit("private"),
+    KeyboardInterrupt(),
+    asyncio.CancelledError(),
+    StopIteration(),
+]
 
 
 class Delivery:
@@ -76,11 +82,15 @@ async def test_a_source_continues_after_its_offset_and_stores_the_next_at_its_st
 
 
 @in_loop
-async def test_offsets_are_stored_on_the_interval_and_again_after_a_failure(kafka: Kafka, kafka_topic: str) -> None:
+async def test_offsets_are_stored_on_the_interval_and_again_after_a_failure(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     storage = Storage()
     storage.failures = 2
     source = Lines().of(kafka_topic, "ab")
-    async with running(runner(kafka.bootstrap, source, {}, {"offset.flush.interval.ms": "5"}, storage)) as task:
+    async with running(
+        runner(kafka.bootstrap, source, {}, {"offset.flush.interval.ms": "5"}, storage)
+    ) as task:
         await until(lambda: storage.line == 2)
     assert task.progress.last_error == "The offsets were not stored: The disk is full."
 
@@ -141,7 +151,9 @@ async def test_a_plain_run_gets_records_from_other_threads_and_learns_of_the_sto
 
 
 @in_loop
-async def test_a_poll_that_raises_retry_is_repeated_and_may_be_a_generator(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_poll_that_raises_retry_is_repeated_and_may_be_a_generator(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     attempts = []
 
     class Flaky(Source):
@@ -186,7 +198,9 @@ async def test_wrong_and_refused_records_become_dead_letters_and_the_others_arri
         line("no such name", "d", 9, "k"),
         line(topic, "e", 10, "k").replace(timestamp_ms=-5),
     ]
-    async with running(delivery.runner(source, {**TOLERANT, "errors.deadletterqueue.topic.name": letters})) as task:
+    async with running(
+        delivery.runner(source, {**TOLERANT, "errors.deadletterqueue.topic.name": letters})
+    ) as task:
         await until(lambda: task.progress.wrong_records == 7)
     assert (sorted(await values(kafka, topic)), await delivery.line()) == (["a", "b", "c"], 10)
     found = {
@@ -205,7 +219,9 @@ async def test_wrong_and_refused_records_become_dead_letters_and_the_others_arri
 
 
 @in_loop
-async def test_a_record_that_the_topic_refuses_stops_the_offset_before_it(kafka: Kafka, delivery: Delivery) -> None:
+async def test_a_record_that_the_topic_refuses_stops_the_offset_before_it(
+    kafka: Kafka, delivery: Delivery
+) -> None:
     source = Lines().of(kafka.topic(max_message_bytes=200), ["a", "x" * 300, "c"])
     with pytest.raises(ConnectError, match=r'\{"line":2\}.* KAFKA_PRODUCE.* max.message.bytes'):
         await delivery.runner(source).run()
@@ -213,7 +229,9 @@ async def test_a_record_that_the_topic_refuses_stops_the_offset_before_it(kafka:
 
 
 @in_loop
-async def test_a_replay_sends_a_dead_letter_once_its_cause_is_corrected(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_replay_sends_a_dead_letter_once_its_cause_is_corrected(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     keys = {**TOLERANT, "name": kafka_topic, "errors.deadletterqueue.topic.name": kafka.topic()}
     source = Lines().of(kafka_topic, ["wrong", b"?"])
     source.records[1] = source.records[1].replace(rejection="It is not a line.")
@@ -257,7 +275,9 @@ async def test_topics_are_created_by_the_first_group_that_matches(kafka: Kafka, 
     names = [f"{kafka_topic}-1", f"{kafka_topic}-2", kafka_topic]
     source = Lines()
     source.records = [line(name, "a", at) for at, name in enumerate(names, 1)]
-    async with running(runner(kafka.bootstrap, source, {f"topic.creation.{k}": v for k, v in keys.items()})) as task:
+    async with running(
+        runner(kafka.bootstrap, source, {f"topic.creation.{k}": v for k, v in keys.items()})
+    ) as task:
         await until(lambda: task.progress.records == 3)
     async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
         assert [len(each.partitions) for each in await admin.describe_topics(names)] == [3, 2, 1]
@@ -343,7 +363,9 @@ async def test_a_transaction_ends_after_its_interval_and_its_own_offsets_are_cop
 
 
 @in_loop
-async def test_a_task_that_was_replaced_commits_nothing(kafka: Kafka, kafka_topic: str, exact: Delivery) -> None:
+async def test_a_task_that_was_replaced_commits_nothing(
+    kafka: Kafka, kafka_topic: str, exact: Delivery
+) -> None:
     keys = {"transaction.boundary": "interval", "name": kafka_topic}
     zombie = exact.runner(Lines().of(kafka_topic, ["zombie"]), keys)
     haunting = asyncio.create_task(zombie.run())

@@ -4,13 +4,13 @@ from itertools import permutations
 
 import pytest
 
-from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.source_offsets import Position, SourceOffset
 from ottla.connect.core.submitted_records import Submitted, SubmittedRecords
 
 A, B = {"file": "a", "host": 1}, {"file": "b"}
 
 
-def submit(records: SubmittedRecords, partition: dict[str, object], line: int | None) -> Submitted:
+def submit(records: SubmittedRecords, partition: Position, line: int | None) -> Submitted:
     record = Submitted(None if line is None else {"line": line}, True, lambda: line, False)
     records.submit(partition, record)
     return record

@@ -113,7 +113,9 @@ class SubmittedRecords:
     def offsets(self) -> list[tuple[Position, Position]]:
         """Return all partitions that have an offset, each with its `offset`."""
         pairs = [(each.fields, each.last) for each in list(self._partitions.values())]  # for any thread
-        return [(dict(fields), dict(last)) for fields, last in pairs if fields is not None and last is not None]
+        return [
+            (dict(fields), dict(last)) for fields, last in pairs if fields is not None and last is not None
+        ]
 
     def _wait_for(self, fields: Position | None) -> _Partition:
         key = _key(fields)

@@ -53,7 +53,9 @@ async def replay(configured: Configured, worker: WorkerConfig) -> Replayed:
         "allow_auto_create_topics": False,
     }
     consumer: Consumer[Any, Any] = check_settings("consumer", lambda **given: Consumer((), **given), reading)
-    producer = check_settings("producer", Producer, producer_settings(configured, worker, client_id, _TIMEOUTS))
+    producer = check_settings(
+        "producer", Producer, producer_settings(configured, worker, client_id, _TIMEOUTS)
+    )
     sender, outcomes = _Sender(configured, worker, producer), Counter[_Outcome]()
     async with consumer, producer:
         view = await consumer.cluster.refresh([topic])
