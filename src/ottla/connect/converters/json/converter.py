@@ -9,7 +9,7 @@ from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema
 from ottla.connect.api.settings import setting
-from ottla.connect.converters.json.reading import Reader, read_schemaless, reader_of
+from ottla.connect.converters.json.reading import ALLOWANCE, Reader, Rules, read_schemaless, reader_of
 from ottla.connect.converters.json.schemas import read_schema, write_schema
 from ottla.connect.converters.json.syntax import read_json, write_json
 from ottla.connect.converters.json.writing import Writer, Writers
@@ -52,6 +52,7 @@ class JsonConverter(Converter):
         self._schemaless = self._compile(None)
         self._readers: dict[bytes, tuple[Schema | None, Reader]] = {}
         self._cached_bytes = 0
+        self._rules = Rules(self.replace_null_with_default)
         try:
             self._fixed = self._reader(self.schema_content.encode()) if self.schema_content else None
         except (DataError, RecursionError, UnicodeError) as error:
@@ -75,6 +76,7 @@ class JsonConverter(Converter):
         try:
             if not self.schemas_enable:
                 return None, read_schemaless(read_json(data, float))
+            self._rules.allowance = ALLOWANCE + 4 * len(data)
             (schema, read), payload = (
                 (self._fixed, read_json(data, Decimal)) if self._fixed else self._open(data)
             )
@@ -115,10 +117,11 @@ class JsonConverter(Converter):
             if len(self._readers) >= self.schemas_cache_size or self._cached_bytes > _CACHED_BYTES_MAX:
                 self._readers.clear()
                 self._cached_bytes = 0
+            allowance = self._rules.allowance
             found = self._readers[text] = self._with_reader(read_json(text, Decimal))
-            self._cached_bytes += len(text)
+            self._cached_bytes += len(text) + allowance - self._rules.allowance
         return found
 
     def _with_reader(self, tree: Any) -> tuple[Schema | None, Reader]:
-        schema = read_schema(tree, self.replace_null_with_default)
-        return schema, reader_of(schema, self.replace_null_with_default)
+        schema = read_schema(tree, self._rules)
+        return schema, reader_of(schema, self._rules)

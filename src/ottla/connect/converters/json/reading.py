@@ -3,6 +3,7 @@
 from binascii import a2b_base64
 from collections.abc import Callable
 from copy import deepcopy
+from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, Final
 
@@ -17,6 +18,24 @@ Reader = Callable[[Any], Any]
 _CHANGED: Final = frozenset({dict, list, Decimal})
 _NODE_TYPES: Final = {str: "STRING", bool: "BOOLEAN", list: "ARRAY", dict: "OBJECT", type(None): "NULL"}
 _NOT_FINITE: Final = ("NaN", "Infinity", "-Infinity")
+ALLOWANCE: Final = 16 * 1024 * 1024
+
+
+@dataclass(slots=True)
+class Rules:
+    """What all readers of one converter share."""
+
+    replaces_null: bool
+    allowance: int = ALLOWANCE
+    """How much the current record may still grow, in about one unit per character.
+
+    The schema is part of the data. Its defaults and optional fields let a small record fill the memory.
+    """
+
+    def spend(self, size: int) -> None:
+        self.allowance -= size
+        if self.allowance < 0:
+            raise WrongValue("The fields and defaults of the schema make the value too large.")
 
 
 def read_schemaless(node: Any) -> Any:
@@ -33,19 +52,22 @@ def read_schemaless(node: Any) -> Any:
     return float(node) if kind is Decimal else node
 
 
-def reader_of(schema: Schema | None, replaces_null: bool) -> Reader:
+def reader_of(schema: Schema | None, rules: Rules) -> Reader:
     """Return a function that reads trees whose fractions are `Decimal`. The function raises DataError."""
     if schema is None:
         return read_schemaless
-    read = _logical_reader(schema) or _plain_reader(schema, replaces_null)
-    default = schema.default if replaces_null else None
+    read = _logical_reader(schema) or _plain_reader(schema, rules)
+    default = schema.default if rules.replaces_null else None
+    is_mutable = default.__class__ in (list, dict)
+    size = len(repr(default)) * (8 if is_mutable else 1)
 
     def read_nullable(node: Any) -> Any:
         if node is not None:
             return read(node)
         if default is None and not schema.optional:
             raise WrongValue(f"Invalid null value for required {schema.type} field")
-        return deepcopy(default) if default.__class__ in (list, dict) else default
+        rules.spend(size)
+        return deepcopy(default) if is_mutable else default
 
     return read_nullable
 
@@ -60,18 +82,18 @@ def _logical_reader(schema: Schema) -> Reader | None:
     return _read_time if schema.name == TIME_SCHEMA.name else None
 
 
-def _plain_reader(schema: Schema, replaces_null: bool) -> Reader:
+def _plain_reader(schema: Schema, rules: Rules) -> Reader:
     kind = schema.type
     if kind in BITS:
         return _integer_reader(kind)
     if kind in FLOATS:
         return _read_float if kind is Type.FLOAT64 else lambda node: short_float32(_read_float(node))
     if kind is Type.STRUCT:
-        return _struct_reader(schema, replaces_null)
+        return _struct_reader(schema, rules)
     if kind is Type.MAP:
-        return _map_reader(schema, replaces_null)
+        return _map_reader(schema, rules)
     if kind is Type.ARRAY:
-        read = reader_of(schema.value_schema, replaces_null)
+        read = reader_of(schema.value_schema, rules)
         return lambda node: [read(each) for each in _as(list, kind, node)]
     if kind is Type.BYTES:
         return _read_bytes
@@ -79,10 +101,12 @@ def _plain_reader(schema: Schema, replaces_null: bool) -> Reader:
     return lambda node: node if node.__class__ is expected else _as(expected, kind, node)
 
 
-def _struct_reader(schema: Schema, replaces_null: bool) -> Reader:
-    fields = [(name, reader_of(each, replaces_null)) for name, each in schema.fields.items()]
+def _struct_reader(schema: Schema, rules: Rules) -> Reader:
+    fields = [(name, reader_of(each, rules)) for name, each in schema.fields.items()]
+    size = sum(len(name) + 8 for name in schema.fields)
 
     def read_struct(node: Any) -> Any:
+        rules.spend(size)
         get, value = _as(dict, Type.STRUCT, node).get, {}
         for name, read in fields:
             try:
@@ -94,11 +118,11 @@ def _struct_reader(schema: Schema, replaces_null: bool) -> Reader:
     return read_struct
 
 
-def _map_reader(schema: Schema, replaces_null: bool) -> Reader:
-    keys, read = schema.key_schema, reader_of(schema.value_schema, replaces_null)
+def _map_reader(schema: Schema, rules: Rules) -> Reader:
+    keys, read = schema.key_schema, reader_of(schema.value_schema, rules)
     if keys is None or keys.type is Type.STRING:
         return lambda node: hash_map({key: read(each) for key, each in _as(dict, Type.MAP, node).items()})
-    read_key = reader_of(keys, replaces_null)
+    read_key = reader_of(keys, rules)
 
     def read_pairs(node: Any) -> Any:
         if any(len(_as(list, "an entry of a map", pair)) != 2 for pair in _as(list, Type.MAP, node)):

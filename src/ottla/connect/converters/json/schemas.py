@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.converters.json.reading import reader_of
+from ottla.connect.converters.json.reading import Rules, reader_of
 from ottla.connect.converters.json.writing import Writers
 from ottla.connect.converters.values.numbers import wrapped
 
@@ -39,12 +39,12 @@ def write_schema(schema: Schema | None, writers: Writers) -> Any:
     return tree | {name: each for name, each in details.items() if each is not None}
 
 
-def read_schema(node: Any, replaces_null: bool) -> Schema | None:
+def read_schema(node: Any, rules: Rules) -> Schema | None:
     """Return the schema of a tree. Raises DataError."""
-    return None if node is None else _read(node, replaces_null)
+    return None if node is None else _read(node, rules)
 
 
-def _read(node: Any, replaces_null: bool) -> Schema:
+def _read(node: Any, rules: Rules) -> Schema:
     type_name = _member(node, "type", str)
     if type_name is None:
         raise DataError("Schema must contain 'type' field")
@@ -60,18 +60,18 @@ def _read(node: Any, replaces_null: bool) -> Schema:
         version=None if version is None else wrapped(version, 32),
         doc=_member(node, "doc", str),
         parameters=parameters or None,
-        **_read_parts(_TYPES[type_name], node, replaces_null),
+        **_read_parts(_TYPES[type_name], node, rules),
     )
     if "default" not in node:
         return schema
-    return replace(schema, default=reader_of(schema, replaces_null)(node["default"]))
+    return replace(schema, default=reader_of(schema, rules)(node["default"]))
 
 
-def _read_parts(kind: Type, node: dict[str, Any], replaces_null: bool) -> dict[str, Any]:
+def _read_parts(kind: Type, node: dict[str, Any], rules: Rules) -> dict[str, Any]:
     def part(name: str, refusal: str) -> Schema:
         if node.get(name) is None:
             raise DataError(refusal)
-        return _read(node[name], replaces_null)
+        return _read(node[name], rules)
 
     if kind is Type.ARRAY:
         return {"value_schema": part("items", "Array schema did not specify the element type")}
@@ -84,7 +84,7 @@ def _read_parts(kind: Type, node: dict[str, Any], replaces_null: bool) -> dict[s
         return {}
     if _member(node, "fields", list) is None:
         raise DataError('Struct schema\'s "fields" argument is not an array.')
-    fields = {_member(each, "field", str): _read(each, replaces_null) for each in node["fields"]}
+    fields = {_member(each, "field", str): _read(each, rules) for each in node["fields"]}
     if None in fields or len(fields) < len(node["fields"]):
         raise DataError("Struct schema's field name not specified properly")
     return {"fields": fields}

@@ -1,0 +1,140 @@
+"""The transformation Cast."""
+
+import math
+import re
+from dataclasses import replace
+from datetime import date, datetime, time
+from decimal import Decimal
+from typing import Any, Final
+
+from ottla.connect.api.records import Record
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.simple_header_converter import header_text
+from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.values.numbers import BITS, FLOATS, fits, to_float, wrapped
+from ottla.connect.converters.values.parse_string import BLANKS
+from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.converters.values.times import DAY_MS, to_ms
+from ottla.connect.converters.values.wrong_value import WrongValue, type_name
+from ottla.connect.transforms.shared.checks import split_pair
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map
+from ottla.protocol.java_double import exact_float32, parse_double, short_float32
+
+_TARGETS: Final = (*BITS, *FLOATS, Type.BOOLEAN, Type.STRING)
+_INTEGER: Final = re.compile(r"([+-]?)0*(\d{1,19})")
+_PURPOSE: Final = "cast types"
+
+
+def _parse_spec(spec: list[str]) -> dict[str | None, Type]:
+    """Return the type of each field. None stands for the whole value. Raises ValueError."""
+    if not spec:
+        raise ValueError("Must specify at least one field to cast.")
+    casts: dict[str | None, Type] = {}
+    for entry in spec:
+        *names, target = [part.strip() for part in split_pair(entry)]
+        if len(names) > 1:
+            raise ValueError(f"Invalid rename mapping: {entry}")
+        if target.upper() not in _TARGETS:
+            raise ValueError(
+                f"Invalid type found in casting spec: {target}. Use {', '.join(_TARGETS).lower()}"
+            )
+        casts[names[0] if names else None] = Type(target.upper())
+    if None in casts and len(spec) > 1:
+        raise ValueError(
+            "Cast transformations that specify a type to cast the entire value to may only specify a single "
+            "cast in their spec"
+        )
+    return casts
+
+
+class Cast(KeyOrValue, ReadsFields):
+    """Converts fields, or the whole key or value, to another primitive type."""
+
+    spec: list[str] = setting(check=_parse_spec, importance="HIGH")
+    """Pairs such as `bpm:int16,bed:string`, or one type for the whole value. The types are `int8`, `int16`,
+    `int32`, `int64`, `float32`, `float64`, `boolean` and `string`. Bytes can only become a string, in Base64.
+    """
+
+    def __post_init__(self) -> None:
+        self._casts = _parse_spec(self.spec)
+        self._schemas = SchemaCache(self._new_schema)
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        if value is None:
+            return schema, None
+        if None in self._casts:
+            return schema and self._schemas.get(schema), _cast(schema, value, self._casts[None])
+        if schema is None:
+            entries = require_map(value, _PURPOSE)
+            return None, changed_copy(
+                entries, {name: self._field(name, None, entries) for name in self._casts}
+            )
+        fields = self.fields_of(schema, value, _PURPOSE)
+        for name in self._casts:
+            if name is not None and name in schema.fields:
+                fields[name] = self._field(name, schema.fields[name], fields)
+        return self._schemas.get(schema), fields
+
+    def _field(self, name: str | None, schema: Schema | None, fields: dict[Any, Any]) -> Any:
+        try:
+            return _cast(schema, fields.get(name), self._casts[name])
+        except WrongValue as error:
+            raise error.within(name) from None
+
+    def _new_schema(self, schema: Schema) -> Schema:
+        if target := self._casts.get(None):
+            return replace(schema, type=target, default=_cast(schema, schema.default, target))
+        fields = dict(schema.fields)
+        for name, each in schema.fields.items():
+            if target := self._casts.get(name):
+                fields[name] = Schema(target, each.optional, _cast(each, each.default, target))
+        return replace(schema, fields=fields, default=None)
+
+
+def _cast(schema: Schema | None, value: Any, target: Type) -> Any:
+    if value is None:
+        return None
+    if not isinstance(value, Decimal | date | time) and value.__class__ not in (str, int, float, bool, bytes):
+        if isinstance(simple := simplified(value), list | dict):
+            raise WrongValue(f"Cast transformation does not support casting from {type_name(value)}")
+        return _cast(schema, simple, target)
+    if target is Type.STRING:
+        return header_text(schema, value)
+    if isinstance(value, bytes):
+        raise WrongValue("Unexpected type in Cast transformation: bytes. Bytes can only become a string.")
+    if isinstance(value, str):
+        return _from_text(value, target)
+    if isinstance(value, date | time):
+        value = to_ms(value) // (1 if isinstance(value, datetime | time) else DAY_MS)
+    elif isinstance(value, float) and schema is not None and schema.type is Type.FLOAT32:
+        value = exact_float32(value)
+    return _from_number(value, target)
+
+
+def _from_text(text: str, target: Type) -> Any:
+    if target is Type.BOOLEAN:
+        return text.lower() == "true"
+    if target in FLOATS:
+        try:
+            return _from_number(parse_double(text.strip(BLANKS)), target)
+        except (ValueError, OverflowError):
+            pass
+    elif (found := _INTEGER.fullmatch(text)) and fits(number := int(found[1] + found[2]), BITS[target]):
+        return number
+    raise WrongValue(f"Value was out of range for requested data type {target}, or is not a number.")
+
+
+def _from_number(number: float | Decimal, target: Type) -> Any:
+    if isinstance(number, Decimal) and not number.is_finite():
+        raise WrongValue("A Decimal must be finite.")
+    if target in FLOATS:
+        return short_float32(to_float(number)) if target is Type.FLOAT32 else to_float(number)
+    bits = BITS.get(target, 64)
+    if isinstance(number, float):  # Java first converts to an int or a long, and stops at their limits
+        limit = 1 << max(bits, 32) - 1
+        number = 0 if math.isnan(number) else int(max(-limit, min(limit - 1, number)))
+    whole = wrapped(number, bits)
+    return whole != 0 if target is Type.BOOLEAN else whole

@@ -1,0 +1,19 @@
+"""The transformation DropHeaders."""
+
+from ottla.connect.api.records import Record
+from ottla.connect.api.settings import setting
+from ottla.connect.api.transformation import Transformation
+from ottla.connect.transforms.shared.checks import has_names
+from ottla.connect.transforms.shared.key_or_value import PACKAGE
+
+
+class DropHeaders(Transformation):
+    """Removes headers."""
+
+    class_name = f"{PACKAGE}.DropHeaders"
+
+    headers: list[str] = setting(check=has_names, importance="HIGH")
+    """The names of the headers to remove."""
+
+    def apply(self, record: Record) -> Record:
+        return record.replace(headers=tuple(each for each in record.headers if each.key not in self.headers))

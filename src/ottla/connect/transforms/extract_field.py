@@ -1,0 +1,56 @@
+"""The transformation ExtractField."""
+
+import re
+from typing import Any, Final, Literal
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Record
+from ottla.connect.api.schema import Schema
+from ottla.connect.api.settings import setting
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
+from ottla.protocol.config_exception import ConfigException
+
+_PURPOSE: Final = "field extraction"
+_STEP: Final = re.compile(r"`(.*?)(?<!\\)`(?=\.|\Z)|(?!`)([^.]*)", re.DOTALL)
+
+
+class ExtractField(KeyOrValue, ReadsFields):
+    """Replaces the key or value by one of its fields. Null stays null."""
+
+    field: str
+    """The name of the field."""
+    field_syntax_version: Literal["V1", "V2"] = setting(default="V1", importance="HIGH")
+    """With `V2`, `field` is a path such as `patient.id`. A name with a dot then stands between backticks."""
+
+    def __post_init__(self) -> None:
+        self._path = _parse_path(self.field) if self.field_syntax_version == "V2" else [self.field]
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        for depth, name in enumerate(self._path, 1):
+            if schema is None:
+                value = None if value is None else require_map(value, _PURPOSE).get(name)
+                continue
+            fields = None if value is None else require_struct(schema, value, _PURPOSE)
+            if name not in schema.fields:
+                raise DataError(f"Unknown field: {self.field}")
+            schema = schema.fields[name]
+            if fields is not None:
+                value = fields.get(name)
+                if value is None and (self.replace_null_with_default or depth < len(self._path)):
+                    value = schema.default
+        return schema, value
+
+
+def _parse_path(path: str) -> list[str]:
+    steps, position = [], 0
+    while position <= len(path):
+        found = _STEP.match(path, position)
+        if found is None:
+            raise ConfigException(
+                f"Incomplete backtick pair in path: [{path}], consider adding a backslash before backtick at "
+                f"position {position} to escape it"
+            )
+        steps.append(found[2] if found[1] is None else found[1].replace("\\`.", "`."))
+        position = found.end() + 1
+    return steps

@@ -1,0 +1,84 @@
+"""The transformation Flatten."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any, Final
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Record
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.converters.values.python_types import as_dict
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.converters.values.wrong_value import WrongValue, type_name
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import require_map, require_struct, struct_like
+
+_PURPOSE: Final = "flattening"
+_NAMES_LENGTH_MAX: Final = 16 * 1024 * 1024
+"""Each name repeats its parents, so a small record could otherwise fill the memory."""
+_LEAVES: Final = frozenset({str, int, float, bool, list, type(None)})
+
+
+class Flatten(KeyOrValue):
+    """Turns nested fields into fields such as `patient.id`. Arrays stay as they are."""
+
+    delimiter: str = "."
+    """The text between the name of a field and the name of its parent."""
+
+    def __post_init__(self) -> None:
+        self._schemas = SchemaCache(self._new_schema)
+        self._names_length = 0
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        if value is None:
+            return schema, None
+        self._names_length = 0
+        if schema is None:
+            return None, self._add_entries({}, require_map(value, _PURPOSE), "")
+        require_struct(schema, value, _PURPOSE)
+        flat_schema = self._schemas.get(schema)
+        return flat_schema, self._add_fields(dict.fromkeys(flat_schema.fields), schema, value, "")
+
+    def _add_entries(self, flat: dict[str, Any], entries: dict[Any, Any], prefix: str) -> dict[str, Any]:
+        for key, value in entries.items():
+            if not isinstance(key, str):
+                raise DataError(f"Flatten needs keys that are texts, found: {type_name(key)}")
+            nested = None if value.__class__ in _LEAVES else as_dict(value)
+            if nested is None:
+                flat[self._name(prefix, key)] = value
+            else:
+                self._add_entries(flat, nested, self._name(prefix, key))
+        return flat
+
+    def _add_fields(self, flat: dict[str, Any], schema: Schema, struct: Any, prefix: str) -> dict[str, Any]:
+        fields = require_struct(schema, struct, _PURPOSE)
+        for name, each in schema.fields.items():
+            value = fields.get(name)
+            if each.type is not Type.STRUCT:
+                flat[self._name(prefix, name)] = each.default if value is None else value
+            elif value is not None:
+                self._add_fields(flat, each, value, self._name(prefix, name))
+        return flat
+
+    def _new_schema(self, schema: Schema) -> Schema:
+        return struct_like(schema, self._leaves(schema, ""))
+
+    def _leaves(self, parent: Schema, prefix: str) -> Iterator[tuple[str, Schema]]:
+        """A field inherits `optional` and its default from its parent."""
+        defaults = as_dict(parent.default) or {}
+        for name, each in parent.fields.items():
+            default = defaults.get(name) if each.default is None else each.default
+            field = replace(each, optional=each.optional or parent.optional, default=default)
+            if each.type is Type.MAP:
+                refusal = "Flatten transformation does not support MAP for record with schemas."
+                raise WrongValue(refusal).within(name)
+            if each.type is Type.STRUCT:
+                yield from self._leaves(field, self._name(prefix, name))
+            else:
+                yield self._name(prefix, name), field
+
+    def _name(self, prefix: str, name: str) -> str:
+        self._names_length += len(prefix)
+        if self._names_length > _NAMES_LENGTH_MAX:
+            raise DataError(f"The flattened names would have more than {_NAMES_LENGTH_MAX} characters.")
+        return f"{prefix}{self.delimiter}{name}" if prefix else name

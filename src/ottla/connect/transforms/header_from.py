@@ -1,0 +1,59 @@
+"""The transformation HeaderFrom."""
+
+from typing import Any, Literal
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Header, Record
+from ottla.connect.api.schema import Schema
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.transforms.shared.checks import has_names
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+from ottla.protocol.config_exception import ConfigException
+
+
+class HeaderFrom(KeyOrValue, ReadsFields):
+    """Copies or moves fields into headers."""
+
+    fields: list[str] = setting(check=has_names, importance="HIGH")
+    """The names of the fields."""
+    headers: list[str] = setting(check=has_names, importance="HIGH")
+    """The names of the headers, one for each field."""
+    operation: Literal["move", "copy"] = setting(importance="HIGH")
+    """Whether the fields are removed from the key or value."""
+
+    def __post_init__(self) -> None:
+        if len(self.fields) != len(self.headers):
+            raise ConfigException(
+                "'fields' config must have the same number of elements as 'headers' config."
+            )
+        self._purpose = f"header {self.operation}"
+        self._schemas = SchemaCache(
+            lambda schema: struct_like(schema, self._kept(dict(schema.fields)).items())
+        )
+
+    def apply(self, record: Record) -> Record:
+        schema, value = (
+            (record.key_schema, record.key) if self.is_for_key else (record.value_schema, record.value)
+        )
+        fields = self.fields_of(schema, value, self._purpose) if schema else require_map(value, self._purpose)
+        headers = list(record.headers)
+        for name, header in zip(self.fields, self.headers, strict=True):
+            if schema is not None and name not in schema.fields:
+                raise DataError(f"Field does not exist: {name}")
+            headers.append(Header(header, fields.get(name), schema and schema.fields[name]))
+        return super().apply(record).replace(headers=tuple(headers))
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        if schema is None:
+            return None, self._kept(changed_copy(require_map(value, self._purpose), {}))
+        if self.operation == "copy":
+            return schema, value
+        return self._schemas.get(schema), self._kept(self.fields_of(schema, value, self._purpose))
+
+    def _kept(self, fields: dict[str, Any]) -> dict[str, Any]:
+        return {
+            name: each for name, each in fields.items() if self.operation == "copy" or name not in self.fields
+        }

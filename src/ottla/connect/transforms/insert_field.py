@@ -1,0 +1,73 @@
+"""The transformation InsertField."""
+
+import re
+from collections.abc import Callable
+from typing import Any, Final
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Record, SinkRecord
+from ottla.connect.api.schema import TIMESTAMP_SCHEMA, Schema, Type
+from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.converters.values.times import timestamp_at
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+from ottla.protocol.config_exception import ConfigException, invalid
+
+_PURPOSE: Final = "field insertion"
+_STRING: Final = Schema(Type.STRING)
+
+
+class InsertField(KeyOrValue, ReadsFields):
+    """Adds fields with facts about the record, or with a fixed text. A name that ends in `!` is required."""
+
+    topic_field: str | None = None
+    """The field for the topic."""
+    partition_field: str | None = None
+    """The field for the partition."""
+    offset_field: str | None = None
+    """The field for the offset. Only for sinks."""
+    timestamp_field: str | None = None
+    """The field for the timestamp."""
+    static_field: str | None = None
+    """The field for `static.value`."""
+    static_value: str | None = None
+    """A fixed text."""
+
+    def __post_init__(self) -> None:
+        possible: list[tuple[str | None, Schema, Callable[[Record], Any]]] = [
+            (self.topic_field, _STRING, lambda record: record.topic),
+            (self.partition_field, Schema(Type.INT32), lambda record: record.partition),
+            (self.offset_field, Schema(Type.INT64), _offset),
+            (self.timestamp_field, TIMESTAMP_SCHEMA, lambda record: record.timestamp_ms),
+            (self.static_field, _STRING, lambda _: self.static_value),
+        ]
+        self._added = [
+            (re.sub(r"[!?]\Z", "", name), schema if name.endswith("!") else schema.as_optional(), read)
+            for name, schema, read in possible
+            if name is not None
+        ]
+        if not self._added:
+            raise ConfigException("No field insertion configured")
+        if self.static_field is not None and self.static_value is None:
+            raise invalid("static.value", None, f"No value specified for static field: {self.static_field}")
+        added = [(name, schema) for name, schema, _ in self._added]
+        self._schemas = SchemaCache(lambda schema: struct_like(schema, [*schema.fields.items(), *added]))
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        if value is None:
+            return schema, None
+        if schema is None:
+            facts = {name: fact for name, _, read in self._added if (fact := read(record)) is not None}
+            return None, changed_copy(require_map(value, _PURPOSE), facts)
+        fields = self.fields_of(schema, value, _PURPOSE)
+        for name, each, read in self._added:
+            fact = read(record)
+            fields[name] = timestamp_at(fact) if each.name and fact is not None else fact
+        return self._schemas.get(schema), fields
+
+
+def _offset(record: Record) -> int:
+    if not isinstance(record, SinkRecord):
+        raise DataError(f"Only SinkRecord supported for [{_PURPOSE}]. Remove offset.field from this source.")
+    return record.offset

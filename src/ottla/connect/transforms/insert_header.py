@@ -1,0 +1,25 @@
+"""The transformation InsertHeader."""
+
+from ottla.connect.api.records import Header, Record
+from ottla.connect.api.settings import setting
+from ottla.connect.api.transformation import Transformation
+from ottla.connect.converters.values.parse_string import parse_string
+from ottla.connect.transforms.shared.key_or_value import PACKAGE
+
+
+class InsertHeader(Transformation):
+    """Adds a header with a fixed value."""
+
+    class_name = f"{PACKAGE}.InsertHeader"
+
+    header: str = setting(importance="HIGH")
+    """The name of the header."""
+    value_literal: str = setting(importance="HIGH")
+    """The value. Its type is inferred as by SimpleHeaderConverter, so `007` is the number 7."""
+
+    def __post_init__(self) -> None:
+        schema, value = parse_string(self.value_literal)
+        self._header = Header(self.header, value, schema)
+
+    def apply(self, record: Record) -> Record:
+        return record.replace(headers=(*record.headers, self._header))

@@ -1,0 +1,85 @@
+"""The transformation MaskField."""
+
+from datetime import date, datetime, time
+from decimal import Decimal
+from typing import Any, Final
+
+from ottla.connect.api.records import Record
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.values.hash_map import changed_copy, copy_capacity, hash_map
+from ottla.connect.converters.values.numbers import BITS, parse_decimal, wrapped
+from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.times import timestamp_at
+from ottla.connect.converters.values.wrong_value import WrongValue, type_name
+from ottla.connect.transforms.shared.checks import has_names, is_not_empty
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map
+from ottla.protocol.java_double import short_float32
+
+_PURPOSE: Final = "mask fields"
+_EMPTY: Final = {datetime: timestamp_at(0), date: timestamp_at(0).date(), time: time()}
+_MASKED_TYPES: Final = (str, bool, int, float, Decimal, list, dict)
+
+
+class MaskField(KeyOrValue, ReadsFields):
+    """Replaces fields by the empty value of their type, such as `0`, or by a fixed value. Null stays null."""
+
+    fields: list[str] = setting(check=has_names, importance="HIGH")
+    """The names of the fields. Nested fields can't be named: use Flatten first."""
+    replacement: str | None = setting(default=None, check=is_not_empty, importance="LOW")
+    """The value for all these fields. It works for texts and numbers."""
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        if value is None:
+            return schema, None
+        if schema is None:
+            entries = require_map(value, _PURPOSE)
+            masked = {name: self._mask(name, None, entries.get(name)) for name in self.fields}
+            return None, changed_copy(entries, hash_map(masked, max(copy_capacity(masked), 16)))
+        fields = self.fields_of(schema, value, _PURPOSE)
+        for name in self.fields:
+            if name in fields:
+                fields[name] = self._mask(name, schema.fields.get(name), fields[name])
+        return schema, fields
+
+    def _mask(self, name: str, schema: Schema | None, value: Any) -> Any:
+        try:
+            if value is None:
+                return None
+            if not isinstance(value, date | time | Decimal) and value.__class__ not in _MASKED_TYPES:
+                value = simplified(value)
+            kind = schema.type if schema else None
+            return (
+                _empty(kind, value) if self.replacement is None else _replaced(kind, value, self.replacement)
+            )
+        except WrongValue as error:
+            raise error.within(name) from None
+
+
+def _empty(kind: Type | None, value: Any) -> Any:
+    for temporal, empty in _EMPTY.items():
+        if isinstance(value, temporal):
+            return empty
+    if value.__class__ not in _MASKED_TYPES or kind is Type.STRUCT:
+        raise WrongValue(
+            f"Cannot mask value of type: {kind or type_name(value)}. Remove it with ReplaceField."
+        )
+    return value.__class__()
+
+
+def _replaced(kind: Type | None, value: Any, replacement: str) -> Any:
+    if value.__class__ is str:
+        return replacement
+    if value.__class__ not in (int, float, Decimal):
+        raise WrongValue(f"Cannot mask value of type {type_name(value)} with custom replacement.")
+    number = parse_decimal(replacement)
+    if number is None:
+        raise WrongValue("Unable to convert the replacement to number")
+    if kind is Type.FLOAT32:
+        return short_float32(float(number))
+    return (
+        wrapped(number, BITS.get(kind or Type.INT64, 64))
+        if value.__class__ is int
+        else value.__class__(number)
+    )

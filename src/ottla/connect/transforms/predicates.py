@@ -1,0 +1,49 @@
+"""Kafka's predicates (KIP-585)."""
+
+from ottla.connect.api.records import Record
+from ottla.connect.api.settings import setting
+from ottla.connect.api.transformation import Predicate
+from ottla.connect.transforms.shared.checks import is_not_empty, is_regex
+from ottla.connect.transforms.shared.key_or_value import PACKAGE
+from ottla.protocol.java_regex import compile_java
+
+
+class HasHeaderKey(Predicate):
+    """Matches records that have a header with this name."""
+
+    class_name = f"{PACKAGE}.predicates.HasHeaderKey"
+
+    name: str = setting(check=is_not_empty)
+    """The name of the header."""
+
+    def test(self, record: Record) -> bool:
+        return any(header.key == self.name for header in record.headers)
+
+
+class RecordIsTombstone(Predicate):
+    """Matches records whose value is null."""
+
+    class_name = f"{PACKAGE}.predicates.RecordIsTombstone"
+
+    def test(self, record: Record) -> bool:
+        return record.value is None
+
+
+def _check_pattern(text: str) -> None:
+    is_not_empty(text)
+    is_regex(text)
+
+
+class TopicNameMatches(Predicate):
+    """Matches records by their topic."""
+
+    class_name = f"{PACKAGE}.predicates.TopicNameMatches"
+
+    pattern: str = setting(check=_check_pattern)
+    """A regular expression, in Java's syntax, for the whole name of the topic."""
+
+    def __post_init__(self) -> None:
+        self._pattern = compile_java(self.pattern)
+
+    def test(self, record: Record) -> bool:
+        return self._pattern.fullmatch(record.topic) is not None

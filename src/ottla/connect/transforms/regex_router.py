@@ -1,0 +1,49 @@
+"""The transformation RegexRouter."""
+
+import re
+from functools import lru_cache
+from typing import Final
+
+from ottla.connect.api.records import Record
+from ottla.connect.api.settings import setting
+from ottla.connect.api.transformation import Transformation
+from ottla.connect.transforms.shared.checks import is_regex
+from ottla.connect.transforms.shared.key_or_value import PACKAGE
+from ottla.protocol.config_exception import invalid
+from ottla.protocol.java_regex import compile_java
+
+_PART: Final = re.compile(r"\\(.)|\$\{([a-zA-Z][a-zA-Z0-9]*)\}|\$([0-9]+)|([^\\$])|.", re.DOTALL)
+
+
+class RegexRouter(Transformation):
+    """Changes the topic if a regular expression matches its whole name."""
+
+    class_name = f"{PACKAGE}.RegexRouter"
+
+    regex: str = setting(check=is_regex, importance="HIGH")
+    """The regular expression, in Java's syntax."""
+    replacement: str = setting(importance="HIGH")
+    """The new topic. `$1` and `${name}` stand for groups."""
+
+    def __post_init__(self) -> None:
+        self._pattern = compile_java(self.regex)
+        self._template = _PART.sub(self._translate, self.replacement)
+        self._route = lru_cache(1024)(self._new_topic)
+
+    def apply(self, record: Record) -> Record:
+        return record.replace(topic=self._route(record.topic))
+
+    def _new_topic(self, topic: str) -> str:
+        return self._pattern.sub(self._template, topic, count=1) if self._pattern.fullmatch(topic) else topic
+
+    def _translate(self, found: re.Match[str]) -> str:
+        """Return a part of Java's replacement in Python's syntax. Raises ConfigException."""
+        escaped, name, digits, plain = found.groups()
+        if escaped or plain:
+            return str(escaped or plain).replace("\\", "\\\\")
+        if name in self._pattern.groupindex:
+            return f"\\g<{name}>"
+        for end in range(min(len(digits or ""), 9), 0, -1):  # the longest number that is a group
+            if int(digits[:end]) <= self._pattern.groups:
+                return f"\\g<{int(digits[:end])}>{digits[end:]}"
+        raise invalid("replacement", self.replacement, f"{found[0]} is not a group of the regex")

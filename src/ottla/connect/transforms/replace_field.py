@@ -1,0 +1,54 @@
+"""The transformation ReplaceField."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ottla.connect.api.records import Record
+from ottla.connect.api.schema import Schema
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.values.hash_map import hash_map
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.transforms.shared.checks import has_no_empty_names, split_pair
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
+
+_PURPOSE: Final = "field replacement"
+
+
+def _parse_renames(renames: list[str]) -> dict[str, str]:
+    for each in renames:
+        if len(split_pair(each)) != 2:
+            raise ValueError(f"Invalid rename mapping: {each}")
+    return dict(map(split_pair, renames))
+
+
+class ReplaceField(KeyOrValue, ReadsFields):
+    """Removes and renames fields."""
+
+    exclude: list[str] = setting(default=[], check=has_no_empty_names)
+    """The fields to remove, even if `include` names them."""
+    include: list[str] = setting(default=[], check=has_no_empty_names)
+    """The only fields to keep. If it is empty, all are kept."""
+    renames: list[str] = setting(default=[], check=_parse_renames)
+    """Pairs of an old and a new name, such as `hr:bpm,room:bed`."""
+
+    def __post_init__(self) -> None:
+        self._renames = _parse_renames(self.renames)
+        self._excluded, self._included = frozenset(self.exclude), frozenset(self.include)
+        self._schemas = SchemaCache(lambda schema: struct_like(schema, self._kept(schema.fields)))
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        if value is None:
+            return schema, None
+        if schema is None:
+            entries = require_map(value, _PURPOSE)
+            return None, hash_map(dict(self._kept(entries)), len(entries))
+        return self._schemas.get(schema), dict(self._kept(self.fields_of(schema, value, _PURPOSE)))
+
+    def _kept(self, fields: Mapping[str, Any]) -> list[tuple[str, Any]]:
+        renames, excluded, included = self._renames, self._excluded, self._included
+        return [
+            (renames.get(name, name), each)
+            for name, each in fields.items()
+            if name not in excluded and (not included or name in included)
+        ]

@@ -1,0 +1,40 @@
+"""The transformation SetSchemaMetadata."""
+
+from dataclasses import replace
+from typing import Any, Final
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Record
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields
+from ottla.protocol.config_exception import ConfigException
+
+_PURPOSE: Final = "updating schema metadata"
+
+
+class SetSchemaMetadata(KeyOrValue, ReadsFields):
+    """Sets the name or the version of the schema."""
+
+    schema_name: str | None = setting(default=None, importance="HIGH")
+    """The new name."""
+    schema_version: int | None = setting(default=None, type="INT", importance="HIGH")
+    """The new version."""
+
+    def __post_init__(self) -> None:
+        given: dict[str, Any] = {"name": self.schema_name, "version": self.schema_version}
+        changes = {name: each for name, each in given.items() if each is not None}
+        if not changes:
+            raise ConfigException("Neither schema name nor version configured")
+        self._schemas = SchemaCache(lambda schema: replace(schema, **changes))
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        if schema is None:
+            if value is not None:
+                raise DataError(f"Schema required for [{_PURPOSE}]")
+            return None, None
+        if value is not None and schema.type is Type.STRUCT:
+            value = self.fields_of(schema, value, _PURPOSE)
+        return self._schemas.get(schema), value

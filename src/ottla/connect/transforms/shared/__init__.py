@@ -1,0 +1,1 @@
+"""What several transformations have in common."""

@@ -1,0 +1,32 @@
+"""Checks of settings, with Kafka's messages. They raise ValueError."""
+
+from ottla.connect.converters.values.parse_string import BLANKS
+from ottla.protocol.java_regex import compile_java
+
+
+def has_no_empty_names(names: list[str]) -> None:
+    if not all(names):
+        raise ValueError("values must not be empty")
+
+
+def has_names(names: list[str]) -> None:
+    if not names:
+        raise ValueError("Empty list")
+    has_no_empty_names(names)
+
+
+def is_not_empty(text: str) -> None:
+    if not text.strip(BLANKS):
+        raise ValueError("String must be non-empty")
+
+
+def is_regex(text: str) -> None:
+    try:
+        compile_java(text)
+    except ValueError as error:
+        raise ValueError(f"Invalid regex: {error}") from None
+
+
+def split_pair(text: str) -> list[str]:
+    """Return the parts of `name:other`. Like Java's `split`, it drops empty parts at the end."""
+    return text.rstrip(":").split(":")

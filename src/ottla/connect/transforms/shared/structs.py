@@ -1,0 +1,70 @@
+"""Reads the fields of structs and of maps without a schema, and builds the schemas of changed structs."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.transformation import Transformation
+from ottla.connect.converters.values.python_types import as_dict
+from ottla.connect.converters.values.wrong_value import type_name
+
+_ADVICE = "Use a converter that yields fields, such as JsonConverter, or wrap the value with HoistField."
+
+
+class ReadsFields(Transformation):
+    """A transformation that reads the fields of a struct."""
+
+    replace_null_with_default: bool = True
+    """Whether a field that is null counts as the default of its schema."""
+
+    def fields_of(self, schema: Schema, value: Any, purpose: str) -> dict[str, Any]:
+        """Return a new dict with all fields of a struct. Raises DataError."""
+        given = require_struct(schema, value, purpose)
+        fields = dict.fromkeys(schema.fields) | given
+        if self.replace_null_with_default:
+            for name, each in schema.fields.items():
+                if fields[name] is None:
+                    fields[name] = each.default
+        return fields
+
+
+def require_map(value: Any, purpose: str) -> dict[Any, Any]:
+    """Return the entries of a value without a schema. The caller must not change them. Raises DataError."""
+    entries = value if value.__class__ is dict else as_dict(value)
+    if entries is None:
+        found = f"Only Map objects supported in absence of schema for [{purpose}], found: {type_name(value)}"
+        raise DataError(f"{found}. {_advice(value)}")
+    return entries
+
+
+def require_struct(schema: Schema, value: Any, purpose: str) -> dict[str, Any]:
+    """Return the fields of a struct. The caller must not change them. Raises DataError."""
+    fields = value if value.__class__ is dict else as_dict(value)
+    if fields is None or schema.type is not Type.STRUCT:
+        found = f"Only Struct objects supported for [{purpose}], found: {type_name(value)}"
+        raise DataError(f"{found} with schema {schema.type}. {_advice(value)}")
+    return fields
+
+
+def struct_like(original: Schema, fields: Iterable[tuple[str, Schema]]) -> Schema:
+    """Return a required struct with the name, version, doc and parameters of `original`. Raises DataError."""
+    unique: dict[str, Schema] = {}
+    for name, schema in fields:
+        if name in unique:
+            raise DataError(f"Cannot create field because of field name duplication {name[:64]}")
+        unique[name] = schema
+    return Schema(
+        Type.STRUCT,
+        name=original.name,
+        version=original.version,
+        doc=original.doc,
+        parameters=original.parameters,
+        fields=unique,
+    )
+
+
+def _advice(value: object) -> str:
+    if value is None:
+        return "To let tombstones pass, use the predicate RecordIsTombstone with negate=true."
+    return _ADVICE

@@ -1,0 +1,127 @@
+"""The transformation TimestampConverter."""
+
+from dataclasses import replace
+from datetime import date, time
+from typing import Any, Final, Literal
+
+from ottla.client.ports import wall_ms
+from ottla.connect.api.records import Record
+from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.values.hash_map import changed_copy
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.converters.values.wrong_value import WrongValue, type_name
+from ottla.connect.transforms.shared.date_parser import parse_date
+from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
+from ottla.connect.transforms.shared.structs import ReadsFields, require_map, require_struct
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.java_date_format import compile_pattern, format_date
+
+_PURPOSE: Final = "converting timestamp formats"
+_SCHEMAS: Final = {
+    "string": Schema(Type.STRING),
+    "unix": Schema(Type.INT64),
+    "Date": DATE_SCHEMA,
+    "Time": TIME_SCHEMA,
+    "Timestamp": TIMESTAMP_SCHEMA,
+}
+_LOGICAL_NAMES: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
+_PER_SECOND: Final = {"seconds": 1, "milliseconds": 10**3, "microseconds": 10**6, "nanoseconds": 10**9}
+
+
+class TimestampConverter(KeyOrValue, ReadsFields):
+    """Converts a time between a text, a Unix time, and the types Date, Time and Timestamp. It uses UTC."""
+
+    field: str = setting(default="", importance="HIGH")
+    """The field with the time. If it is empty, the whole key or value is the time."""
+    target_type: Literal["string", "unix", "Date", "Time", "Timestamp"] = setting(importance="HIGH")
+    """The type of the result."""
+    format: str = ""
+    """The pattern of texts, as for Java's `SimpleDateFormat`: `yyyy-MM-dd'T'HH:mm:ss.SSSXXX`."""
+    unix_precision: Literal["nanoseconds", "microseconds", "milliseconds", "seconds"] = setting(
+        default="milliseconds", importance="LOW"
+    )
+    """The unit of Unix times. Parts of a millisecond are dropped."""
+
+    def __post_init__(self) -> None:
+        if self.target_type == "string" and not self.format:
+            raise ConfigException(
+                "TimestampConverter requires format option to be specified when using string timestamps"
+            )
+        try:
+            self._pattern = compile_pattern(self.format)
+        except ValueError as error:
+            raise ConfigException(
+                "TimestampConverter requires a SimpleDateFormat-compatible pattern for string timestamps: "
+                f"{self.format} ({error})"
+            ) from None
+        self._this_year = timestamp_at(wall_ms()).year
+        self._schemas = SchemaCache(self._new_schema)
+
+    def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
+        new_schema = schema and self._schemas.get(schema)
+        return new_schema, self._with_field(schema, value) if self.field else self._convert(schema, value)
+
+    def _with_field(self, schema: Schema | None, value: Any) -> Any:
+        if value is None:
+            return None
+        try:
+            if schema is None:
+                entries = require_map(value, _PURPOSE)
+                return changed_copy(entries, {self.field: self._convert(None, entries.get(self.field))})
+            fields = self.fields_of(schema, value, _PURPOSE)
+            if self.field in schema.fields:
+                fields[self.field] = self._convert(schema.fields[self.field], fields[self.field])
+        except WrongValue as error:
+            raise error.within(self.field) from None
+        return fields
+
+    def _new_schema(self, schema: Schema) -> Schema:
+        target = _SCHEMAS[self.target_type]
+        if not self.field:
+            return replace(target, optional=schema.optional)
+        require_struct(schema, {}, _PURPOSE)
+        fields = dict(schema.fields)
+        if self.field in fields:
+            fields[self.field] = replace(target, optional=fields[self.field].optional)
+        return replace(schema, fields=fields, default=self._with_field(schema, schema.default))
+
+    def _convert(self, schema: Schema | None, value: Any) -> Any:
+        if schema and schema.name not in _LOGICAL_NAMES and schema.type not in (Type.STRING, Type.INT64):
+            raise WrongValue(f"Schema {schema.type} does not correspond to a known timestamp type format")
+        if value is None:
+            return None
+        at_ms = self._to_ms(value)
+        match self.target_type:
+            case "unix":
+                return _rescaled(at_ms, 1000, _PER_SECOND[self.unix_precision])
+            case "string":
+                return format_date(self._pattern, timestamp_at(at_ms))
+            case "Date":
+                return timestamp_at(at_ms).date()
+            case "Time":
+                return timestamp_at(at_ms % DAY_MS).time()
+        return timestamp_at(at_ms)
+
+    def _to_ms(self, value: Any) -> int:
+        if isinstance(value, date | time):
+            return to_ms(value)
+        if value.__class__ is int:
+            return _rescaled(value, _PER_SECOND[self.unix_precision], 1000)
+        if not isinstance(value, str):
+            raise WrongValue(f"TimestampConverter does not support {type_name(value)} objects as timestamps")
+        if not self._pattern:
+            raise WrongValue("The time is a text. Set format to its pattern.")
+        try:
+            return parse_date(self._pattern, value, self._this_year)
+        except ValueError:
+            raise WrongValue(
+                f"Could not parse timestamp: value does not match pattern ({self.format})"
+            ) from None
+
+
+def _rescaled(number: int, per_second: int, new_per_second: int) -> int:
+    """Change the unit like Java's `TimeUnit`: round towards zero, and stop at the limits of a long."""
+    size = abs(number) * new_per_second // per_second
+    return max(-size, -(2**63)) if number < 0 else min(size, 2**63 - 1)
