@@ -97,7 +97,7 @@ class Herder:
             tasks, connectors = state.assigned, tuple(self._leader.connectors)
             membership.cancel()
             rebalancing.give_up()
-            await state.changes.until(lambda: not self.supervisor.tasks or self.failure.done())
+            await state.changes.until(lambda: not self.supervisor.tasks)
             with suppress(TimeoutError, KafkaError):  # the group then waits for the session to end
                 async with asyncio.timeout(_FAREWELL_S):
                     await writer.write_stopped(tasks, connectors)

@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Callable
+from functools import partial
 
 from ottla.client.background import Background
 from ottla.connect.api.errors import ConnectError
@@ -163,10 +164,10 @@ class Supervisor:
             for task in worker.assigned:
                 if task not in self.tasks:
                     self.tasks[task] = SupervisedTask(task, worker, self._offsets)
-                    self._background.start(self._supervise(task))
+                    supervising = self._background.start(self.tasks[task].supervise())
+                    supervising.add_done_callback(partial(self._remove, task))
 
-    async def _supervise(self, task: TaskId) -> None:
-        await self.tasks[task].supervise()
+    def _remove(self, task: TaskId, _: object) -> None:
         del self.tasks[task]
         self._worker.changes.notify()
 

@@ -1,0 +1,50 @@
+"""Our worker and that of Apache Kafka continue the connectors and offsets that the other has left."""
+
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+
+from ottla.testing import Kafka
+from tests.support.oracle.apache_kafka import PREVIOUS
+from tests.system.connect.worker_process import WorkerProcess, distributed, lines_of
+
+pytestmark = pytest.mark.needs(f"kafka-{PREVIOUS}")
+TURNS = (False, True, False)
+"""Whether Java's worker has the turn."""
+
+
+@pytest.mark.parametrize("support", ["enabled", pytest.param("disabled", marks=pytest.mark.proof)])
+def test_distributed_workers_take_turns(support: str, tmp_path: Path, kafka: Kafka) -> None:
+    topic, source, sink = kafka.topic(), tmp_path / "source", tmp_path / "sink"
+    properties = distributed(uuid4().hex) | {"exactly.once.source.support": support}
+    for turn, is_java in enumerate(TURNS):
+        lines = [f"line {number}" for number in range(turn + 1)]
+        source.write_text("".join(f"{line}\n" for line in lines))
+        with WorkerProcess(tmp_path, kafka.bootstrap, properties, is_java=is_java).start() as worker:
+            if turn == 0:
+                worker.put("in", "FileStreamSource", file=source, topic=topic)
+                worker.put("paused", "FileStreamSource", file=tmp_path / "none", topic=topic)
+                assert worker.request("PUT", "/connectors/paused/pause")[0] == 202
+            else:
+                worker.put(topic, "FileStreamSink", file=sink, topics=topic) if is_java else None
+                worker.expect(lambda: lines_of(sink), equals=lines)
+                status = worker.request("GET", "/connectors/paused/status")[1]
+                assert status["connector"]["state"] == "PAUSED"
+            kafka.read(topic, len(lines))
+            worker.stop()
+
+
+@pytest.mark.proof
+def test_standalone_workers_take_turns_with_one_offset_file(tmp_path: Path, kafka: Kafka) -> None:
+    topic, properties = kafka.topic(), {"offset.storage.file.filename": "offsets"}
+    connectors = [tmp_path / f"{name}.properties" for name in "ab"]
+    for name, connector in zip("ab", connectors, strict=True):
+        connector.write_text(f"name={name}\nconnector.class=FileStreamSource\nfile=./{name}\ntopic={topic}\n")
+    for turns, is_java in enumerate((True, False, True), 1):
+        for name in "ab":
+            (tmp_path / name).write_text("".join(f"{name}{number}\n" for number in range(turns)))
+        with WorkerProcess(tmp_path, kafka.bootstrap, properties, is_java=is_java).start(connectors) as worker:
+            values = sorted(record.value or b"" for record in kafka.read(topic, 2 * turns))
+            worker.stop()
+    assert values == [b"a0", b"a1", b"a2", b"b0", b"b1", b"b2"]
