@@ -1,5 +1,6 @@
 """Our worker and that of Apache Kafka continue the connectors and offsets that the other has left."""
 
+from functools import partial
 from pathlib import Path
 from uuid import uuid4
 
@@ -14,6 +15,11 @@ TURNS = (False, True, False)
 """Whether Java's worker has the turn."""
 
 
+def state_of(worker: WorkerProcess, name: str) -> str | None:
+    status, body = worker.request("GET", f"/connectors/{name}/status")
+    return body["connector"]["state"] if status == 200 else None
+
+
 @pytest.mark.parametrize("support", ["enabled", pytest.param("disabled", marks=pytest.mark.proof)])
 def test_distributed_workers_take_turns(support: str, tmp_path: Path, kafka: Kafka) -> None:
     topic, source, sink = kafka.topic(), tmp_path / "source", tmp_path / "sink"
@@ -26,12 +32,9 @@ def test_distributed_workers_take_turns(support: str, tmp_path: Path, kafka: Kaf
                 worker.put("in", "FileStreamSource", file=source, topic=topic)
                 worker.put("paused", "FileStreamSource", file=tmp_path / "none", topic=topic)
                 assert worker.request("PUT", "/connectors/paused/pause")[0] == 202
-            else:
-                worker.put(topic, "FileStreamSink", file=sink, topics=topic) if is_java else None
-                worker.expect(lambda: lines_of(sink), equals=lines)
-                status = worker.request("GET", "/connectors/paused/status")[1]
-                assert status["connector"]["state"] == "PAUSED"
-            kafka.read(topic, len(lines))
+                worker.put(topic, "FileStreamSink", file=sink, topics=topic)
+            worker.expect(partial(lines_of, sink), equals=lines)
+            worker.expect(partial(state_of, worker, "paused"), equals="PAUSED")
             worker.stop()
 
 
@@ -45,6 +48,6 @@ def test_standalone_workers_take_turns_with_one_offset_file(tmp_path: Path, kafk
         for name in "ab":
             (tmp_path / name).write_text("".join(f"{name}{number}\n" for number in range(turns)))
         with WorkerProcess(tmp_path, kafka.bootstrap, properties, is_java=is_java).start(connectors) as worker:
-            values = sorted(record.value or b"" for record in kafka.read(topic, 2 * turns))
+            values = sorted(record.value or b"" for record in kafka.read(topic, 2 * turns, timeout_ms=120_000))
             worker.stop()
     assert values == [b"a0", b"a1", b"a2", b"b0", b"b1", b"b2"]

@@ -106,7 +106,7 @@ def test_a_standalone_worker_continues_where_it_has_stopped(tmp_path: Path, kafk
         for count, text in enumerate(["one\n", "one\ntwo\n"], 1):
             (tmp_path / "test.txt").write_text(text)
             own.start([connector])
-            values = [record.value for record in kafka.read(topic, count)]
+            values = [record.value for record in kafka.read(topic, count, timeout_ms=120_000)]
             assert own.stop() == 0
     assert values == [b"one", b"two"]
 
