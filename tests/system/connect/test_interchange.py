@@ -47,7 +47,11 @@ def test_standalone_workers_take_turns_with_one_offset_file(tmp_path: Path, kafk
     for turns, is_java in enumerate((True, False, True), 1):
         for name in "ab":
             (tmp_path / name).write_text("".join(f"{name}{number}\n" for number in range(turns)))
-        with WorkerProcess(tmp_path, kafka.bootstrap, properties, is_java=is_java).start(connectors) as worker:
-            values = sorted(record.value or b"" for record in kafka.read(topic, 2 * turns, timeout_ms=120_000))
+        with WorkerProcess(tmp_path, kafka.bootstrap, properties, is_java=is_java).start(
+            connectors
+        ) as worker:
+            values = sorted(
+                record.value or b"" for record in kafka.read(topic, 2 * turns, timeout_ms=120_000)
+            )
             worker.stop()
     assert values == [b"a0", b"a1", b"a2", b"b0", b"b1", b"b2"]

@@ -79,7 +79,11 @@ def test_a_blocked_task_shows_as_stuck_harms_no_other_and_can_be_deleted(
     (files / "blocks").touch()
     worker.put("blocks", "ill.Ill", illness="blocks", symptom=files / "blocks")
     worker.expect(lambda: "its event loop is blocked" in worker.trace("blocks"))
-    blocked = [pid for pid in set(worker.descendants()) - before if b"sleep" in Path(f"/proc/{pid}/cmdline").read_bytes()]
+    blocked = [
+        pid
+        for pid in set(worker.descendants()) - before
+        if b"sleep" in Path(f"/proc/{pid}/cmdline").read_bytes()
+    ]
     source, sink = copy(worker, files, kafka.topic())
     source.write_text("one\n")
     worker.expect(lambda: lines_of(sink), equals=["one"])
@@ -101,7 +105,11 @@ def test_a_killed_worker_leaves_no_process_behind(tmp_path: Path, kafka: Kafka) 
 def test_a_standalone_worker_continues_where_it_has_stopped(tmp_path: Path, kafka: Kafka) -> None:
     topic, connector = kafka.topic(), tmp_path / "source.properties"
     connector.write_text(f"name=in\nconnector.class=FileStreamSource\nfile=test.txt\ntopic={topic}\n")
-    properties = {"offset.storage.file.filename": "offsets", "offset.flush.interval.ms": "60000", "allowed.paths": ""}
+    properties = {
+        "offset.storage.file.filename": "offsets",
+        "offset.flush.interval.ms": "60000",
+        "allowed.paths": "",
+    }
     with WorkerProcess(tmp_path, kafka.bootstrap, properties) as own:
         for count, text in enumerate(["one\n", "one\ntwo\n"], 1):
             (tmp_path / "test.txt").write_text(text)

@@ -30,7 +30,14 @@ WORKERS = {
     "consumer.heartbeat.interval.ms": "500",
     "consumer.isolation.level": "read_committed",
 }
-FAULTS = ("kill a task", "kill a worker", "stop a worker", "kill a broker", "change the tasks", "freeze a worker")
+FAULTS = (
+    "kill a task",
+    "kill a worker",
+    "stop a worker",
+    "kill a broker",
+    "change the tasks",
+    "freeze a worker",
+)
 
 
 class Deployment:
@@ -48,7 +55,10 @@ class Deployment:
         worker.put("in", "ill.Numbers", topic="numbers", limit_file=self.limit_file, tasks_max=tasks)
 
     def inject(self, fault: str) -> None:
-        worker, broker = self.random.choice(self.workers), self.random.choice(list(self.cluster.nodes.values()))
+        worker, broker = (
+            self.random.choice(self.workers),
+            self.random.choice(list(self.cluster.nodes.values())),
+        )
         match fault:
             case "kill a task":
                 with suppress(ProcessLookupError):
@@ -104,7 +114,9 @@ def test_no_record_is_lost_and_exactly_once_doubles_none(
 ) -> None:
     properties = distributed("workers", 3) | WORKERS | {"exactly.once.source.support": support}
     with our_cluster(tmp_path, combined=3, properties=BROKERS) as cluster, ExitStack() as stack:
-        workers = [stack.enter_context(WorkerProcess(tmp_path, cluster.bootstrap, properties)) for _ in range(3)]
+        workers = [
+            stack.enter_context(WorkerProcess(tmp_path, cluster.bootstrap, properties)) for _ in range(3)
+        ]
         deployment = Deployment(tmp_path, cluster, [each.start() for each in workers], seed=1)
         for fault in faults:
             deployment.inject(fault)

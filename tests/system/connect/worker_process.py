@@ -47,7 +47,11 @@ class WorkerProcess:
             "value.converter": STRINGS,
             "offset.flush.interval.ms": "200",
             "allowed.paths": str(directory),
-            **({"plugin.discovery": "service_load"} if is_java else {"plugin.path": str(Path(__file__).parent / "plugins")}),
+            **(
+                {"plugin.discovery": "service_load"}
+                if is_java
+                else {"plugin.path": str(Path(__file__).parent / "plugins")}
+            ),
             **properties,
         }
         self._file.write_text("".join(f"{key}={value}\n" for key, value in keys.items()))
@@ -56,7 +60,9 @@ class WorkerProcess:
         files = [str(each) for each in (self._file, *connectors)]
         command = [sys.executable, "-m", "ottla", f"connect-{self._mode}", *files]
         if self._is_java:
-            command = java(f"org.apache.kafka.connect.cli.Connect{self._mode.title()}", *files, version=PREVIOUS)
+            command = java(
+                f"org.apache.kafka.connect.cli.Connect{self._mode.title()}", *files, version=PREVIOUS
+            )
         with self._output.open("ab") as output:
             environment = {**os.environ, "PYTHONPATH": str(ROOT / "src")}
             self.process = subprocess.Popen(
