@@ -258,3 +258,13 @@ async def test_a_write_that_hangs_is_cancelled_at_the_stop_and_commits_nothing(
 def test_a_sink_refuses_keys_that_can_not_work(keys: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigException, match=text):
         runner("localhost:1", Collector(), keys)
+
+
+@in_loop
+async def test_a_sink_flushes_before_the_interval_when_it_has_got_many_bytes(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    kafka.produce(kafka_topic, *[b"x" * 1_000_000] * 68)
+    sink = Collector()
+    async with running(runner(kafka.bootstrap, sink, keys_of(kafka_topic))):
+        await until(lambda: sink.flushed)

@@ -4,6 +4,7 @@ import asyncio
 import json
 import threading
 from collections.abc import Iterator
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
@@ -376,3 +377,43 @@ async def test_a_task_that_was_replaced_commits_nothing(
         with pytest.raises(ConnectError, match="Another task may have replaced this one"):
             await haunting
     assert await values(kafka, kafka_topic) == ["new"]
+
+
+@pytest.mark.parametrize("is_block", [False, True])
+@in_loop
+async def test_many_bytes_end_a_transaction_before_its_interval_but_do_not_divide_a_block(
+    kafka: Kafka, kafka_topic: str, exact: Delivery, *, is_block: bool
+) -> None:
+    class Large(Source):
+        async def run(self) -> None:
+            async with self.task.transaction() if is_block else nullcontext():
+                for number in range(1, 41):
+                    await self.task.enqueue(line(kafka_topic, "x" * 1_000_000, number))
+                    await until(lambda: task.progress.records == number)  # noqa: B023
+
+    async with running(exact.runner(Large(), {"transaction.boundary": "interval"})) as task:
+        await until(lambda: task.progress.records == 40)
+    offsets = [json.loads(each)["line"] for each in await values(kafka, exact.offsets_topic)]
+    assert (len(offsets), offsets[-1]) == (1 if is_block else 2, 40)
+
+
+@in_loop
+async def test_a_send_that_is_under_way_at_the_stop_returns_and_the_next_one_is_refused(
+    kafka_topic: str, delivery: Delivery
+) -> None:
+    acknowledged: list[int] = []
+
+    class Server(Source):
+        async def run(self) -> None:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(self.serve())
+
+        async def serve(self) -> None:
+            for number in (1, 2):
+                asyncio.get_running_loop().call_soon(task.stop)
+                await self.task.send(line(kafka_topic, number, number))
+                acknowledged.append(number)
+
+    task = delivery.runner(Server())
+    await task.run()
+    assert (acknowledged, await delivery.line()) == ([1], 1)

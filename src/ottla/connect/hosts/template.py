@@ -4,6 +4,9 @@ import gc
 
 import ottla.client.admin
 import ottla.client.consumer
-import ottla.connect.hosts.child  # noqa: F401
+import ottla.connect.hosts.child
+import ottla.connect.tasks.sink_runner
+import ottla.connect.tasks.source_runner  # noqa: F401
 
+gc.set_threshold(50_000)  # with the default, it visits each record on its way several times
 gc.freeze()  # or the garbage collector of each child would copy these pages

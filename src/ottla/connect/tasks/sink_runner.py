@@ -256,7 +256,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
         if not partitions or self._ended.is_set():
             return
         async with self._interrupting():
-            pass
+            pass  # a write that retries for other partitions gives up, and is repeated later
         # Only a stop interrupts this call: without the stored offsets, the sink could get records twice.
         async with self._using_sink:
             with suppress(Interrupted):
