@@ -1,0 +1,128 @@
+"""`ottla connect apply`: make the connectors equal to a folder of files."""
+
+import sys
+from argparse import Namespace
+from collections.abc import Iterator, Mapping
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+from urllib.parse import quote
+
+from ottla.cli.commands.connect.rest_client import Refused, RestClient, parser_of, run_with_client
+from ottla.cli.shared.connect.files import read_connector
+from ottla.cli.shared.overview.table import Colour, Paint
+from ottla.connect.api.settings import HIDDEN
+from ottla.connect.config.plugins import Plugins
+from ottla.connect.core.config_state import Target
+from ottla.connect.rest.secrets import Secrets
+
+_COLOURS = {"+": Colour.GREEN, "-": Colour.RED, "~": Colour.YELLOW}
+Properties = Mapping[str, str]
+
+
+class Wanted(NamedTuple):
+    """A connector as its file has it."""
+
+    path: Path
+    properties: Properties
+    target: Target | None
+
+
+def run(arguments: list[str]) -> int:
+    parser = parser_of(
+        "apply",
+        "Create, change and delete connectors until they are equal to the .json and .properties files in a "
+        "folder. The difference is shown first. Nothing changes if a file is wrong.",
+    )
+    parser.add_argument("folder", type=Path, metavar="FOLDER")
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--yes", action="store_true", help="do not ask")
+    choice.add_argument("--dry-run", action="store_true", help="only show the difference")
+    options = parser.parse_args(arguments)
+    return run_with_client(options, partial(_apply, options))
+
+
+async def _apply(options: Namespace, client: RestClient) -> int:
+    wanted = _read_folder(options.folder)
+    shown = {name: await _validated(client, each) for name, each in wanted.items()}
+    listed = await client.call("GET", "/connectors?expand=info")
+    existing = {name: each["info"]["config"] for name, each in listed.items()}
+    names = sorted({*wanted, *existing})
+    changes = {name: lines for name in names if (lines := list(difference(name, existing.get(name), shown.get(name))))}
+    if not changes:
+        print("The connectors are equal to the files.")
+        return 0
+    paint = Paint(on=sys.stdout.isatty())
+    for line in (line for lines in changes.values() for line in lines):
+        print(paint(line, _COLOURS.get(line.lstrip()[0], Colour.FAINT)))
+    if options.dry_run or not (options.yes or _is_confirmed()):
+        return 0
+    for name in sorted(changes, key=wanted.__contains__):  # deletions first: a renamed sink must not run twice
+        print(await _change(client, name, wanted.get(name), exists=name in existing))
+    return 0
+
+
+def difference(name: str, existing: Properties | None, wanted: Properties | None) -> Iterator[str]:
+    """Yield the lines that show what changes. A worker hides its secrets, so they may always differ."""
+    if wanted is None:
+        yield f"- {name}"
+        return
+    before, lines = existing or {"name": name}, []
+    for key in sorted({*before, *wanted}):
+        old, new = before.get(key), wanted.get(key)
+        if old == new == HIDDEN:
+            lines.append(f"    ? {key} is hidden, and is sent again")
+        elif old != new:
+            lines += [f"    {sign} {key}={text}" for sign, text in (("-", old), ("+", new)) if text is not None]
+    if lines:
+        yield from (f"{'+' if existing is None else '~'} {name}", *lines)
+
+
+def _read_folder(folder: Path) -> dict[str, Wanted]:
+    wanted: dict[str, Wanted] = {}
+    for path in sorted([*folder.glob("[!.]*.json"), *folder.glob("[!.]*.properties")]):
+        found = Wanted(path, *read_connector(str(path)))
+        if (first := wanted.setdefault(found.properties["name"], found)) is not found:
+            raise Refused(f"{first.path} and {path} have the same name. Change one of them.")
+    if not wanted:  # a wrong path would delete all connectors
+        raise Refused(f"There is no .json or .properties file in {folder}.")
+    return wanted
+
+
+async def _validated(client: RestClient, wanted: Wanted) -> Properties:
+    """Return the properties without their secrets. Raises Refused if the worker does not accept them."""
+    if not (plugin := wanted.properties.get("connector.class", "").strip()):
+        raise Refused(f"{wanted.path}: connector.class is missing.")
+    try:
+        path = f"/connector-plugins/{quote(plugin, safe='')}/config/validate"
+        keys = (await client.call("PUT", path, wanted.properties))["configs"]
+    except Refused as error:
+        raise Refused(f"{wanted.path}: {error}") from None
+    values = [each["value"] for each in keys if each["value"]]
+    if errors := [f"\n  {each['name']}: {text}" for each in values for text in each["errors"]]:
+        raise Refused(f"{wanted.path} is invalid, so nothing is changed:{''.join(errors)}")
+    secrets = {each["definition"]["name"] for each in keys if (each["definition"] or {}).get("type") == "PASSWORD"}
+    masked = Secrets(wanted.properties, Plugins()).masked()
+    return {key: HIDDEN if key in secrets and not text.startswith("${") else text for key, text in masked.items()}
+
+
+def _is_confirmed() -> bool:
+    if not sys.stdin.isatty():
+        raise Refused("Nothing is changed. Without a terminal, add --yes.")
+    try:
+        return input("Apply these changes? [y/N] ").strip().lower() in ("y", "yes")
+    except EOFError:
+        return False
+
+
+async def _change(client: RestClient, name: str, wanted: Wanted | None, *, exists: bool) -> str:
+    path = f"/connectors/{quote(name, safe='')}"
+    if wanted is None:
+        await client.call("DELETE", path)
+        return f"Deleted {name}."
+    if exists:
+        await client.call("PUT", f"{path}/config", wanted.properties)
+        return f"Changed {name}."
+    state = "RUNNING" if wanted.target in (None, Target.STARTED) else wanted.target
+    await client.call("POST", "/connectors", {"name": name, "config": wanted.properties, "initial_state": state})
+    return f"Created {name}."

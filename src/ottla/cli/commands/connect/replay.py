@@ -1,0 +1,29 @@
+"""`ottla connect replay`: send the dead letters of a connector again."""
+
+from functools import partial
+from urllib.parse import quote
+
+from ottla.cli.commands.connect.rest_client import RestClient, parser_of, run_with_client
+
+_WAIT_S = 3_600
+
+
+def run(arguments: list[str]) -> int:
+    parser = parser_of(
+        "replay",
+        "Send the dead letters since the last replay to their topics. Correct their cause first. Other "
+        "consumers of these topics get the records too.",
+    )
+    parser.add_argument("name", metavar="NAME", help="the connector")
+    options = parser.parse_args(arguments)
+    return run_with_client(options, partial(_replay, options.name))
+
+
+async def _replay(name: str, client: RestClient) -> int:
+    counts = await client.call("POST", f"/ottla/connectors/{quote(name, safe='')}/replay", timeout_s=_WAIT_S)
+    print(f"Sent again: {counts['sent']}")
+    if counts["still_wrong"]:
+        print(f"Still wrong, and kept for the next replay: {counts['still_wrong']}")
+    if counts["skipped"]:
+        print(f"Skipped, because they have no content or only their source can read them: {counts['skipped']}")
+    return 0

@@ -1,0 +1,91 @@
+"""Calls the REST interface of a worker for a command."""
+
+import argparse
+import asyncio
+import json
+import os
+import sys
+from collections.abc import Awaitable, Callable
+from contextlib import aclosing
+from getpass import getpass
+from http import HTTPStatus
+from typing import Any
+
+from ottla.cli.shared.connect.files import read_properties
+from ottla.client import Admin
+from ottla.client.properties import client_properties
+from ottla.ottla_command import ottla_command
+from ottla.protocol.config_exception import ConfigException
+from ottla.web.peers import Peers, PeerUnreachable, own_authorization
+from ottla.web.tls import peer_context, tls_settings
+from ottla.web.users import Credentials
+
+
+class Refused(Exception):
+    """The command can't do its work. The text says why."""
+
+
+class RestClient:
+    """One worker, and the login of the user."""
+
+    def __init__(self, url: str, peers: Peers, login: dict[str, str]) -> None:
+        self._url, self._peers, self._login = url, peers, login
+
+    async def call(self, method: str, path: str, body: object = None, timeout_s: float = 100) -> Any:
+        """Return the JSON of the response. Raises Refused and PeerUnreachable."""
+        data = b"" if body is None else json.dumps(body).encode()
+        headers = {"Content-Type": "application/json", **self._login}
+        response = await self._peers.call(method, self._url, path, timeout_s=timeout_s, headers=headers, body=data)
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            raise Refused(f"{response.error_message} Log in with --user or --command-config.")
+        if response.status == HTTPStatus.NOT_FOUND and path == "/ottla/overview":
+            raise Refused(f"The program at {self._url} is not a worker of Ottla.")
+        if response.status >= HTTPStatus.MULTIPLE_CHOICES:
+            raise Refused(response.error_message)
+        try:
+            return json.loads(response.body or b"null")
+        except ValueError:
+            raise Refused(f"The program at {self._url} is not a Connect worker.") from None
+
+
+def parser_of(command: str, description: str) -> argparse.ArgumentParser:
+    """Return a parser with the options that name the worker and the user."""
+    parser = argparse.ArgumentParser(prog=ottla_command("connect", *command.split()), description=description)
+    parser.add_argument("--url", default="http://localhost:8083", help="any worker (%(default)s)")
+    parser.add_argument("--user", metavar="NAME", help="the password is asked for, or is in OTTLA_PASSWORD")
+    parser.add_argument("--command-config", metavar="FILE", help="a Kafka client's login and certificates")
+    return parser
+
+
+def run_with_client(options: argparse.Namespace, work: Callable[[RestClient], Awaitable[int]]) -> int:
+    """Return the exit code of `work`, or 1 after printing why it has failed."""
+    try:
+        return asyncio.run(_run(options, work))
+    except PeerUnreachable as error:
+        start = ottla_command("connect", "start")
+        sys.stderr.write(f"{error}\nTo start a worker: {start}\nTo name another, use --url.\n")
+    except (Refused, ConfigException) as error:
+        sys.stderr.write(f"ottla connect: {error}\n")
+    return 1
+
+
+async def _run(options: argparse.Namespace, work: Callable[[RestClient], Awaitable[int]]) -> int:
+    properties = {} if options.command_config is None else read_properties(options.command_config)
+    login = await _login(options.user, properties)
+    url = options.url if "://" in options.url else f"http://{options.url}"
+    async with aclosing(Peers(peer_context(tls_settings(properties, "")), allows_plain=not login)) as peers:
+        return await work(RestClient(url, peers, login))
+
+
+async def _login(user: str | None, properties: dict[str, str]) -> dict[str, str]:
+    if user:
+        if "OTTLA_PASSWORD" not in os.environ and not sys.stdin.isatty():
+            raise Refused("Without a terminal, --user needs the password in the variable OTTLA_PASSWORD.")
+        password = os.environ.get("OTTLA_PASSWORD") or getpass(f"Password of {user}: ")
+        return {"Authorization": Credentials(user, password).authorization or ""}
+    if "SASL" not in properties.get("security.protocol", "").upper():
+        return {}
+    try:
+        return await own_authorization(Admin(properties=client_properties(properties)).cluster.settings)
+    except (ValueError, TypeError) as error:
+        raise Refused(str(error)) from None
