@@ -48,7 +48,11 @@ async def _apply(options: Namespace, client: RestClient) -> int:
     listed = await client.call("GET", "/connectors?expand=info")
     existing = {name: each["info"]["config"] for name, each in listed.items()}
     names = sorted({*wanted, *existing})
-    changes = {name: lines for name in names if (lines := list(difference(name, existing.get(name), shown.get(name))))}
+    changes = {
+        name: lines
+        for name in names
+        if (lines := list(difference(name, existing.get(name), shown.get(name))))
+    }
     if not changes:
         print("The connectors are equal to the files.")
         return 0
@@ -57,7 +61,9 @@ async def _apply(options: Namespace, client: RestClient) -> int:
         print(paint(line, _COLOURS.get(line.lstrip()[0], Colour.FAINT)))
     if options.dry_run or not (options.yes or _is_confirmed()):
         return 0
-    for name in sorted(changes, key=wanted.__contains__):  # deletions first: a renamed sink must not run twice
+    for name in sorted(
+        changes, key=wanted.__contains__
+    ):  # deletions first: a renamed sink must not run twice
         print(await _change(client, name, wanted.get(name), exists=name in existing))
     return 0
 
@@ -73,7 +79,9 @@ def difference(name: str, existing: Properties | None, wanted: Properties | None
         if old == new == HIDDEN:
             lines.append(f"    ? {key} is hidden, and is sent again")
         elif old != new:
-            lines += [f"    {sign} {key}={text}" for sign, text in (("-", old), ("+", new)) if text is not None]
+            lines += [
+                f"    {sign} {key}={text}" for sign, text in (("-", old), ("+", new)) if text is not None
+            ]
     if lines:
         yield from (f"{'+' if existing is None else '~'} {name}", *lines)
 
@@ -101,9 +109,13 @@ async def _validated(client: RestClient, wanted: Wanted) -> Properties:
     values = [each["value"] for each in keys if each["value"]]
     if errors := [f"\n  {each['name']}: {text}" for each in values for text in each["errors"]]:
         raise Refused(f"{wanted.path} is invalid, so nothing is changed:{''.join(errors)}")
-    secrets = {each["definition"]["name"] for each in keys if (each["definition"] or {}).get("type") == "PASSWORD"}
+    secrets = {
+        each["definition"]["name"] for each in keys if (each["definition"] or {}).get("type") == "PASSWORD"
+    }
     masked = Secrets(wanted.properties, Plugins()).masked()
-    return {key: HIDDEN if key in secrets and not text.startswith("${") else text for key, text in masked.items()}
+    return {
+        key: HIDDEN if key in secrets and not text.startswith("${") else text for key, text in masked.items()
+    }
 
 
 def _is_confirmed() -> bool:
@@ -124,5 +136,7 @@ async def _change(client: RestClient, name: str, wanted: Wanted | None, *, exist
         await client.call("PUT", f"{path}/config", wanted.properties)
         return f"Changed {name}."
     state = "RUNNING" if wanted.target in (None, Target.STARTED) else wanted.target
-    await client.call("POST", "/connectors", {"name": name, "config": wanted.properties, "initial_state": state})
+    await client.call(
+        "POST", "/connectors", {"name": name, "config": wanted.properties, "initial_state": state}
+    )
     return f"Created {name}."

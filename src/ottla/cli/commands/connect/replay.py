@@ -5,8 +5,6 @@ from urllib.parse import quote
 
 from ottla.cli.commands.connect.rest_client import RestClient, parser_of, run_with_client
 
-_WAIT_S = 3_600
-
 
 def run(arguments: list[str]) -> int:
     parser = parser_of(
@@ -20,10 +18,12 @@ def run(arguments: list[str]) -> int:
 
 
 async def _replay(name: str, client: RestClient) -> int:
-    counts = await client.call("POST", f"/ottla/connectors/{quote(name, safe='')}/replay", timeout_s=_WAIT_S)
+    counts = await client.call("POST", f"/ottla/connectors/{quote(name, safe='')}/replay")
     print(f"Sent again: {counts['sent']}")
     if counts["still_wrong"]:
         print(f"Still wrong, and kept for the next replay: {counts['still_wrong']}")
     if counts["skipped"]:
-        print(f"Skipped, because they have no content or only their source can read them: {counts['skipped']}")
+        print(
+            f"Skipped, because they have no content or only their source can read them: {counts['skipped']}"
+        )
     return 0

@@ -20,6 +20,9 @@ from ottla.web.peers import Peers, PeerUnreachable, own_authorization
 from ottla.web.tls import peer_context, tls_settings
 from ottla.web.users import Credentials
 
+_TIMEOUT_S = 100
+"""Longer than a worker takes for any request."""
+
 
 class Refused(Exception):
     """The command can't do its work. The text says why."""
@@ -31,11 +34,13 @@ class RestClient:
     def __init__(self, url: str, peers: Peers, login: dict[str, str]) -> None:
         self._url, self._peers, self._login = url, peers, login
 
-    async def call(self, method: str, path: str, body: object = None, timeout_s: float = 100) -> Any:
+    async def call(self, method: str, path: str, body: object = None) -> Any:
         """Return the JSON of the response. Raises Refused and PeerUnreachable."""
         data = b"" if body is None else json.dumps(body).encode()
         headers = {"Content-Type": "application/json", **self._login}
-        response = await self._peers.call(method, self._url, path, timeout_s=timeout_s, headers=headers, body=data)
+        response = await self._peers.call(
+            method, self._url, path, timeout_s=_TIMEOUT_S, headers=headers, body=data
+        )
         if response.status == HTTPStatus.UNAUTHORIZED:
             raise Refused(f"{response.error_message} Log in with --user or --command-config.")
         if response.status == HTTPStatus.NOT_FOUND and path == "/ottla/overview":

@@ -56,13 +56,18 @@ def add_rates(overview: Json, before: Json, elapsed_s: float) -> None:
 
 def screen(overview: Json, paint: Paint) -> list[str]:
     workers, connectors = overview["workers"], overview["connectors"]
-    lines = [f"{len(workers)} worker{'s' * (len(workers) > 1)}: {', '.join(each['url'] for each in workers)}", ""]
+    lines = [
+        f"{len(workers)} worker{'s' * (len(workers) > 1)}: {', '.join(each['url'] for each in workers)}",
+        "",
+    ]
     lines += table(_TITLES, (_row(each, paint) for each in connectors)) if connectors else ["No connectors."]
     notes = [f"{each['url']}: {each['error']}" for each in workers if each["error"]]
     for connector in connectors:
         notes += [f"{connector['name']}: {connector['trace']}"] if connector["trace"] else []
         for task in connector["tasks"]:
-            text = task["trace"] or (task["last_error"] and f"{paint('last error:', Colour.FAINT)} {task['last_error']}")
+            text = task["trace"] or (
+                task["last_error"] and f"{paint('last error:', Colour.FAINT)} {task['last_error']}"
+            )
             notes += [f"{connector['name']}, task {task['id']}: {text}"] if text else []
     return [*lines, *([""] if notes else []), *notes]
 
@@ -90,7 +95,10 @@ def _row(connector: Json, paint: Paint) -> tuple[object, ...]:
 def _state(connector: Json) -> str:
     """Return the worst state of a connector and its tasks."""
     tasks = connector["tasks"]
-    states = {connector["state"], *("STUCK" if t["state"] == "RUNNING" and t["trace"] else t["state"] for t in tasks)}
+    states = {
+        connector["state"],
+        *("STUCK" if t["state"] == "RUNNING" and t["trace"] else t["state"] for t in tasks),
+    }
     order = ("FAILED", "STUCK", "STOPPED", "PAUSED", "RESTARTING", "UNASSIGNED", "RUNNING")
     return next(state for state in order if state in states)
 

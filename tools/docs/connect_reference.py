@@ -1,0 +1,108 @@
+"""Generate docs/connect-reference.md and docs/connect-settings.md from the classes of `ottla.connect`."""
+
+import inspect
+from collections.abc import Iterator
+from typing import Any, Final
+
+from ottla import connect, testing
+from ottla.connect import connectors, converters, transforms
+from ottla.connect.api.blocking import BlockingTask
+from ottla.connect.api.connector import Connector, Task
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.settings import Definition, definitions, documentation
+from ottla.connect.config.connector_config import ConnectorConfig, SinkConfig, SourceConfig
+from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
+from ottla.connect.tasks.pipeline import Condition
+from ottla.protocol.config_exception import java_text
+from ottla.testing.connect.driver import Driver
+from tools.docs.descriptions import describe_class, describe_function
+
+_REFERENCE: Final = """\
+# Reference of Connect for Python
+
+Import the names on this page from `ottla.connect`, and those for tests from `ottla.testing`.
+[Write a connector](connect-connectors.md) shows how to use them. `MaybeAsync[T]` means that a method may be
+`async`, or plain.
+"""
+_SETTINGS: Final = """\
+# Settings of Connect
+
+The keys of workers, connectors, converters and transformations. [Run Connect](connect.md) shows how to use them.
+"""
+_WITH_BASES: Final[dict[type, list[type]]] = {
+    connect.Source: [Plugin, Connector],
+    connect.SourceTask: [Task],
+    connect.SinkTask: [BlockingTask],
+}
+"""Classes that are not exported, each before a class that is."""
+_FOR_TESTS: Final = {
+    testing.SourceDriver: ("__init__", "read", "restart", "close"),
+    testing.SinkDriver: ("__init__", "write", "commit", "restart", "close"),
+}
+_ORDER: Final = "Source SourceTask SinkTask Sink Record SourceRecord SinkRecord Header Schema Type setting Secret"
+
+
+def connect_reference_page() -> str:
+    """Return the text of docs/connect-reference.md."""
+    parts = [_REFERENCE]
+    for name in dict.fromkeys([*_ORDER.split(), *connect.__all__]):
+        found = getattr(connect, name)
+        if isinstance(found, type):
+            for class_ in [*_WITH_BASES.get(found, []), found]:
+                parts += describe_class(class_, "##", members=_documented(class_), has_constructor=False)
+        elif callable(found):
+            parts += describe_function(name, found, "##")
+        else:
+            parts.append(f"## {name}\n\nThe `Schema` of the logical type `{found.name}`.\n")
+    for driver, names in _FOR_TESTS.items():
+        members = {name: vars(driver).get(name) or vars(Driver)[name] for name in names}
+        parts += describe_class(driver, "##", members=members)
+    for check in (testing.check_source, testing.check_sink):
+        parts += describe_function(check.__name__, check, "##")
+    return "\n".join(parts)
+
+
+def connect_settings_page() -> str:
+    """Return the text of docs/connect-settings.md."""
+    parts = [_SETTINGS, "## Workers\n", _table(WorkerConfig)]
+    parts += ["### Distributed workers\n", _table(DistributedConfig, WorkerConfig)]
+    parts += ["## All connectors\n", _table(ConnectorConfig)]
+    parts += ["### All sources\n", _table(SourceConfig, ConnectorConfig)]
+    parts += ["### All sinks\n", _table(SinkConfig, ConnectorConfig)]
+    parts += ["## Connectors\n", *_plugins(connectors.PLUGINS), "## Converters\n", *_plugins(converters.PLUGINS)]
+    parts += ["## Transformations and predicates\n", "Each transformation also has these keys:\n"]
+    return "\n".join([*parts, _table(Condition), *_plugins(transforms.PLUGINS)])
+
+
+def _documented(class_: type) -> dict[str, Any]:
+    members = {name: each for name, each in vars(class_).items() if not name.startswith("_")}
+    functions = {name: each for name, each in members.items() if isinstance(each, property) or inspect.isfunction(each)}
+    return {name: each for name, each in functions.items() if inspect.getdoc(each)}
+
+
+def _plugins(plugins: list[type[Plugin]]) -> Iterator[str]:
+    """Describe plugins. Those for keys and for values share a section."""
+    by_name: dict[str, list[type[Plugin]]] = {}
+    for plugin in plugins:
+        name = plugin.class_name.rpartition(".")[2].partition("$")[0].removesuffix("Connector")
+        by_name.setdefault(name, []).append(plugin)
+    for name, variants in by_name.items():
+        yield f"### {name}\n"
+        yield ", ".join(f"`{each.class_name}`" for each in variants) + "\n"
+        yield f"{inspect.getdoc(variants[0])}\n"
+        if definitions(variants[0]):
+            yield _table(variants[0])
+
+
+def _table(class_: type, base: type | None = None) -> str:
+    """Return the keys of a class, except those that it has unchanged from `base`."""
+    inherited, texts = () if base is None else definitions(base), documentation(class_)
+    rows = [_row(each, texts[each.attribute]) for each in definitions(class_) if each not in inherited]
+    return "\n".join(["| Key | Type | Default | Meaning |", "|---|---|---|---|", *rows, ""])
+
+
+def _row(key: Definition, meaning: str) -> str:
+    default = ",".join(key.default) if isinstance(key.default, list) else java_text(key.default)
+    shown = "required" if key.is_required else "none" if key.default is None else default and f"`{default}`"
+    kind = ", ".join(f"`{each}`" for each in key.choices) or key.type.lower()
+    return "| " + " | ".join(cell.replace("|", "\\|") for cell in (f"`{key.key}`", kind, shown, meaning)) + " |"
