@@ -17,6 +17,8 @@ RUN_PAGES = [
     "docs/python-tutorial.md",
     "docs/streams.md",
     "docs/streams-tutorial.md",
+    "docs/connect-tutorial.md",
+    "docs/connect-connectors.md",
     "docs/groups.md",
     "README.md",
     "docs/index.md",
@@ -30,15 +32,16 @@ TRANSLATED = {
     "docs/tutorial.md": "docs/tutorial.es.md",
     "docs/python-tutorial.md": "docs/python-tutorial.es.md",
     "docs/streams-tutorial.md": "docs/streams-tutorial.es.md",
+    "docs/connect-tutorial.md": "docs/connect-tutorial.es.md",
     "docs/guarantees.md": "docs/guarantees.es.md",
     "docs/groups.md": "docs/groups.es.md",
     "docs/security.md": "docs/security.es.md",
 }
 RUN_BY_OTHER_TESTS = {"docs/testing.md", "docs/image.md", "docs/security.md", "docs/python-recipes.md"}
 """Run by test_examples.py, test_docker.py, test_securing.py and test_recipes.py."""
-WITH_FRAGMENTS = {"docs/python-reference.md", "docs/streams-reference.md"}
+WITH_FRAGMENTS = {"docs/python-reference.md", "docs/streams-reference.md", "docs/connect-reference.md"}
 """Their examples are lines from docstrings, not programs."""
-LANGUAGES_NOT_RUN = {"", "mermaid", "properties", "yaml"}
+LANGUAGES_NOT_RUN = {"", "mermaid", "properties", "toml", "yaml"}
 SKIPPED_NOTES = {"needs docker", "takes long"}
 """Blocks that other tests run, or none."""
 
@@ -46,19 +49,21 @@ SKIPPED_NOTES = {"needs docker", "takes long"}
 def checkout(directory: Path) -> Path:
     """Fill a directory with links to the files of a new clone."""
     for path in ROOT.iterdir():
-        if path.name not in {"data", ".git"}:
+        if path.name not in {"data", "files", ".git"}:
             (directory / path.name).symlink_to(path)
     return directory
 
 
 def with_free_ports() -> Callable[[str], str]:
     """Return a function that replaces the ports used in the pages with free ones."""
-    used = ("9092", "9093", "9094", "9095", "9192", "9193", "9194")
+    used = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8083")
     ports = dict(zip(used, consecutive_free_ports(len(used)), strict=True))
 
     def adapt(text: str) -> str:
         text = text.replace("make start", 'make start ARGS="--port 9092"')
-        return re.sub(r"\b9[01]9[2-5]\b", lambda port: ports[port[0]], text)
+        text = text.replace("connect start", "connect start --port 8083 --bootstrap-server localhost:9092")
+        text = re.sub("ottla connect (apply |(?=--))", r"\g<0>--url localhost:8083 ", text)
+        return re.sub(r"\b(9[01]9[2-5]|8083)\b", lambda port: ports[port[0]], text)
 
     return adapt
 

@@ -5,6 +5,7 @@ from pathlib import Path
 from tools.docs.apis import apis_page
 from tools.docs.commands import commands_page
 from tools.docs.configuration import configuration_page
+from tools.docs.connect_reference import connect_reference_page, connect_settings_page
 from tools.docs.python_reference import python_reference_page
 from tools.docs.streams_reference import streams_reference_page
 
@@ -19,4 +20,6 @@ def pages() -> dict[Path, str]:
         _DOCS / "commands.md": commands_page(),
         _DOCS / "python-reference.md": python_reference_page(),
         _DOCS / "streams-reference.md": streams_reference_page(),
+        _DOCS / "connect-reference.md": connect_reference_page(),
+        _DOCS / "connect-settings.md": connect_settings_page(),
     }
