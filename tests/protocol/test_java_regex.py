@@ -16,13 +16,25 @@ EXPRESSIONS = r"""
     [a-z&&[^aeiou]] [a[0-9]] [^a[0-9]] [^\w&&[^a]] [\p{L}.-]+ [^\P{L}] []a] [^]a] [a-] [\w-.] [\[\]\\] [&|~]
     \QN=J\E \Q.* [\Q^]\E] \\Q \x4a \u00e9 \x{3a9} \0101 \t \e \. \/ \, } ]
     (?<a>.)\k<a> (.)\1 (?<=N=).*?, (?<!C)= a(?=n) a(?!n) (?>a+)n a++ .{2} .{2,}? a{1,2} x*
+    (?m)^ (?m)$ (?m)^.+$ (?d). (?d)$ (?d)\Z (?dm)^ (?dm)$ (?m:^)a|$ \R \R\n \cI \c[ (?U)\b (?U)\B
+    (a)\10 (c)(n)(=)()()()()()()(a)\10 (?x)C#N
 """.split()  # noqa: SIM905  a list would need one line for each
+EXPRESSIONS += [
+    "(?x) C N = # the name\n ( [^ ,] + ) ",
+    r"(?x) \  | \# | \Q \E",
+    "(?x) [ a - c 0 && [^ b] ] {1, 2} ",
+    "(?x) a + ? (?-x: ) | [ ^n]",
+    "(?x: a ) | ",
+    "(?xd)a#\rn\n",
+    r"\N{DIGIT ZERO}",
+]
 TEXTS = (
     "CN=José,O=JOSÉ",
     "cn=aana_09.*-[]^}\\Q&|/A",
     "Ωμέγα ٣ 日本\xa0e\u0301\t\x1b\x1c",
     "a\rb\x85c\n",
     "a\r\n",
+    "\na0 #\r\n\u2028b",
 )
 
 
@@ -45,7 +57,7 @@ def test_expressions_that_java_refuses_are_refused(expression: str) -> None:
         compile_java(expression)
 
 
-@pytest.mark.parametrize("expression", ["(?x)a b", "(?m)^a", r"\G", r"\R", r"\p{InGreek}", r"(?U)\p{Alpha}"])
+@pytest.mark.parametrize("expression", ["(?c)a", r"\G", r"\X", r"\b{g}", r"\p{InGreek}", r"(?U)\p{Alpha}"])
 def test_syntax_without_a_translation_is_refused(expression: str) -> None:
     with pytest.raises(ValueError, match="supported"):
         compile_java(expression)

@@ -6,13 +6,14 @@ translation is refused, so that an expression never matches other texts than in 
 
 import re
 import sys
+import unicodedata
 from functools import cache
 from typing import Final
 
 _ANY: Final = r"[\s\S]"
 _LINE_BREAKS: Final = r"\n\r\x85\u2028\u2029"
-_END: Final = rf"(?=(?:\r\n|[{_LINE_BREAKS}])?\Z)(?!(?<=\r)\n)"
-_POSITIONS: Final = {"A": r"\A", "z": r"\Z", "Z": _END, "b": r"\b", "B": r"(?!\b)"}
+_NOT_IN_CRLF: Final = r"(?!(?<=\r)\n)"
+_END: Final = rf"(?=(?:\r\n|[{_LINE_BREAKS}])?\Z){_NOT_IN_CRLF}"
 _CONTROLS: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f", "a": "\a", "e": "\x1b"}
 _CLASSES: Final = {
     "d": "0-9",
@@ -47,10 +48,13 @@ _NUMBERED: Final = re.compile(
     r"\\(?:x([0-9a-fA-F]{2})|x\{([0-9a-fA-F]{1,5})\}|u([0-9a-fA-F]{4})|0([0-3]?[0-7]{1,2}))"
 )
 _QUOTED: Final = re.compile(r"\\Q(.*?)(?:\\E|\Z)|\\.", re.DOTALL)
-_FLAGS: Final = re.compile(r"\(\?([isuU]*)(?:-([isuU]*))?([:)])")
+_FLAGS: Final = re.compile(r"\(\?([idmsuxU]*)(?:-([idmsuxU]*))?([:)])")
 _GROUP: Final = re.compile(r"\((?:\?(?:[=!>]|<[=!]|<([a-zA-Z][a-zA-Z0-9]*)>)|(?!\?))")
-_REFERENCE: Final = re.compile(r"\\(?:([1-9])(?![0-9])|k<([a-zA-Z][a-zA-Z0-9]*)>)")
+_REFERENCE: Final = re.compile(r"\\(?:([1-9])|k<([a-zA-Z][a-zA-Z0-9]*)>)")
 _OPERATOR: Final = re.compile(r"[|*+?]|\{[0-9]+(?:,[0-9]*)?\}")
+_SPACED_REPETITION: Final = re.compile(r"\{[0-9][0-9\s]*(?:,[0-9\s]*)?\}", re.ASCII)
+_DIGIT: Final = re.compile("[0-9]")
+_NAMED: Final = re.compile(r"\\c([\x00-\x7f])|\\N\{([^}]*)\}")
 
 
 def compile_java(expression: str) -> re.Pattern[str]:
@@ -67,6 +71,7 @@ class _Translator:
     def __init__(self, expression: str) -> None:
         self._text, self._at = _QUOTED.sub(_unquote, expression), 0
         self._flags = frozenset[str]()
+        self._group_count = 0
 
     def translate(self) -> str:
         translated = self._sequence()
@@ -88,26 +93,73 @@ class _Translator:
         self._at += len(text) if is_found else 0
         return is_found
 
+    def _skip_comments(self) -> None:
+        """With the flag `x`, skip white space and comments."""
+        if "x" in self._flags:
+            self._match(re.compile(rf"(?:[ \t-\r]|#[^{self._line_breaks}]*)*"))
+
+    @property
+    def _line_breaks(self) -> str:
+        return r"\n" if "d" in self._flags else _LINE_BREAKS
+
     def _sequence(self) -> str:
         parts = []
+        self._skip_comments()
         while self._at < len(self._text) and not self._is_at(")"):
             parts.append(self._part())
+            self._skip_comments()
         return "".join(parts)
 
     def _part(self) -> str:
         if found := self._match(_OPERATOR):
             return found[0]
+        if "x" in self._flags and (found := self._match(_SPACED_REPETITION)):
+            return "".join(found[0].split())
         if self._is_at("("):
             return self._group()
         if found := self._match(_REFERENCE):
-            return self._with_case(f"(?:\\{found[1]})" if found[1] else f"(?P={found[2]})")
-        anchors = {"^": r"\A", "$": _END, ".": _ANY if "s" in self._flags else f"[^{_LINE_BREAKS}]"}
-        for text, translated in (anchors | {f"\\{name}": each for name, each in _POSITIONS.items()}).items():
+            return self._with_case(
+                f"(?:\\{self._group_number(found[1])})" if found[1] else f"(?P={found[2]})"
+            )
+        if self._skip(r"\b"):
+            return self._word_boundary()
+        if self._skip(r"\B"):
+            return f"(?!{self._word_boundary()})"
+        for text, translated in self._line_syntax().items():
             if self._skip(text):
                 return f"(?:{translated})"
         if self._is_at("{"):
             raise ValueError("Illegal repetition")
         return self._set() or self._with_case(re.escape(self._character()))
+
+    def _line_syntax(self) -> dict[str, str]:
+        """Return the translations of the syntax for lines and for the ends of the text."""
+        breaks, is_unix = self._line_breaks, "d" in self._flags
+        end, outside_break = (r"(?=\n?\Z)", "") if is_unix else (_END, _NOT_IN_CRLF)
+        has_lines = "m" in self._flags
+        return {
+            "^": rf"(?<![^{breaks}]){outside_break}(?!\Z)" if has_lines else r"\A",
+            "$": rf"(?![^{breaks}]){outside_break}" if has_lines else end,
+            ".": _ANY if "s" in self._flags else f"[^{breaks}]",
+            r"\A": r"\A",
+            r"\z": r"\Z",
+            r"\Z": end,
+            r"\R": rf"\r\n|[{_CLASSES['v']}]",
+        }
+
+    def _word_boundary(self) -> str:
+        if self._is_at("{"):
+            raise ValueError(r"The escape sequence \b{g} is not supported")
+        if "U" not in self._flags:
+            return r"(?:\b)"
+        word = f"[{_unicode_ranges(_UNICODE_CLASSES['w'])}]"
+        return f"(?:(?<={word})(?!{word})|(?<!{word})(?={word}))"
+
+    def _group_number(self, number: str) -> str:
+        """Return the number of a back reference. More digits belong to it if so many groups have begun."""
+        while (digit := _DIGIT.match(self._text, self._at)) and int(number + digit[0]) <= self._group_count:
+            number, self._at = number + digit[0], digit.end()
+        return number
 
     def _group(self) -> str:
         outer = self._flags
@@ -118,8 +170,9 @@ class _Translator:
             start = "(?:"
         elif found := self._match(_GROUP):
             start = f"(?P<{found[1]}>" if found[1] else found[0]
+            self._group_count += bool(found[1]) or found[0] == "("
         else:
-            raise ValueError("Only the flags i, s, u and U are supported")
+            raise ValueError("Only the flags i, d, m, s, u, x and U are supported")
         content = self._sequence()
         if not self._skip(")"):
             raise ValueError("Unclosed group")
@@ -164,22 +217,30 @@ class _Translator:
         while not self._skip("]"):
             if self._skip("&&"):
                 unions.append([])
+                self._skip_comments()
             else:
                 unions[-1].append(self._member())
         condition = "".join(f"(?={'|'.join(members)})" for members in unions)
         return f"(?:(?!{condition}){_ANY})" if is_negated else f"(?:{condition}{_ANY})"
 
     def _member(self) -> str:
+        self._skip_comments()
         if (found := self._set()) is not None:
+            self._skip_comments()
             return found
         first = last = self._character()
+        self._skip_comments()
         if not self._is_at("-]", "-[") and self._skip("-"):
+            self._skip_comments()
             last = self._character()
+            self._skip_comments()
         return self._with_case(f"[{re.escape(first)}-{re.escape(last)}]")
 
     def _character(self) -> str:
         if found := self._match(_NUMBERED):
             return chr(int(found[4], 8) if found[4] else int(found[1] or found[2] or found[3], 16))
+        if found := self._match(_NAMED):
+            return chr(ord(found[1]) ^ 64) if found[1] else _named_character(found[2])
         is_escaped = self._skip("\\")
         if self._at == len(self._text):
             raise ValueError("The expression is incomplete")
@@ -190,6 +251,13 @@ class _Translator:
         if character not in _CONTROLS:
             raise ValueError(f"The escape sequence \\{character} is not supported")
         return _CONTROLS[character]
+
+
+def _named_character(name: str) -> str:
+    try:
+        return unicodedata.lookup(name.strip())
+    except KeyError:
+        raise ValueError(f"Unknown character name [{name}]") from None
 
 
 def _unquote(found: re.Match[str]) -> str:

@@ -7,8 +7,10 @@ certificates, and `cryptography` does not return these attributes.
 import hashlib
 from collections.abc import Iterator
 
+from cryptography.hazmat.decrepit.ciphers.algorithms import ARC4, TripleDES
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
+from ottla.net.tls import rc2
 from ottla.net.tls.der import Element, elements
 
 _ENCRYPTED_DATA = "1.2.840.113549.1.7.6"
@@ -25,9 +27,19 @@ _DIGESTS = {
     "1.2.840.113549.2.11": "sha512",
 }
 _SEQUENCE_TAG = 0x30
-_OLD_ENCRYPTION = (
-    "It has a private key and an old kind of encryption, so its trusted certificates can't be distinguished "
-    "from the others. Copy it with `keytool -importkeystore` of Java 17, or use a separate trust store"
+_OLD_SCHEMES = {
+    "1.2.840.113549.1.12.1.1": ("RC4", 16),
+    "1.2.840.113549.1.12.1.2": ("RC4", 5),
+    "1.2.840.113549.1.12.1.3": ("3DES", 24),
+    "1.2.840.113549.1.12.1.5": ("RC2", 16),
+    "1.2.840.113549.1.12.1.6": ("RC2", 5),
+}
+"""The ciphers with their key sizes in bytes."""
+_FOR_KEY, _FOR_VECTOR = 1, 2
+_VECTOR_BYTES, _SHA1_BLOCK_BYTES = 8, 64
+_UNKNOWN_ENCRYPTION = (
+    "It has a private key and an unknown encryption, so its trusted certificates can't be distinguished "
+    "from the others. Copy it with `keytool -importkeystore`, or use a separate trust store"
 )
 
 
@@ -57,22 +69,58 @@ def _open_safe(safe: Element, password: str) -> Element:
         return _wrapped(safe)
     _version, content = value.parts()[0].parts()
     _kind, encryption, encrypted = content.parts()
-    decryptor = _cipher(encryption, password).decryptor()
-    padded = decryptor.update(encrypted.content) + decryptor.finalize()
-    return elements(padded[: -padded[-1]])[0]
+    return elements(_decrypt(encryption, password, encrypted.content))[0]
 
 
-def _cipher(encryption: Element, password: str) -> "Cipher[modes.CBC]":
-    """Return the cipher that the parameters of PBES2 describe (RFC 8018 §A.4)."""
+def _decrypt(encryption: Element, password: str, data: bytes) -> bytes:
     scheme, parameters = encryption.parts()
-    if scheme.identifier() != _PBES2:
-        raise ValueError(_OLD_ENCRYPTION)
+    if scheme.identifier() == _PBES2:
+        return _unpadded(_aes(parameters, password).decryptor().update(data))
+    if scheme.identifier() not in _OLD_SCHEMES:
+        raise ValueError(_UNKNOWN_ENCRYPTION)
+    cipher, key_size = _OLD_SCHEMES[scheme.identifier()]
+    key = _derive(_FOR_KEY, password, parameters, key_size)
+    if cipher == "RC4":
+        return Cipher(ARC4(key), None).decryptor().update(data)
+    vector = _derive(_FOR_VECTOR, password, parameters, _VECTOR_BYTES)
+    if cipher == "RC2":
+        return _unpadded(rc2.decrypt_cbc(key, vector, data))
+    return _unpadded(Cipher(TripleDES(key), modes.CBC(vector)).decryptor().update(data))
+
+
+def _unpadded(data: bytes) -> bytes:
+    return data[: -data[-1]]
+
+
+def _derive(purpose: int, password: str, parameters: Element, size: int) -> bytes:
+    """Return `size` bytes of a key or vector for one of the old schemes (RFC 7292 §B.2)."""
+    salt, iterations = parameters.parts()
+    blocks = [*_filled_blocks(salt.content), *_filled_blocks(f"{password}\0".encode("utf-16-be"))]
+    derived = b""
+    while len(derived) < size:
+        digest = bytes([purpose]) * _SHA1_BLOCK_BYTES + b"".join(blocks)
+        for _ in range(iterations.number()):
+            digest = hashlib.sha1(digest, usedforsecurity=False).digest()
+        derived += digest
+        added = int.from_bytes(_filled_blocks(digest)[0]) + 1
+        blocks = [(int.from_bytes(each) + added).to_bytes(_SHA1_BLOCK_BYTES + 1)[1:] for each in blocks]
+    return derived[:size]
+
+
+def _filled_blocks(data: bytes) -> list[bytes]:
+    """Split `data` into blocks of SHA-1. Repetitions of `data` fill the last one."""
+    repeated = data * _SHA1_BLOCK_BYTES
+    return [repeated[at : at + _SHA1_BLOCK_BYTES] for at in range(0, len(data), _SHA1_BLOCK_BYTES)]
+
+
+def _aes(parameters: Element, password: str) -> "Cipher[modes.CBC]":
+    """Return the cipher that the parameters of PBES2 describe (RFC 8018 §A.4)."""
     derivation, cipher = parameters.parts()
     salt, iterations, *options = derivation.parts()[1].parts()
     named = [each.parts()[0].identifier() for each in options if each.tag == _SEQUENCE_TAG]
     algorithm, vector = cipher.parts()
     digest, size = _DIGESTS.get(named[0]) if named else "sha1", _AES_KEY_BYTES.get(algorithm.identifier())
     if digest is None or size is None:
-        raise ValueError(_OLD_ENCRYPTION)
+        raise ValueError(_UNKNOWN_ENCRYPTION)
     key = hashlib.pbkdf2_hmac(digest, password.encode(), salt.content, iterations.number(), size)
     return Cipher(algorithms.AES(key), modes.CBC(vector.content))
