@@ -22,6 +22,17 @@ def test_objects_created_during_the_start_are_not_collected() -> None:
     assert not any(each is lasts for each in gc.get_objects())
 
 
+def test_a_large_node_freezes_many_new_objects_but_not_a_few() -> None:
+    def is_frozen(count: int) -> bool:
+        survivors = [[None] for _ in range(count)]
+        gc.collect()
+        return not any(each is survivors for each in gc.get_objects())
+
+    with freezing_on_growth(lambda: 1_000):
+        gc.collect()
+        assert (is_frozen(10), is_frozen(50_001)) == (False, True)
+
+
 def test_objects_are_frozen_only_when_the_node_is_much_larger_than_ever_before() -> None:
     size, frozen = 0, []
     with freezing_on_growth(lambda: size):

@@ -24,7 +24,7 @@ from ottla.server.runtime.partitions.log_directory import LogDirectory
 from ottla.server.runtime.partitions.partitions import Partitions
 from tests.server.core.log.a_log import START_MS, a_batch, at
 from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk, MemoryFile
-from tests.server.core.replication.a_partition import a_state
+from tests.server.core.replication.a_partition import Cluster, a_state
 
 ORDERS = Topic("orders", Uuid(b"o" * 16))
 COUNT = 5
@@ -44,11 +44,11 @@ class Reader:
         directory = LogDirectory(
             disk, CountingEntropy(), "/data", Uuid(b"d" * 16), lambda topic: LogConfig(), unexpected
         )
-        self._deadlines = Deadlines(clock)
+        self._deadlines, self.cluster = Deadlines(clock), Cluster()
         self.partitions = Partitions(
             BrokerId(1),
             LogDirectories([directory], clock),
-            lambda: EMPTY,
+            lambda: EMPTY._replace(brokers=self.cluster.image),
             ReplicationConfig(),
             clock,
             self._deadlines,
@@ -112,10 +112,14 @@ def test_a_partition_is_read_again_after_an_append(follower: FetchingFollower | 
     on_a_loop(scene)
 
 
-def test_a_partition_is_always_read_for_a_follower_out_of_sync() -> None:
+def test_a_partition_is_read_again_for_a_follower_out_of_sync_while_it_may_join_the_isr() -> None:
     def scene() -> None:
         reader = Reader(FetchingFollower(3, -1))
+        reader.cluster.change(3, fenced=True)
         reader.ask((1, 0))
+        reader.ask()
+        assert reader.ask() == []
+        reader.cluster.change(3, fenced=False)
         assert reader.ask() == reader.ask() == [1]
 
     on_a_loop(scene)

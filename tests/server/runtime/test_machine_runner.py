@@ -58,9 +58,10 @@ class Remind(NamedTuple):
     """Sets a timer that adds 100."""
 
     deadline_ms: int
+    awaits_commit: bool = False
 
     def decide(self, context: SumContext) -> Response:
-        context.timers["reminder"] = Timer(self.deadline_ms, AddLater(100))
+        context.timers["reminder"] = Timer(self.deadline_ms, AddLater(100), self.awaits_commit)
         return "set"
 
     def refused(self, error: ApiError) -> Response:
@@ -254,6 +255,24 @@ def test_the_event_of_a_timer_is_processed_when_it_fires() -> None:
         for _ in range(10):
             await asyncio.sleep(0.001)
         assert bench.runner.state == 100
+
+    asyncio.run(run())
+
+
+def test_a_timer_can_wait_for_the_commit_of_earlier_records_but_not_of_later_ones() -> None:
+    async def run() -> None:
+        bench = Bench()
+        bench.submit(Add(1))
+        bench.submit(Remind(2**40, awaits_commit=True))
+        await an_iteration()
+        bench.runner._fire("reminder")
+        assert bench.runner.state == 1
+        bench.commit()
+        bench.submit(Add(2))
+        await an_iteration()
+        bench.runner._fire("reminder")
+        assert bench.runner.state == 103
+        bench.runner.close(ErrorCode.NOT_COORDINATOR)
 
     asyncio.run(run())
 

@@ -5,11 +5,14 @@ and later blocks the event loop: for most of a second of CPU time with 15,000 pa
 """
 
 import gc
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
 _GROWTH_MIN: Final = 1_000
+_SURVIVORS_MAX: Final = 50_000
+"""A collection with more survivors takes tens of milliseconds."""
 
 
 @contextmanager
@@ -27,15 +30,24 @@ def frozen_objects() -> Iterator[None]:
 def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
     """Exclude the survivors of a full collection whenever `size` is a thousand more than at the last time.
 
-    Frozen objects are still freed, unless they are in a cycle. Only a new maximum of `size` freezes more of
-    them, so a node that keeps creating and deleting topics does not leak more and more.
+    A change of leaders replaces most objects of the partitions. So after the first growth, many survivors are
+    excluded too, but only until the node has twice the memory that it had at the last growth.
+
+    Frozen objects are still freed, unless they are in a cycle. Because of these limits, a node that keeps
+    creating and deleting topics does not leak more and more.
     """
     frozen_size = 0
+    blocks_max = 0
 
     def on_collection(phase: str, details: dict[str, int]) -> None:
-        nonlocal frozen_size
-        if phase == "stop" and details["generation"] == 2 and size() >= frozen_size + _GROWTH_MIN:
+        nonlocal frozen_size, blocks_max
+        if phase != "stop" or details["generation"] != 2:
+            return
+        if size() >= frozen_size + _GROWTH_MIN:
             frozen_size = size()
+            blocks_max = 2 * sys.getallocatedblocks()
+            gc.freeze()
+        elif sys.getallocatedblocks() < blocks_max and len(gc.get_objects()) > _SURVIVORS_MAX:
             gc.freeze()
 
     gc.callbacks.append(on_collection)

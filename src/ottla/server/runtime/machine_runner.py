@@ -45,6 +45,7 @@ class Machine(Protocol[State, Soft, Record]):
         """Return `soft` without these commands, which were refused."""
 
 
+_COMMIT_CHECK_MS = 10
 _RETRY_MS = 500
 """Delay before an event is processed again if its records could not be appended."""
 
@@ -96,7 +97,8 @@ class MachineRunner(Generic[State, Soft, Record]):
         self._commit_timeout_ms = commit_timeout_ms
         self.state, self.soft = state, soft
         self._clock, self._deadlines = clock, deadlines
-        self._timers: dict[Hashable, tuple[Timer, Deadline]] = {}
+        self._timers: dict[Hashable, tuple[Timer, Deadline, int]] = {}
+        """Each timer with the end of the log at the time when it was set."""
         self._last_ticket = 0
         self._pending: dict[Ticket, _Request] = {}
         self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any], Deadline | None]] = deque()
@@ -166,7 +168,7 @@ class MachineRunner(Generic[State, Soft, Record]):
     def close(self, error: ErrorCode) -> None:
         """Unload, and refuse all commands without a response."""
         self._closed = True
-        for _, deadline in self._timers.values():
+        for _, deadline, _ in self._timers.values():
             deadline.cancel()
         self._timers.clear()
         open_requests = [
@@ -305,7 +307,7 @@ class MachineRunner(Generic[State, Soft, Record]):
 
     def _set_timers(self, timers: Mapping[Hashable, Timer | None]) -> None:
         for key, timer in timers.items():
-            _, deadline = self._timers.pop(key, (None, None))
+            _, deadline, _ = self._timers.pop(key, (None, None, 0))
             if deadline is not None and timer is not None and deadline.at_ms <= timer.deadline_ms:
                 deadline.postpone(timer.deadline_ms)  # the usual case: a heartbeat extends a session
             elif deadline is not None:
@@ -313,11 +315,18 @@ class MachineRunner(Generic[State, Soft, Record]):
                 deadline = None
             if timer is not None:
                 deadline = deadline or self._deadlines.at(timer.deadline_ms, partial(self._fire, key))
-                self._timers[key] = (timer, deadline)
+                self._timers[key] = (timer, deadline, self._end)
 
     def _fire(self, key: Hashable) -> None:
-        timer, _ = self._timers.pop(key)
+        timer, _, end = self._timers.pop(key)
         if self._closed:
+            return
+        if timer.awaits_commit and end > self._committed_end:
+            self._timers[key] = (
+                timer,
+                self._deadlines.after(_COMMIT_CHECK_MS, partial(self._fire, key)),
+                end,
+            )
             return
         # A timer does not fire if a decision that waits to be appended has just reset or cancelled it.
         batch = self._batch

@@ -24,7 +24,7 @@ ID = Uuid(bytes(range(16)))
 def test_a_checkpoint_has_a_line_with_topic_partition_and_offset_for_each_entry() -> None:
     disk = MemoryDisk()
     disk.replace(PATH, offsets_text({TopicPartition("b", 10): 7, TopicPartition("a", 0): 5}))
-    assert disk.read_all(PATH) == b"0\n2\na 0 5\nb 10 7\n"
+    assert disk.read_all(PATH) == b"0\n2\nb 10 7\na 0 5\n"
     assert read_offsets(disk, PATH) == {("a", 0): 5, ("b", 10): 7}
 
 

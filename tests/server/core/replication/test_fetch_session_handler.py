@@ -5,7 +5,11 @@ from ottla.protocol.ids import Offset
 from ottla.protocol.wire.messages.fetch_request import FetchRequest
 from ottla.protocol.wire.messages.fetch_response import FetchableTopicResponse, FetchResponse, PartitionData
 from ottla.server.core.replication.config import ReplicationConfig
-from ottla.server.core.replication.fetch_session_handler import FetchSessionHandler, Key
+from ottla.server.core.replication.fetch_session_handler import (
+    ADDITIONS_PER_REQUEST_MAX,
+    FetchSessionHandler,
+    Key,
+)
 from ottla.server.core.replication.follower import Append, FollowerReplica
 from ottla.server.core.replication.throttle import Throttle
 from tests.server.core.log.a_log import a_log, at, put_each
@@ -65,6 +69,37 @@ def test_the_second_fetch_contains_only_changed_partitions() -> None:
     handler.add(TWO, a_replica(records=1))
     request = fetch(handler)
     assert (request.session_id, request.session_epoch, named(request)) == (7, 1, [1])
+
+
+def a_wide_handler() -> FetchSessionHandler:
+    """It has one partition more than a request adds."""
+    handler, replica = a_handler(), a_replica()
+    for index in range(ADDITIONS_PER_REQUEST_MAX + 1):
+        handler.add((ONE[0], index), replica)
+    return handler
+
+
+def test_a_session_with_many_partitions_grows_over_requests_that_do_not_wait() -> None:
+    handler = a_wide_handler()
+    first = fetch(handler)
+    handler.handle_response(fetch_response(), at())
+    second = fetch(handler)
+    assert (len(named(first)), first.max_wait_ms) == (ADDITIONS_PER_REQUEST_MAX, 0)
+    assert (named(second), second.max_wait_ms) == ([ADDITIONS_PER_REQUEST_MAX], 70)
+
+
+def test_a_new_session_begins_with_the_partitions_that_the_lost_one_did_not_have() -> None:
+    handler = a_wide_handler()
+    fetch(handler)
+    handler.reset_session()
+    assert named(fetch(handler))[0] == ADDITIONS_PER_REQUEST_MAX
+
+
+def test_a_leader_that_opens_no_session_gets_all_partitions_in_each_request() -> None:
+    handler = a_wide_handler()
+    fetch(handler)
+    handler.handle_response(fetch_response(session=0), at())
+    assert len(named(fetch(handler))) == ADDITIONS_PER_REQUEST_MAX + 1
 
 
 def test_partitions_that_are_no_longer_copied_are_removed_from_the_session() -> None:

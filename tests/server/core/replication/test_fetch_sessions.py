@@ -1,9 +1,16 @@
 """What a fetch session sends again."""
 
+from dataclasses import replace
+
 import pytest
 
 from ottla.protocol.errors import ErrorCode
-from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSession, RequestedPartition
+from ottla.server.core.replication.fetch_sessions import (
+    RECHECKS_PER_REQUEST_MAX,
+    FetchResult,
+    FetchSession,
+    RequestedPartition,
+)
 
 
 def a_result(requested: RequestedPartition, diverging: tuple[int, int] | None = None) -> FetchResult:
@@ -29,6 +36,22 @@ def session(requested: RequestedPartition) -> FetchSession:
     session = FetchSession(7, privileged=True, uses_topic_ids=True, created_ms=0, used_ms=0)
     session.update({requested.key: requested}, [])
     return session
+
+
+def test_partitions_of_a_follower_that_is_out_of_sync_are_read_in_turns(
+    session: FetchSession, requested: RequestedPartition
+) -> None:
+    def read_by_next_request() -> list[int]:
+        due = session.due_partitions()
+        for each in due:
+            session.mark_idle(each.key, needs_recheck=True)
+        session.start_rechecks()
+        return [each.partition for each in session.due_partitions()]
+
+    many = [replace(requested, partition=index) for index in range(RECHECKS_PER_REQUEST_MAX + 1)]
+    session.update({each.key: each for each in many}, [])
+    assert read_by_next_request() == list(range(RECHECKS_PER_REQUEST_MAX))
+    assert read_by_next_request()[:2] == [RECHECKS_PER_REQUEST_MAX, 0]
 
 
 def test_the_same_offsets_are_sent_once(session: FetchSession, requested: RequestedPartition) -> None:

@@ -93,8 +93,11 @@ def _offline_replicas(image: MetadataImage) -> Iterator[tuple[int, list[Uuid] | 
 
 
 def schedule_pass(context: ControllerContext) -> None:
-    """Do a pass soon, which sees the records of this decision."""
-    context.set_timer(ContinueFailover.__name__, NEXT_PASS_MS, ContinueFailover())
+    """Do a pass when the records of this decision are committed.
+
+    The response to a heartbeat waits for all earlier records, so passes must not run ahead of the quorum.
+    """
+    context.set_timer(ContinueFailover.__name__, NEXT_PASS_MS, ContinueFailover(), awaits_commit=True)
 
 
 def _one_pass(context: ControllerContext, records: list[MetadataRecord]) -> list[MetadataRecord]:

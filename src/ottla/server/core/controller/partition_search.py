@@ -25,9 +25,8 @@ class PartitionKey(NamedTuple):
 def partitions_where(image: MetadataImage, condition: Condition) -> Iterator[PartitionKey]:
     """Yield the keys of all partitions for which `condition` is true, by topic id and partition."""
     for topic_id, topic in image.topics.topics.sorted_items():
-        for partition_id, partition in topic.sorted_partitions():
-            if condition(partition):
-                yield PartitionKey(topic_id, partition_id)
+        for partition_id in topic.partitions.sorted_keys_where(condition):
+            yield PartitionKey(topic_id, partition_id)
 
 
 def is_any(image: MetadataImage, condition: Condition) -> bool:

@@ -35,10 +35,8 @@ def read_offsets(disk: Disk, path: str) -> dict[TopicPartition, int]:
 
 
 def offsets_text(offsets: Mapping[TopicPartition, int]) -> bytes:
-    """Return the content of the file that `read_offsets` reads."""
-    return checkpoint_text(
-        [f"{partition.topic} {partition.partition} {offset}" for partition, offset in sorted(offsets.items())]
-    )
+    """Return the content of the file that `read_offsets` reads. As in Kafka, the lines are not sorted."""
+    return checkpoint_text([f"{topic} {index} {offset}" for (topic, index), offset in offsets.items()])
 
 
 def write_clean_shutdown(disk: Disk, directory: str, broker_epoch: int) -> None:

@@ -117,15 +117,9 @@ def awaited_results(results: list[FetchResult], params: FetchParams) -> list[Fet
     return results
 
 
-def is_idle(
-    replica: LeaderReplica | FollowerReplica,
-    requested: RequestedPartition,
-    params: FetchParams,
-    end: Offset | None,
-) -> bool:
-    """Return whether the reader, which may read up to `end`, gets nothing until the partition changes."""
-    if end is None or requested.fetch_offset < end:
-        return False
-    # A follower that is out of sync may join the ISR although nothing is appended.
+def awaits_isr_change(replica: LeaderReplica | FollowerReplica, params: FetchParams) -> bool:
+    """Return whether the reader is a follower that a later fetch may add to the ISR, without any append."""
     follower = params.follower
-    return follower is None or (isinstance(replica, LeaderReplica) and replica.has_in_sync(follower.broker))
+    return follower is not None and not (
+        isinstance(replica, LeaderReplica) and replica.has_in_sync(follower.broker)
+    )

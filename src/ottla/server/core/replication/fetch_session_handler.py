@@ -1,11 +1,13 @@
 """Builds the fetch requests for all partitions that are copied from one leader over one connection.
 
 It uses an incremental fetch session (KIP-227): after the first request, requests and responses
-contain only partitions that have changed. There is one request at a time.
+contain only partitions that have changed. There is one request at a time. A session with many
+partitions grows over several requests, so that none of them blocks the event loop of either broker.
 """
 
 from collections.abc import Callable
 from heapq import heappop, heappush
+from itertools import islice
 from typing import NamedTuple
 
 from ottla.protocol.errors import ErrorCode
@@ -35,6 +37,8 @@ _SESSION_LOST = frozenset(
 _EPOCH_MAX = 2**31 - 1
 _THROTTLED_MS = 100
 """Pause before a throttled partition is fetched again."""
+ADDITIONS_PER_REQUEST_MAX = 250
+"""Partitions that one request adds to a session. As many as the controller changes in one pass."""
 
 
 class _PartitionFetch(NamedTuple):
@@ -69,6 +73,10 @@ class FetchSessionHandler:
         self._throttle, self._is_throttled = throttle, is_throttled
         self._replicas: dict[Key, FollowerReplica] = {}
         self._changed: dict[Key, None] = {}
+        self._to_add: dict[Key, None] = {}
+        """Partitions that wait for a request that adds them to the session, the longest wait first."""
+        self._is_sessionless = False
+        """Whether the leader has refused the last session. Each request must then contain all partitions."""
         self._backing_off: list[tuple[int, Key]] = []
         """A heap of partitions by the monotonic time at which they are fetched again."""
         self._in_session: dict[Key, _PartitionFetch] = {}
@@ -107,7 +115,7 @@ class FetchSessionHandler:
         )
         return FetchRequest(
             replica_state=ReplicaState(replica_id=self._broker, replica_epoch=self._broker_epoch()),
-            max_wait_ms=self._config.replica_fetch_wait_max_ms,
+            max_wait_ms=0 if self._to_add else self._config.replica_fetch_wait_max_ms,
             min_bytes=self._config.replica_fetch_min_bytes,
             max_bytes=self._config.replica_fetch_response_max_bytes,
             session_id=self._session_id,
@@ -118,7 +126,7 @@ class FetchSessionHandler:
 
     def next_deadline(self) -> int | None:
         """Return the monotonic time of the next request, or None if a partition must change first."""
-        if self._changed:
+        if self._changed or self._to_add:
             return self._not_before_ms
         return self._backing_off[0][0] if self._backing_off else None
 
@@ -136,7 +144,8 @@ class FetchSessionHandler:
         effects, is_missed = self._apply_response(response, now)
         self._changed |= dict.fromkeys(each.key for each in effects)
         self._session_id = response.session_id
-        if is_missed or response.session_id == INVALID_SESSION:
+        self._is_sessionless = response.session_id == INVALID_SESSION
+        if is_missed or self._is_sessionless:
             self.reset_session()
         else:
             self._session_epoch = 1 if self._session_epoch == _EPOCH_MAX else self._session_epoch + 1
@@ -154,7 +163,9 @@ class FetchSessionHandler:
         )
         self._session_epoch = INITIAL_EPOCH
         self._in_session.clear()
-        self._changed = dict.fromkeys(self._replicas)
+        self._changed.clear()
+        # Partitions that still wait stay first, so that frequent resets starve none.
+        self._to_add |= dict.fromkeys(self._replicas)
 
     def _apply_response(self, response: FetchResponse, now: Now) -> tuple[list[PartitionEffects], bool]:
         """Return the effects, and whether the response was for a replica of an earlier leader epoch.
@@ -193,13 +204,18 @@ class FetchSessionHandler:
         requested: dict[Key, _PartitionFetch] = {}
         forgotten: list[Key] = []
         for key in self._changed:
-            fetch = self._next_fetch(key, now)
-            if fetch is None:
-                if self._in_session.pop(key, None) is not None:
-                    forgotten.append(key)
-            elif fetch != self._in_session.get(key):
+            if key not in self._in_session:
+                self._to_add.setdefault(key)
+            elif (fetch := self._next_fetch(key, now)) is None:
+                del self._in_session[key]
+                forgotten.append(key)
+            elif fetch != self._in_session[key]:
                 self._in_session[key] = requested[key] = fetch
         self._changed.clear()
+        for key in list(islice(self._to_add, None if self._is_sessionless else ADDITIONS_PER_REQUEST_MAX)):
+            del self._to_add[key]
+            if (fetch := self._next_fetch(key, now)) is not None:
+                self._in_session[key] = requested[key] = fetch
         assert len(self._in_session) <= len(self._replicas), (
             "the leader sends only partitions that are copied"
         )

@@ -7,6 +7,7 @@ kind, and a follower's session is never evicted for a consumer's.
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Protocol
 
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -18,6 +19,8 @@ FINAL_EPOCH = -1
 UNKNOWN = -1
 _EPOCH_MAX = 2**31 - 1
 _EVICTION_MS = 120_000
+RECHECKS_PER_REQUEST_MAX = 250
+"""A follower that starts is out of sync in all partitions. Reading all would block the event loop."""
 
 
 class Watched(Protocol):
@@ -108,6 +111,8 @@ class FetchSession:
     partitions: dict[Key, RequestedPartition] = field(default_factory=dict)
     due: dict[Key, None] = field(default_factory=dict)
     """Partitions that may have something to send, the one that has waited longest first."""
+    rechecks: dict[Key, None] = field(default_factory=dict)
+    """Idle partitions that later requests read in turns, the one that has waited longest first."""
     on_due: Callable[[], None] | None = None
     """Called when a partition becomes due while a request waits for it."""
 
@@ -123,14 +128,22 @@ class FetchSession:
             self.due.setdefault(key)
         assert len(self.due) <= len(self.partitions), "only partitions of the session are due"
 
+    def start_rechecks(self) -> None:
+        """Make the next few of `rechecks` due."""
+        for key in list(islice(self.rechecks, RECHECKS_PER_REQUEST_MAX)):
+            del self.rechecks[key]
+            self.due.setdefault(key)
+
     def due_partitions(self) -> list[RequestedPartition]:
         """Return the partitions that may have something to send."""
         return [self.partitions[key] for key in self.due]
 
-    def mark_idle(self, key: Key) -> None:
-        """Do not read the partition again until it changes."""
+    def mark_idle(self, key: Key, *, needs_recheck: bool) -> None:
+        """Do not read the partition again until it changes, or with `needs_recheck` until its turn."""
         assert key in self.partitions, "only partitions of the session are due"
         del self.due[key]
+        if needs_recheck:
+            self.rechecks.setdefault(key)
 
     def mark_due(self, key: Key) -> None:
         """Read the partition with the next request."""
@@ -166,6 +179,7 @@ class FetchSession:
 
     def _forget(self, key: Key) -> None:
         self.due.pop(key, None)
+        self.rechecks.pop(key, None)
         forgotten = self.partitions.pop(key, None)
         assert len(self.due) <= len(self.partitions), "only partitions of the session are due"
         if forgotten is not None and forgotten.watched is not None:

@@ -69,6 +69,8 @@ class Timer(NamedTuple):
 
     deadline_ms: int
     event: Any
+    awaits_commit: bool = False
+    """Whether the event also waits until all records that were written before the timer are committed."""
 
 
 class Context(Generic[Record, Soft]):
@@ -99,8 +101,8 @@ class Context(Generic[Record, Soft]):
         """Respond to an earlier command, or to this one."""
         self.responses.append(Response(ticket, response))
 
-    def set_timer(self, key: Hashable, delay_ms: int, event: Any) -> None:
-        self.timers[key] = Timer(self.now.mono_ms + delay_ms, event)
+    def set_timer(self, key: Hashable, delay_ms: int, event: Any, *, awaits_commit: bool = False) -> None:
+        self.timers[key] = Timer(self.now.mono_ms + delay_ms, event, awaits_commit)
 
     def cancel_timer(self, key: Hashable) -> None:
         self.timers[key] = None

@@ -1,7 +1,7 @@
 """Persistent maps. Keeping an old state costs nothing, and restoring it is one assignment.
 
-The library orders its entries by hash, which differs between processes. So the only iteration is
-`sorted_items`: the results of a core must not depend on the process.
+The library orders its entries by hash, which differs between processes. So each iteration is
+sorted: the results of a core must not depend on the process.
 """
 
 from collections.abc import Callable, Iterable
@@ -69,6 +69,11 @@ class PersistentMap(Generic[K, V]):
     def sorted_items(self, order: Callable[[tuple[K, V]], Any] | None = None) -> list[tuple[K, V]]:
         """Return all entries, ordered by key or by `order`, which is necessary for keys without an order."""
         return sorted(self._map.items(), key=order if order is not None else _by_key)
+
+    def sorted_keys_where(self, condition: Callable[[V], bool]) -> list[K]:
+        """Return the keys whose values meet `condition`, in order. Faster than a search of `sorted_items`."""
+        keys: list[Any] = [key for key, value in self._map.items() if condition(value)]
+        return sorted(keys)
 
 
 def _by_key(item: tuple[Any, Any]) -> Any:

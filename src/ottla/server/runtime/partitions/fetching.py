@@ -18,7 +18,7 @@ from ottla.server.core.replication.fetch_plan import (
     FetchingFollower,
     FetchParams,
     awaited_results,
-    is_idle,
+    awaits_isr_change,
     read_end,
     refuse_read,
 )
@@ -77,11 +77,14 @@ class PendingFetch:
 
     def begin(self, now: Now) -> list[FetchResult] | Deferred[list[FetchResult]]:
         """Return the results, or a Deferred if there are fewer than `min_bytes` and the request may wait."""
-        if self._params.follower is not None:
-            self._partitions.last_fetch_ms[self._params.follower.broker] = now.mono_ms
+        follower, session = self._params.follower, self._session
+        if follower is not None:
+            self._partitions.last_fetch_ms[follower.broker] = now.mono_ms
+            if session is not None and session.rechecks and self._partitions.may_join_isrs(follower.broker):
+                session.start_rechecks()
         results = self._read_all(now, has_arrived=True)
         awaited = awaited_results(results, self._params)
-        partition_count = len(self._requested if self._session is None else self._session.partitions)
+        partition_count = len(self._requested if session is None else session.partitions)
         has_nothing_to_await = partition_count == len(results) - len(awaited)
         if self._params.max_wait_ms <= 0 or has_nothing_to_await or self._is_enough(awaited):
             self._count_throttled(results, now)
@@ -207,8 +210,8 @@ class PendingFetch:
             result.high_watermark = replica.high_watermark
             result.last_stable_offset = log.last_stable_offset(replica.high_watermark)
             result.log_start_offset = log.log_start_offset
-        if session is not None and is_idle(replica, requested, params, end) and not result.is_unsent:
-            session.mark_idle(requested.key)
+        if session is not None and end is not None and requested.fetch_offset >= end and not result.is_unsent:
+            session.mark_idle(requested.key, needs_recheck=awaits_isr_change(replica, params))
         return result
 
     def _watch_for(self, session: FetchSession, requested: RequestedPartition, partition: Partition) -> None:

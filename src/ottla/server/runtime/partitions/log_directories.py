@@ -162,10 +162,6 @@ class LogDirectories:
         for directory in self._directories:
             directory.set_producer_expiration(expiration_ms)
 
-    def checkpoint_high_watermarks(self, offsets: dict[TopicPartition, int]) -> None:
-        for directory in self._directories:
-            directory.checkpoint_high_watermarks(offsets)
-
     def checkpoint_logs(self) -> None:
         for directory in self._directories:
             directory.checkpoint_logs()

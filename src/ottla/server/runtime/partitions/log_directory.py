@@ -5,7 +5,7 @@ points, log start offsets and high watermarks. A clean stop writes `.kafka_clean
 """
 
 import logging
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from functools import partial
 
 from ottla.protocol.ids import Offset, TopicPartition
@@ -77,6 +77,7 @@ class LogDirectory:
         self.interrupted: list[TopicPartition] = []
         """Partitions that were being moved to this directory when the node stopped."""
         self._high_watermarks: dict[TopicPartition, int] = {}
+        self._has_new_high_watermarks = False
         self._cleaned_offsets: dict[TopicPartition, int] = {}
         self._files = {
             name: OffsetFile(
@@ -108,8 +109,9 @@ class LogDirectory:
         recovery_points = self._read_checkpoint(RECOVERY_POINTS)
         starts = self._read_checkpoint(LOG_STARTS)
         self._cleaned_offsets = self._read_checkpoint(CLEANED_OFFSETS)
-        self._high_watermarks = self._read_checkpoint(HIGH_WATERMARKS)
+        high_watermarks = self._read_checkpoint(HIGH_WATERMARKS)
         folders = yield from self._partition_folders()
+        self._high_watermarks = {each: high_watermarks[each] for each in folders if each in high_watermarks}
         self.found = len(folders)
         for partition in folders:
             folder = f"{self.path}/{partition}"
@@ -255,6 +257,7 @@ class LogDirectory:
     def _forget(self, partition: TopicPartition) -> PartitionLog:
         self._topic_ids.pop(partition)
         self._high_watermarks.pop(partition, None)
+        self._has_new_high_watermarks = True
         self._cleaned_offsets.pop(partition, None)
         return self._logs.pop(partition)
 
@@ -272,10 +275,19 @@ class LogDirectory:
         for log in self._logs.values():
             log.set_producer_expiration(expiration_ms)
 
-    def checkpoint_high_watermarks(self, offsets: dict[TopicPartition, int]) -> None:
+    def update_high_watermarks(self, offsets: Iterable[tuple[PartitionLog, int]]) -> None:
+        """Set high watermarks for the next checkpoint. Ignores logs that this directory does not have."""
+        logs, known = self._logs, self._high_watermarks
+        for log, offset in offsets:
+            if known.get(log.partition) != offset and logs.get(log.partition) is log:
+                known[log.partition] = offset
+                self._has_new_high_watermarks = True
+
+    def checkpoint_high_watermarks(self) -> None:
         """Write the high watermarks if they have changed."""
-        if not self.offline:
-            self._files[HIGH_WATERMARKS].write_later(self._in_this_directory(offsets))
+        if self._has_new_high_watermarks and not self.offline:
+            self._has_new_high_watermarks = False
+            self._files[HIGH_WATERMARKS].write_later(self._high_watermarks.copy())
 
     def checkpoint_logs(self) -> None:
         """Write the recovery points and log start offsets if they have changed."""

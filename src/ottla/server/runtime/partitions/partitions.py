@@ -215,6 +215,10 @@ class Partitions:
     def _brokers(self) -> BrokersImage:
         return self._image().brokers
 
+    def may_join_isrs(self, broker: int) -> bool:
+        """Return whether the broker is neither fenced nor shutting down."""
+        return self._brokers().is_active(broker)
+
     def leader_throttle(self, partition: Partition) -> Throttle | None:
         """Return the throttle for followers that copy the partition from this broker, or None."""
         replicas = partition.log.config.leader_replication_throttled_replicas
@@ -228,7 +232,7 @@ class Partitions:
 
     def high_watermarks(self) -> dict[TopicPartition, int]:
         """Return the high watermark of each partition."""
-        return {partition.topic_partition: int(partition.high_watermark) for partition in self}
+        return {partition.topic_partition: partition.replica.high_watermark for partition in self}
 
     def remove(self, topic: Topic, index: int, now: Now) -> None:
         """Remove a partition and delete its log. Requests that wait get an error."""

@@ -16,6 +16,7 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.log.UnifiedLog")
 _SLICE_MS = 20
+_HIGH_WATERMARKS_PER_STEP = 2_000
 _NEVER_MS = 2**31
 
 
@@ -60,7 +61,7 @@ class Upkeep:
         """
         schedule = self._schedule
         self._directories.checkpoint_logs()
-        self._every(schedule.high_watermark_checkpoint_ms, self.checkpoint_high_watermarks)
+        self._checkpoint_high_watermarks_later()
         self._every(schedule.offset_checkpoint_ms, self._directories.checkpoint_logs)
         self._walk_every(schedule.retention_check_ms, self._delete_expired)
         self._walk_every(schedule.producer_expiration_check_ms, self._expire_producers)
@@ -78,8 +79,23 @@ class Upkeep:
         self._running[task] = None
         task.add_done_callback(self._running.pop)
 
-    def checkpoint_high_watermarks(self) -> None:
-        self._directories.checkpoint_high_watermarks(self._partitions.high_watermarks())
+    def _checkpoint_high_watermarks_later(self) -> None:
+        def begin() -> None:
+            if not self._is_over:
+                self._start(self._checkpoint_high_watermarks())
+
+        self._deadlines.after(self._schedule.high_watermark_checkpoint_ms, begin)
+
+    async def _checkpoint_high_watermarks(self) -> None:
+        partitions = list(self._partitions)
+        for start in range(0, len(partitions), _HIGH_WATERMARKS_PER_STEP):
+            step = partitions[start : start + _HIGH_WATERMARKS_PER_STEP]
+            for directory in self._directories.all():
+                directory.update_high_watermarks((each.log, each.replica.high_watermark) for each in step)
+            await asyncio.sleep(0)
+        for directory in self._directories.all():
+            directory.checkpoint_high_watermarks()
+        self._checkpoint_high_watermarks_later()
 
     def _delete_expired(self, partition: Partition) -> None:
         log = partition.log
