@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.sim.invariants import Invariant, Violation
 
 
@@ -14,7 +14,7 @@ def failures_as_violations() -> Iterator[None]:
         yield
     except Violation:
         raise
-    except (CorruptBatch, UnsupportedBatchFormat) as error:
+    except CorruptBatch as error:
         raise Violation(Invariant.DATA_INTEGRITY, f"a log has an invalid batch: {error}") from error
     except Exception as error:
         raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"an exception ended the run: {error!r}") from error

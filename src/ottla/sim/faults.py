@@ -10,7 +10,7 @@ from random import Random
 from typing import TypeVar
 
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.checkers.recovery import check_recovery
 from ottla.sim.checkers.whole_node import check_node, partitions_of
@@ -128,7 +128,7 @@ async def within(seconds: float, work: Awaitable[Result], failure: str) -> Resul
             return await work
     except Violation:
         raise
-    except (CorruptBatch, UnsupportedBatchFormat) as error:
+    except CorruptBatch as error:
         raise Violation(Invariant.DATA_INTEGRITY, f"{failure}: {error}") from error
     except Exception as error:
         raise Violation(Invariant.LIVENESS, f"{failure}: {error!r}") from error

@@ -17,7 +17,7 @@ from ottla.protocol.records.batch import (
     validate,
 )
 from ottla.protocol.records.batch_builder import build_batch
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import Record
 
 
@@ -94,13 +94,13 @@ def test_a_batch_smaller_than_its_header_is_corrupt() -> None:
         list(batches(batch))
 
 
-def test_an_unknown_magic_is_corrupt_and_an_old_one_is_not_supported() -> None:
+def test_an_unknown_magic_is_corrupt_and_so_is_a_batch_that_only_looks_old() -> None:
     batch = a_batch()
     batch[16] = 3
     with pytest.raises(CorruptBatch, match="Invalid magic found in record: 3"):
         list(batches(batch))
     batch[16] = 1
-    with pytest.raises(UnsupportedBatchFormat):
+    with pytest.raises(CorruptBatch, match="stored crc"):
         list(batches(batch))
 
 

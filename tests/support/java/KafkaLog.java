@@ -76,6 +76,7 @@ public class KafkaLog {
             case "now" -> now = START_MS + Long.parseLong(words[1]);
             case "append" -> append(words, out);
             case "history" -> history();
+            case "old-history" -> oldHistory();
             case "describe" -> describe(out);
             case "read" -> read(out);
             case "roll" -> log.roll();
@@ -155,6 +156,27 @@ public class KafkaLog {
         append(MemoryRecords.withRecords(Compression.NONE, record("last", "one", 0)), epoch, AppendOrigin.CLIENT, (short) -1);
     }
 
+    /** Append messages with magic 0 and 1 and all their codecs. Each magic ends with a very short message. */
+    static void oldHistory() throws Exception {
+        for (byte magic = 0; magic < 2; magic++) {
+            for (String name : List.of("none", "gzip", "snappy", "lz4")) {
+                for (TimestampType type : List.of(TimestampType.CREATE_TIME, TimestampType.LOG_APPEND_TIME)) {
+                    now += 10;
+                    var builder = MemoryRecords.builder(ByteBuffer.allocate(4096), magic, Compression.of(name).build(),
+                        magic == 0 ? TimestampType.CREATE_TIME : type, log.logEndOffset(), now);
+                    builder.append(now - 2, bytes("key"), bytes(name + " " + "x".repeat(200)));
+                    builder.append(now, bytes("key " + now), bytes(""));
+                    // Compaction has left a gap before the last record.
+                    builder.appendWithOffset(log.logEndOffset() + 3, now - 5, bytes("gone " + now), null);
+                    log.appendAsFollower(builder.build(), 0);
+                }
+            }
+            log.appendAsFollower(MemoryRecords.withRecords(magic, log.logEndOffset(), Compression.NONE,
+                TimestampType.CREATE_TIME, new SimpleRecord(now, bytes("k"), bytes("v"))), 0);
+            if (magic == 0) log.roll();
+        }
+    }
+
     static void transaction(long producer, int sequence, int epoch, ControlRecordType end) throws Exception {
         append(MemoryRecords.withTransactionalRecords(Compression.NONE, producer, (short) 0, sequence,
             record("t" + producer, "a", 0), record("t" + producer, "b", 0)), epoch, AppendOrigin.CLIENT, (short) -1);
@@ -198,7 +220,7 @@ public class KafkaLog {
             for (RecordBatch batch : log.read(offset, 1 << 20, FetchIsolation.LOG_END, true).records.batches()) {
                 batch.ensureValid();
                 out.println("batch " + batch.baseOffset() + " " + batch.lastOffset() + " " + batch.partitionLeaderEpoch() + " "
-                    + batch.compressionType().id + " " + batch.timestampType().id + " " + batch.maxTimestamp() + " "
+                    + batch.compressionType().id + " " + Math.max(0, batch.timestampType().id) + " " + batch.maxTimestamp() + " "
                     + batch.producerId() + " " + batch.producerEpoch() + " " + batch.baseSequence() + " "
                     + batch.isTransactional() + " " + batch.isControlBatch() + " " + batch.deleteHorizonMs().orElse(-1));
                 for (Record record : batch) {

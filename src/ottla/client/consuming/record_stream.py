@@ -17,11 +17,10 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import (
     CorruptBatch,
     InvalidRecord,
-    UnsupportedBatchFormat,
     UnsupportedCompression,
 )
 
-_DAMAGES = (CorruptBatch, InvalidRecord, UnsupportedBatchFormat, UnsupportedCompression)
+_DAMAGES = (CorruptBatch, InvalidRecord, UnsupportedCompression)
 _READ_AHEAD: Final = 500
 """How many records to queue for an iteration."""
 IN_LISTENER: Final = "A rebalance listener can't read from its consumer, or close it."

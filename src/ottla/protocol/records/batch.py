@@ -2,7 +2,7 @@
 
 A batch has a header of 61 bytes and the records, which may be compressed («Record Batch» in Kafka's protocol
 guide, KIP-98). The checksum does not include base offset, length, leader epoch and magic, so the leader can
-assign offsets without computing it again.
+assign offsets without computing it again. Messages of older formats get a header too (`legacy.py`).
 """
 
 from collections.abc import Iterator
@@ -11,7 +11,8 @@ from typing import NamedTuple
 
 from ottla.protocol.ports import Buffer
 from ottla.protocol.records.crc32c import crc32c
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.records.legacy import LEGACY_MAGICS, checked_message, offset_range
 
 HEADER_SIZE = 61
 LOG_OVERHEAD = 12
@@ -21,6 +22,7 @@ NO_TIMESTAMP = -1
 NO_PRODUCER_ID = -1
 NO_PRODUCER_EPOCH = -1
 NO_SEQUENCE = -1
+_NO_LEADER_EPOCH = -1
 
 COMPRESSION_MASK = 0x07
 LOG_APPEND_TIME_FLAG = 0x08
@@ -38,6 +40,7 @@ _BASE_OFFSET, _LEADER_EPOCH, _CRC = Struct(">q"), Struct(">i"), Struct(">I")
 _ATTRIBUTES, _MAX_TIMESTAMP = Struct(">h"), Struct(">q")
 _LEADER_EPOCH_AT, MAGIC_AT, _CRC_AT, ATTRIBUTES_AT, _MAX_TIMESTAMP_AT = 12, 16, 17, 21, 35
 _SIZE_MIN = 14  # the minimum in format 0: Kafka checks the size before the format
+_LENGTH_MIN = HEADER_SIZE - LOG_OVERHEAD
 _SEQUENCE_MAX = 0x7FFFFFFF
 _new = tuple.__new__  # faster than `_make`, which checks the number of fields
 
@@ -112,6 +115,30 @@ def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
     return _new(BatchHeader, _HEADER.unpack_from(buffer, position))
 
 
+def _read_legacy_header(buffer: Buffer, position: int = 0) -> BatchHeader:
+    """Return a header for the whole message with magic 0 or 1 at `position`. Raises CorruptBatch.
+
+    It checks the checksum, because a damaged header of format 2 may only look like such a message.
+    """
+    message = checked_message(buffer, position)
+    base_offset, record_count = offset_range(message)
+    return BatchHeader(
+        base_offset=base_offset,
+        length=message.length,
+        leader_epoch=_NO_LEADER_EPOCH,
+        magic=message.magic,
+        crc=message.crc,
+        attributes=message.attributes,
+        last_offset_delta=message.offset - base_offset,
+        base_timestamp=message.timestamp,
+        max_timestamp=message.timestamp,
+        producer_id=NO_PRODUCER_ID,
+        producer_epoch=NO_PRODUCER_EPOCH,
+        base_sequence=NO_SEQUENCE,
+        record_count=record_count,
+    )
+
+
 def batch_size(buffer: Buffer, position: int = 0) -> int:
     """Return the size in bytes of the batch at `position`. Raises CorruptBatch for an invalid size."""
     _, length = _OFFSET_AND_SIZE.unpack_from(buffer, position)
@@ -123,38 +150,45 @@ def batch_size(buffer: Buffer, position: int = 0) -> int:
 def batches(buffer: Buffer, start: int = 0, end: int | None = None) -> Iterator[tuple[int, BatchHeader]]:
     """Yield position and header of each complete batch, and skip an incomplete one at the end.
 
-    Raises CorruptBatch for an invalid size or magic, UnsupportedBatchFormat for formats 0 and 1.
+    Raises CorruptBatch for an invalid size or magic.
     """
     position, end = start, len(buffer) if end is None else end
-    while position + HEADER_SIZE <= end:
-        header = read_header(buffer, position)
-        size = LOG_OVERHEAD + header.length
-        if header.magic != MAGIC or not HEADER_SIZE <= size <= end - position:
-            break
+    while position + LOG_OVERHEAD <= end:
+        header = read_header(buffer, position) if position + HEADER_SIZE <= end else None
+        if (
+            header is None
+            or header.magic != MAGIC
+            or not _LENGTH_MIN <= header.length <= end - position - LOG_OVERHEAD
+        ):
+            if position + batch_size(buffer, position) > end:
+                return
+            header = read_any_header(buffer, position)
         yield position, header
-        position += size
-    if position + LOG_OVERHEAD <= end:
-        _check_rest(buffer, position, end)
+        position += LOG_OVERHEAD + header.length
 
 
-def _check_rest(buffer: Buffer, position: int, end: int) -> None:
-    """Check that the data after the last valid header is the beginning of an incomplete batch."""
-    size = batch_size(buffer, position)
-    if position + size <= end and position + MAGIC_AT < end:
-        check_magic(buffer[position + MAGIC_AT])
+def read_any_header(buffer: Buffer, position: int = 0) -> BatchHeader:
+    """Return the header of the complete batch at `position`, in any format. Raises CorruptBatch."""
+    size, magic = batch_size(buffer, position), buffer[position + MAGIC_AT]
+    check_magic(magic)
+    if magic != MAGIC:
+        return _read_legacy_header(buffer, position)
+    if size < HEADER_SIZE:
         raise CorruptBatch(_too_small(size))
+    return read_header(buffer, position)
 
 
 def check_magic(magic: int) -> None:
-    if magic == MAGIC:
-        return
-    if magic in (0, 1):
-        raise UnsupportedBatchFormat(f"Record batches with magic version {magic} are not supported")
-    raise CorruptBatch(f"Invalid magic found in record: {magic}")
+    """Raise CorruptBatch if no format has this magic."""
+    if magic != MAGIC and magic not in LEGACY_MAGICS:
+        raise CorruptBatch(f"Invalid magic found in record: {magic}")
 
 
 def validate(buffer: Buffer, position: int, header: BatchHeader) -> None:
     """Check size and checksum of the batch at `position`. Raises CorruptBatch."""
+    if header.magic in LEGACY_MAGICS:
+        checked_message(buffer, position)
+        return
     if header.size < HEADER_SIZE:
         raise CorruptBatch(_too_small(header.size))
     computed = crc32c(memoryview(buffer)[position + ATTRIBUTES_AT : position + header.size])

@@ -93,9 +93,9 @@ def empty_batch(header: BatchHeader) -> bytearray:
 
 
 def assemble(header: BatchHeader, section: Buffer) -> bytearray:
-    """Join header and encoded records, and set length and checksum."""
+    """Join header and encoded records, and set length, magic and checksum."""
     length = HEADER_SIZE + len(section) - LOG_OVERHEAD
-    return _sealed(header._replace(length=length, crc=_NO_CHECKSUM), section)
+    return _sealed(header._replace(length=length, magic=MAGIC, crc=_NO_CHECKSUM), section)
 
 
 def _sealed(header: BatchHeader, section: Buffer) -> bytearray:

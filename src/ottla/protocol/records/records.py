@@ -17,6 +17,7 @@ from ottla.protocol.records.batch import (
 )
 from ottla.protocol.records.compression import codec_of, decompress
 from ottla.protocol.records.invalid_record import InvalidRecord
+from ottla.protocol.records.legacy import converted_records
 from ottla.protocol.records.work import Allowance
 
 Header = tuple[str, bytes | None]
@@ -60,6 +61,8 @@ def record_bytes(
     """
     if allowance is not None:
         allowance.spend(max(header.record_count, 0))
+    if header.magic != MAGIC:
+        return converted_records(buffer, position, allowance)
     section = memoryview(buffer)[position + HEADER_SIZE : position + header.size]
     return bytes(decompress(codec_of(header.attributes), section, allowance))
 

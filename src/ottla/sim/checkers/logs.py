@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from ottla.protocol.records.batch import BatchHeader, batches, validate
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.invariants import Invariant, Violation
 
@@ -61,7 +61,7 @@ def _sound(log: PartitionLog) -> Iterator[BatchHeader]:
         for position, header in batches(data):
             validate(data, position, header)
             yield header
-    except (CorruptBatch, UnsupportedBatchFormat) as error:
+    except CorruptBatch as error:
         raise Violation(Invariant.DATA_INTEGRITY, f"{log.partition} has an invalid batch: {error}") from error
 
 

@@ -4,7 +4,7 @@ from collections.abc import Generator
 from typing import Any
 
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.server.core.log.checkpoints import LOG_STARTS, RECOVERY_POINTS, read_offsets
 from ottla.server.core.log.config import LogConfig
@@ -49,7 +49,7 @@ def _recover_all(machine: SimMachine, disk: SimDisk) -> None:
                 else:
                     begin, point = starts.get(partition, 0), points.get(partition, 0)
                     _recover(machine, mount, where, partition, LogConfig(), begin, point)
-            except (CorruptBatch, UnsupportedBatchFormat, InconsistentSnapshots) as error:
+            except (CorruptBatch, InconsistentSnapshots) as error:
                 raise Violation(
                     Invariant.IDEMPOTENT_RECOVERY, f"{name} cannot be recovered: {error}"
                 ) from error

@@ -1,13 +1,11 @@
 """Opening a log after a clean stop and after a crash."""
 
 from typing import Any
-from zlib import crc32
 
 import pytest
 
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import seal, set_leader_epoch
-from ottla.protocol.records.invalid_record import UnsupportedBatchFormat
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.loading import (
     DeletedAllSegments,
@@ -366,16 +364,6 @@ def test_after_a_crash_duplicates_of_all_batches_in_flight_are_detected(crashes:
         log, _ = opened(disk, **SMALL)
     for sequence in range(BATCHES_KEPT):
         assert put(log, an_idempotent_batch(b"x" * 60, sequence=sequence)).duplicate
-
-
-def test_a_batch_of_an_old_format_stops_the_start_and_is_not_removed() -> None:
-    disk = MemoryDisk()
-    put_each(a_log(disk), [b"a"])
-    data = disk.files[f"{FOLDER}/00000000000000000000.log"]
-    data[16] = 1
-    data[12:16] = crc32(data[16:]).to_bytes(4, "big")
-    with pytest.raises(UnsupportedBatchFormat):
-        opened(disk)
 
 
 def test_a_damaged_header_that_looks_like_an_old_format_is_removed() -> None:

@@ -1,5 +1,8 @@
 """Batches have the format of Kafka's quorum, and damaged ones are detected."""
 
+import struct
+from zlib import crc32
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -104,10 +107,10 @@ def test_a_batch_with_gaps_is_refused() -> None:
 
 
 def test_a_batch_of_another_format_is_refused() -> None:
-    batch = bytearray(data_batch([b"a"], 5).at(0, 1))
-    batch[16] = 1
+    message = b"\x01" + bytes(17)  # magic, attributes, timestamp, and sizes of key and value
+    data = struct.pack(">qiI", 0, 4 + len(message), crc32(message)) + message
     with pytest.raises(InvalidBatch, match="magic version 1"):
-        list(read_batches(bytes(batch)))
+        list(read_batches(data))
 
 
 def test_a_batch_that_claims_more_records_than_it_has_is_refused() -> None:

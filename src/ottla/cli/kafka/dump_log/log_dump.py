@@ -9,10 +9,18 @@ from ottla.cli.java.exceptions import Failure
 from ottla.cli.kafka.dump_log.parsers import Parser
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
 from ottla.cli.shared.record_json.message_json import json_text, message_json
-from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_SEQUENCE, BatchHeader, add_to_sequence, validate
+from ottla.protocol.records.batch import (
+    LOG_APPEND_TIME,
+    MAGIC,
+    NO_SEQUENCE,
+    BatchHeader,
+    add_to_sequence,
+    validate,
+)
 from ottla.protocol.records.compression import Codec, codec_of
 from ottla.protocol.records.control import ControlType, control_type
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.legacy import inner_checksums
 from ottla.protocol.records.records import Record, records
 from ottla.protocol.wire.catalogue import control_record_class
 from ottla.protocol.wire.primitives import Reader
@@ -57,18 +65,19 @@ class LogDump:
 
     def _records(self, file: SegmentFile, position: int, header: BatchHeader, last: int, path: str) -> int:
         try:
+            checksums = iter(() if header.magic == MAGIC else inner_checksums(file.buffer, position))
             for record in records(file.buffer, position, header):
                 if record.offset != last + 1:
                     self.gaps.setdefault(path, {})[last] = record.offset
                 last = record.offset
-                self._record(header, record)
+                self._record(header, record, next(checksums, None))
         except (InvalidRecord, CorruptBatch, UnsupportedCompression) as error:
             raise Failure(str(error), "org.apache.kafka.common.InvalidRecordException") from None
         return last
 
-    def _record(self, header: BatchHeader, record: Record) -> None:
+    def _record(self, header: BatchHeader, record: Record, checksum: tuple[int, bool] | None) -> None:
         # Print the metadata first, because the parser may raise an error for the contents.
-        sys.stdout.write("" if self.skip_metadata else _metadata(header, record))
+        sys.stdout.write("" if self.skip_metadata else _metadata(header, record, checksum))
         if self.print_data and not header.is_control:
             key, value = self.parser(record)
             parts = [f"key: {key}"] if key is not None else []
@@ -98,6 +107,15 @@ def base_offset_of(name: str) -> int:
 
 
 def _batch_line(file: SegmentFile, position: int, header: BatchHeader) -> str:
+    start = _format_2_fields(header) if header.magic == MAGIC else f"offset: {header.last_offset} "
+    return (
+        f"{start}position: {position} {_time_name(header)}: {header.max_timestamp} size: {header.size} "
+        f"magic: {header.magic} compresscodec: {_codec(header)} crc: {header.crc} "
+        f"isvalid: {_flag(_is_valid(file, position, header))}\n"
+    )
+
+
+def _format_2_fields(header: BatchHeader) -> str:
     horizon = header.delete_horizon
     return (
         f"baseOffset: {header.base_offset} lastOffset: {header.last_offset} count: {header.record_count} "
@@ -106,21 +124,22 @@ def _batch_line(file: SegmentFile, position: int, header: BatchHeader) -> str:
         f"partitionLeaderEpoch: {header.leader_epoch} isTransactional: {_flag(header.is_transactional)} "
         f"isControl: {_flag(header.is_control)} "
         f"deleteHorizonMs: {'OptionalLong.empty' if horizon is None else f'OptionalLong[{horizon}]'} "
-        f"position: {position} {_time_name(header)}: {header.max_timestamp} size: {header.size} "
-        f"magic: {header.magic} compresscodec: {_codec(header)} crc: {header.crc} "
-        f"isvalid: {_flag(_is_valid(file, position, header))}\n"
     )
 
 
-def _metadata(header: BatchHeader, record: Record) -> str:
+def _metadata(header: BatchHeader, record: Record, checksum: tuple[int, bool] | None) -> str:
+    """Only records of old formats have a `checksum`."""
+    line = (
+        f"| offset: {record.offset} {_time_name(header)}: {record.timestamp} keySize: {_size(record.key)} "
+        f"valueSize: {_size(record.value)}"
+    )
+    if checksum is not None:
+        return f"{line} isValid: {_flag(checksum[1])} crc: {checksum[0]}"
     sequence = header.base_sequence
     if sequence != NO_SEQUENCE:
         sequence = add_to_sequence(sequence, record.offset - header.base_offset)
     names = ",".join(name for name, _ in record.headers)
-    line = (
-        f"| offset: {record.offset} {_time_name(header)}: {record.timestamp} keySize: {_size(record.key)} "
-        f"valueSize: {_size(record.value)} sequence: {sequence} headerKeys: [{names}]"
-    )
+    line += f" sequence: {sequence} headerKeys: [{names}]"
     return line + _control_text(record) if header.is_control else line
 
 
@@ -141,6 +160,8 @@ def _codec(header: BatchHeader) -> str:
 
 
 def _time_name(header: BatchHeader) -> str:
+    if header.magic == 0:
+        return "NoTimestampType"
     return "LogAppendTime" if header.timestamp_type == LOG_APPEND_TIME else "CreateTime"
 
 

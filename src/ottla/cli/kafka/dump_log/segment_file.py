@@ -8,12 +8,12 @@ from ottla.cli.shared.files import UnreadableFile
 from ottla.protocol.records.batch import (
     HEADER_SIZE,
     LOG_OVERHEAD,
+    MAGIC,
     MAGIC_AT,
     BatchHeader,
-    check_magic,
-    read_header,
+    read_any_header,
 )
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
 
 _SIZE_MIN = 14
 """The minimum in format 0: Kafka checks the size before the format."""
@@ -49,18 +49,17 @@ class SegmentFile:
                 )
             if position + LOG_OVERHEAD + length > end:
                 return
-            self._check_format(position, length)
-            yield position, read_header(self.buffer, position)
+            yield position, self._header_at(position, length)
             position += LOG_OVERHEAD + length
 
-    def _check_format(self, position: int, length: int) -> None:
-        try:
-            check_magic(self.buffer[position + MAGIC_AT])
-        except (CorruptBatch, UnsupportedBatchFormat) as error:
-            raise Failure(str(error), "org.apache.kafka.common.errors.CorruptRecordException") from None
-        if LOG_OVERHEAD + length < HEADER_SIZE:
+    def _header_at(self, position: int, length: int) -> BatchHeader:
+        if self.buffer[position + MAGIC_AT] == MAGIC and LOG_OVERHEAD + length < HEADER_SIZE:
             raise Failure(
                 f"Found record size {length} smaller than minimum record overhead ({HEADER_SIZE}) "
                 f"in file {self._path}.",
                 "org.apache.kafka.common.errors.CorruptRecordException",
             )
+        try:
+            return read_any_header(self.buffer, position)
+        except CorruptBatch as error:
+            raise Failure(str(error), "org.apache.kafka.common.errors.CorruptRecordException") from None

@@ -2,7 +2,7 @@
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.records.batch import ATTRIBUTES_AT, batches
+from ottla.protocol.records.batch import ATTRIBUTES_AT, MAGIC, batches
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.append_refused import AppendRefused
@@ -56,7 +56,11 @@ def check_assigned(
                 f"The record batch size in the append to {partition} is {header.size} bytes "
                 f"which exceeds the maximum configured value of {max_bytes}).",
             )
-        if crc32c(view[position + ATTRIBUTES_AT : position + header.size]) != header.crc:
+        # `batches` has checked the checksums of older formats.
+        if (
+            header.magic == MAGIC
+            and crc32c(view[position + ATTRIBUTES_AT : position + header.size]) != header.crc
+        ):
             raise CorruptBatch(
                 f"Record is corrupt (stored crc = {header.crc}) in topic partition {partition}."
             )

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from ottla.protocol.now import Now
 from ottla.protocol.ports import File
-from ottla.protocol.records.batch import HEADER_SIZE, BatchHeader, batch_size, batches, read_header, validate
+from ottla.protocol.records.batch import LOG_OVERHEAD, BatchHeader, batch_size, batches, read_header, validate
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.records.records import record_bytes, spans
@@ -166,7 +166,7 @@ class _Round:
             self._records_read += header.record_count
             kept = yield from self._filter.apply(data, header, self._allowance)
             if kept is not None:
-                summaries.append(summary_of(read_header(kept.data)))
+                summaries.append(summary_of(header if kept.data is data else read_header(kept.data)))
                 assert summaries[-1][1] == header.last_offset, "compaction retains offsets"
                 chunk += memoryview(kept.data)
                 self._records_written += kept.records
@@ -232,7 +232,7 @@ class _Round:
 def _whole_size(segment: Segment, position: int, block: memoryview) -> int:
     """Return the size of a batch that is larger than one read."""
     left = segment.size - position
-    size = batch_size(block) if left >= HEADER_SIZE else HEADER_SIZE
+    size = batch_size(block) if left >= LOG_OVERHEAD else LOG_OVERHEAD
     if size > left:
         raise CorruptBatch(
             f"A batch of {size} bytes is truncated at position {position} of {segment.file.path}"

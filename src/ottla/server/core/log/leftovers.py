@@ -8,7 +8,7 @@
 
 from collections.abc import Sequence
 
-from ottla.protocol.records.batch import HEADER_SIZE, read_header
+from ottla.protocol.records.batch import LOG_OVERHEAD, batch_size, batches
 from ottla.server.core.log.log_folder import LogFolder
 from ottla.server.core.log.segment_files import CLEANED, DELETED, LOG, SNAPSHOT, SWAP, offset_of
 
@@ -59,8 +59,8 @@ def _extent(folder: LogFolder, name: str) -> tuple[int, int]:
     base = offset_of(name)
     assert base is not None, "a segment's name begins with its base offset"
     file = folder.disk.open(f"{folder.path}/{name}")
-    position, size, end = 0, file.size(), base
-    while position + HEADER_SIZE <= size:
-        header = read_header(file.read(position, HEADER_SIZE))
-        position, end = position + header.size, header.last_offset + 1
-    return base, end
+    last, position, size = 0, 0, file.size()
+    while position + LOG_OVERHEAD <= size:
+        last, position = position, position + batch_size(file.read(position, LOG_OVERHEAD))
+    found = next(batches(file.read(last, size - last)), None)
+    return base, base if found is None else found[1].last_offset + 1

@@ -6,7 +6,6 @@ from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
 from ottla.protocol.records.invalid_record import (
     CorruptBatch,
     InvalidRecord,
-    UnsupportedBatchFormat,
     UnsupportedCompression,
 )
 from ottla.protocol.records.work import Allowance, WithJobs
@@ -19,7 +18,7 @@ from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice, plan_read
 from ottla.server.core.log.segments import Segments
 from ottla.server.core.log.transaction_index import IndexDamaged
 
-UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedBatchFormat, UnsupportedCompression)
+UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
 """Errors that reading a log raises if its files are damaged. Other logs are not affected."""
 
 

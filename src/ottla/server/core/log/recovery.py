@@ -5,20 +5,15 @@ recovery changes nothing.
 """
 
 from collections.abc import Generator
-from struct import Struct
-from zlib import crc32
 
 from ottla.protocol.records.batch import (
-    HEADER_SIZE,
-    MAGIC,
-    MAGIC_AT,
     BatchHeader,
     batch_size,
-    check_magic,
-    read_header,
+    read_any_header,
     validate,
 )
 from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.records.legacy import MESSAGE_SIZE_MIN
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_log import ProducerLog
@@ -26,8 +21,6 @@ from ottla.server.core.log.producer_state import Staged
 from ottla.server.core.log.segment import Segment
 
 _BLOCK_BYTES = 1024 * 1024
-_LEGACY_CRC_AT = 12
-_LEGACY_CRC = Struct(">I").unpack_from
 _STEP_BYTES = 8 * 1024 * 1024
 _STEP_BATCHES = 1000
 
@@ -42,8 +35,7 @@ def recover_segment(
     """Rebuild the indexes of `segment`, in short steps, and return the number of damaged bytes at its end.
 
     They are truncated when the segment becomes inactive. `producers` must have the state before the
-    segment, and have the state after it when this ends. Raises UnsupportedBatchFormat, SegmentOverflow,
-    OSError.
+    segment, and have the state after it when this ends. Raises SegmentOverflow, OSError.
     """
     segment.clear_indexes()
     position = 0
@@ -79,25 +71,12 @@ def _apply_batch(
     producers.end_offset = header.last_offset + 1
 
 
-def _check_format(block: bytes, at: int, size: int) -> None:
-    """Refuse a valid message of an old format. A damaged header may only look like one.
-
-    Raises CorruptBatch, UnsupportedBatchFormat.
-    """
-    magic = block[at + MAGIC_AT]
-    if magic < MAGIC and _LEGACY_CRC(block, at + _LEGACY_CRC_AT)[0] != crc32(
-        block[at + MAGIC_AT : at + size]
-    ):
-        raise CorruptBatch(f"The bytes at {at} are not a valid message of format {magic} either")
-    check_magic(magic)
-
-
 def _valid_batches(segment: Segment) -> Generator[tuple[int, BatchHeader, memoryview], None, None]:
     """Yield position, header and bytes of each batch up to the first invalid one."""
     end = segment.file.size()
     block, start, position, next_offset, epoch = b"", 0, 0, segment.base_offset, -1
-    while position + HEADER_SIZE <= end:
-        if position + HEADER_SIZE > start + len(block):
+    while position + MESSAGE_SIZE_MIN <= end:
+        if position + MESSAGE_SIZE_MIN > start + len(block):
             block, start = segment.file.read(position, _BLOCK_BYTES), position
         try:
             size = batch_size(block, position - start)
@@ -105,8 +84,7 @@ def _valid_batches(segment: Segment) -> Generator[tuple[int, BatchHeader, memory
                 return
             if position + size > start + len(block):
                 block, start = segment.file.read(position, max(size, _BLOCK_BYTES)), position
-            _check_format(block, position - start, size)
-            header = read_header(block, position - start)
+            header = read_any_header(block, position - start)
             validate(block, position - start, header)
         except CorruptBatch:
             return

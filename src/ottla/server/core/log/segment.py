@@ -7,12 +7,17 @@ from ottla.protocol.ports import Buffer, Disk, File
 from ottla.protocol.records.batch import (
     HEADER_SIZE,
     MAGIC,
+    MAGIC_AT,
     NO_TIMESTAMP,
     BatchHeader,
+    batch_size,
+    check_magic,
+    read_any_header,
     read_header,
     validate,
 )
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.records.legacy import LEGACY_MAGICS, MESSAGE_SIZE_MIN
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.offset_index import OffsetIndex
 from ottla.server.core.log.segment_files import (
@@ -180,10 +185,14 @@ class Segment:
     def first_timestamp(self) -> int:
         """The timestamp of the first batch, or NO_TIMESTAMP if there is none."""
         if self._first_timestamp is None:
-            if self.size < HEADER_SIZE:
+            try:
+                first = self.batch_at(0)
+            except CorruptBatch:  # reads report the damage, and appends must go on
+                return NO_TIMESTAMP
+            if first is None:
                 return NO_TIMESTAMP
             assert not self._bytes_since_index, "after an append, the first timestamp is known"
-            self._first_timestamp = read_header(self.file.read(0, HEADER_SIZE)).max_timestamp
+            self._first_timestamp = first.header.max_timestamp
         return self._first_timestamp
 
     @property
@@ -300,39 +309,48 @@ class Segment:
 
     def batch_at(self, position: int) -> BatchAt | None:
         """Return the batch at `position`, or None at the end of the segment."""
-        if position + HEADER_SIZE > self.size:
-            return None
-        header = read_header(self.file.read(position, HEADER_SIZE))
-        self._check(position, header)
-        return BatchAt(position, header)
+        block = self.file.read(position, HEADER_SIZE)[: self.size - position] if position < self.size else b""
+        header = self._header_at(position, block, 0)
+        return None if header is None else BatchAt(position, header)
 
     def batches_from(self, position: int, end: int | None = None) -> Iterator[BatchAt]:
         """Yield the batches from `position` on. Headers of small batches are read in blocks."""
         end = self.size if end is None else min(end, self.size)
         block, start = b"", position
-        while position + HEADER_SIZE <= end:
+        while position < end:
             if position + HEADER_SIZE > start + len(block):
                 block, start = self.file.read(position, min(_SCAN_BYTES, end - position)), position
-                if len(block) < HEADER_SIZE:
-                    return
-            header = read_header(block, position - start)
-            self._check(position, header)
+            header = self._header_at(position, block, position - start)
+            if header is None:
+                return
             yield BatchAt(position, header)
             position += header.size
 
-    def _check(self, position: int, header: BatchHeader) -> None:
-        """Raise CorruptBatch or UnsupportedBatchFormat if the header can't be right.
+    def _header_at(self, position: int, block: bytes, at: int) -> BatchHeader | None:
+        """Return the header of the batch at `position`, whose bytes begin at `at` in `block`.
 
-        The message names the file.
+        Return None if `block` ends before. Raises CorruptBatch with the name of the file.
         """
-        if header.magic == MAGIC and HEADER_SIZE <= header.size <= self.size - position:
-            return
-        where = f"at position {position} in file {self.file.path}"
-        if header.magic in (0, 1):
-            raise UnsupportedBatchFormat(f"Found a record batch with magic version {header.magic} {where}")
-        if header.magic != MAGIC:
-            raise CorruptBatch(f"Invalid magic found in record: {header.magic} {where}")
-        raise CorruptBatch(f"Found record size {header.length} {where}")
+        left = len(block) - at
+        header = read_header(block, at) if left >= HEADER_SIZE else None
+        if (
+            header is not None
+            and header.magic == MAGIC
+            and HEADER_SIZE <= header.size <= self.size - position
+        ):
+            return header
+        try:
+            if left >= MESSAGE_SIZE_MIN and block[at + MAGIC_AT] in LEGACY_MAGICS:
+                size = min(batch_size(block, at), self.size - position)
+                return read_any_header(
+                    block[at : at + size] if size <= left else self.file.read(position, size)
+                )
+            if header is None:
+                return None
+            check_magic(header.magic)
+            raise CorruptBatch(f"Found record size {header.length}")
+        except CorruptBatch as damage:
+            raise CorruptBatch(f"{damage} at position {position} in file {self.file.path}") from None
 
     def position_of(self, offset: int) -> int:
         """Return the position of the batch with `offset` or the first one after it, or `size`."""
@@ -368,7 +386,7 @@ class Segment:
                 end, next_offset = last.position + last.header.size, last.header.last_offset + 1
             if last is not None:
                 validate(self.file.read(last.position, last.header.size), 0, last.header)
-        except (CorruptBatch, UnsupportedBatchFormat):
+        except CorruptBatch:
             return False
         indexed = [self.index.last[0], self.time_index.last.offset]
         indexed += [aborted.last_offset for aborted in self.transactions.entries[-1:]]

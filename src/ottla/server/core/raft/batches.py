@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from ottla.protocol.records.batch import (
     HEADER_SIZE,
+    MAGIC,
     BatchHeader,
     batches,
     set_base_offset,
@@ -18,7 +19,7 @@ from ottla.protocol.records.batch import (
     validate,
 )
 from ottla.protocol.records.batch_builder import build_batch
-from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.records.records import Record, records
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.metadata_records import decode_metadata_record
@@ -117,11 +118,13 @@ def read_batches(data: bytes | bytearray | memoryview) -> Iterator[BatchView]:
     view = memoryview(data)
     try:
         for position, header in batches(view):
+            if header.magic != MAGIC:
+                raise InvalidBatch(f"Record batches with magic version {header.magic} are not supported")
             validate(view, position, header)
             if header.record_count != header.last_offset_delta + 1:
                 raise InvalidBatch(f"The batch at offset {header.base_offset} has offsets without records")
             yield BatchView(header, view[position : position + header.size])
-    except (CorruptBatch, UnsupportedBatchFormat) as damage:
+    except CorruptBatch as damage:
         raise InvalidBatch(str(damage)) from damage
 
 

@@ -1,11 +1,9 @@
 """Checks that a produce request has one batch for each partition (`ProduceRequest.validateRecords`)."""
 
-from contextlib import suppress
-
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import MAGIC, MAGIC_AT, TRANSACTIONAL_FLAG, batch_size, check_magic
 from ottla.protocol.records.compression import Codec
-from ottla.protocol.records.invalid_record import CorruptBatch, UnsupportedBatchFormat
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.wire.messages.produce_request import ProduceRequest
 
 Records = bytes | bytearray | memoryview
@@ -75,9 +73,7 @@ def _whole_batch(records: Records) -> int | None:
     size = batch_size(records)
     if len(records) <= MAGIC_AT:
         return None
-    if records[MAGIC_AT] != MAGIC:
-        with suppress(UnsupportedBatchFormat):  # the caller refuses older formats
-            check_magic(records[MAGIC_AT])
+    check_magic(records[MAGIC_AT])  # the caller refuses older formats
     if size <= _ATTRIBUTES_LOW_BYTE:
         raise CorruptBatch(f"Record size {size} is smaller than a batch's header")
     return size if size <= len(records) else None

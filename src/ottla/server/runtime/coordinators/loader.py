@@ -8,7 +8,6 @@ from ottla.protocol.records.control import ControlType, control_type
 from ottla.protocol.records.invalid_record import (
     CorruptBatch,
     InvalidRecord,
-    UnsupportedBatchFormat,
     UnsupportedCompression,
 )
 from ottla.protocol.records.records import Record, records
@@ -25,7 +24,6 @@ BAD_LOG = (
     ProtocolError,
     InvalidRecord,
     CorruptBatch,
-    UnsupportedBatchFormat,
     UnsupportedCompression,
     OSError,
 )

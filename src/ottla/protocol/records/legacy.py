@@ -1,0 +1,180 @@
+"""Reads messages in the formats before Kafka 0.11, magic 0 and 1 (`AbstractLegacyRecordBatch`).
+
+Producers can't send them any more, but old logs contain them. A message has offset, length, checksum, magic,
+attributes, a timestamp (only with magic 1), key and value. It counts as a batch of one record. A compressed
+message is a wrapper: its value contains several messages, and its offset is that of the last one.
+
+Only this module knows the layout. Other code gets the header and the records as they would be in format 2.
+"""
+
+from collections.abc import Iterator
+from struct import Struct
+from typing import NamedTuple
+from zlib import crc32
+
+from ottla.protocol.ports import Buffer
+from ottla.protocol.records.compression import Codec, codec_of, decompress
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.work import Allowance
+from ottla.protocol.wire.primitives import put_varlong
+
+LEGACY_MAGICS = (0, 1)
+MESSAGE_SIZE_MIN = 26
+"""Size of a message with magic 0 and without key and value. No batch of any format is smaller."""
+
+_HEAD = Struct(">qiIbb")
+_TIMESTAMP, _SIZE = Struct(">q"), Struct(">i")
+_LENGTH_END, _CRC_END = 12, 16
+_NO_TIMESTAMP = -1
+_ATTRIBUTES_MASKS = (0x07, 0x0F)
+"""By magic: the codec, and the timestamp type. Format 2 has them in the same bits."""
+_LZ4_DESCRIPTOR_AT, _LZ4_CONTENT_SIZE_FLAG = 4, 0x08
+_PRIME_1, _PRIME_2, _PRIME_3, _PRIME_4, _PRIME_5 = 2654435761, 2246822519, 3266489917, 668265263, 374761393
+_UINT32 = 0xFFFFFFFF
+
+
+class Message(NamedTuple):
+    """A message. `body` has key and value, each after its size."""
+
+    offset: int
+    length: int
+    crc: int
+    magic: int
+    attributes: int
+    timestamp: int
+    body: memoryview
+    checked: memoryview
+    """The bytes that the checksum covers."""
+
+
+def checked_message(buffer: Buffer, position: int) -> Message:
+    """Return the message at `position` after checking its size and checksum. Raises CorruptBatch."""
+    try:
+        message = _message_at(memoryview(buffer), position)
+    except InvalidRecord as damage:
+        raise CorruptBatch(str(damage)) from None
+    computed = crc32(message.checked)
+    if computed != message.crc:
+        raise CorruptBatch(f"Record is corrupt (stored crc = {message.crc}, computed crc = {computed})")
+    return message
+
+
+def offset_range(message: Message) -> tuple[int, int]:
+    """Return the first offset in `message` and the number of its records.
+
+    A wrapper that can't be read counts as one record, and `converted_records` raises the error. So it is kept
+    and served like a batch of format 2 with a valid checksum and invalid records.
+    """
+    try:
+        inner = _unwrap(message, None)
+    except (InvalidRecord, UnsupportedCompression):
+        return message.offset, 1
+    # With magic 1 the inner offsets are relative (KIP-31), so only their differences count.
+    return message.offset - (inner[-1].offset - inner[0].offset), len(inner)
+
+
+def inner_checksums(buffer: Buffer, position: int) -> list[tuple[int, bool]]:
+    """Return the checksum of each record in the message at `position`, and whether it is right.
+
+    Raises InvalidRecord and UnsupportedCompression.
+    """
+    inner = _unwrap(_message_at(memoryview(buffer), position), None)
+    return [(each.crc, each.crc == crc32(each.checked)) for each in inner]
+
+
+def converted_records(buffer: Buffer, position: int, allowance: Allowance | None) -> bytes:
+    """Return the records of the message at `position` in format 2, uncompressed.
+
+    Offsets are relative to the first one, and timestamps to that of the message.
+    Raises InvalidRecord, UnsupportedCompression and TooMuchWork.
+    """
+    message = _message_at(memoryview(buffer), position)
+    inner, out = _unwrap(message, allowance), bytearray()
+    for each in inner:
+        record = bytearray(1)  # the attributes
+        put_varlong(record, each.timestamp - message.timestamp)
+        put_varlong(record, each.offset - inner[0].offset)
+        for field in _key_and_value(each):
+            put_varlong(record, -1 if field is None else len(field))
+            record += field or b""
+        record.append(0)  # the number of headers
+        put_varlong(out, len(record))
+        out += record
+    return bytes(out)
+
+
+def _message_at(view: memoryview, position: int) -> Message:
+    if position + MESSAGE_SIZE_MIN > len(view):
+        raise InvalidRecord("Found invalid record structure")
+    offset, length, crc, magic, attributes = _HEAD.unpack_from(view, position)
+    if magic not in LEGACY_MAGICS:
+        raise InvalidRecord(f"Invalid magic found in record: {magic}")
+    body_at, end = position + _HEAD.size + magic * _TIMESTAMP.size, position + _LENGTH_END + length
+    if not body_at + 2 * _SIZE.size <= end <= len(view):
+        raise InvalidRecord(f"Found record size {length} in a message with magic {magic}")
+    timestamp = _TIMESTAMP.unpack_from(view, position + _HEAD.size)[0] if magic else _NO_TIMESTAMP
+    attributes &= _ATTRIBUTES_MASKS[magic]
+    return Message(
+        offset, length, crc, magic, attributes, timestamp, view[body_at:end], view[position + _CRC_END : end]
+    )
+
+
+def _key_and_value(message: Message) -> Iterator[memoryview | None]:
+    at, body = 0, message.body
+    for _ in range(2):
+        size = int.from_bytes(body[at : at + _SIZE.size], "big", signed=True)
+        start = at + _SIZE.size
+        at = start + max(size, 0)
+        if at > len(body):
+            raise InvalidRecord("Found invalid record structure")
+        yield None if size < 0 else body[start:at]
+
+
+def _unwrap(message: Message, allowance: Allowance | None) -> list[Message]:
+    """Return the messages in a wrapper, or the message itself if it is not compressed."""
+    codec = codec_of(message.attributes)
+    if codec is Codec.NONE:
+        return [message]
+    _, value = _key_and_value(message)
+    if not value:
+        raise InvalidRecord(f"Found invalid compressed record set with null value (magic = {message.magic})")
+    if codec is Codec.LZ4 and message.magic == 0:
+        value = _with_lz4_checksum(value)
+    content, position, inner = memoryview(decompress(codec, value, allowance)), 0, list[Message]()
+    while position < len(content):
+        inner.append(_message_at(content, position))
+        position += _LENGTH_END + inner[-1].length
+    if not inner:
+        raise InvalidRecord("Found invalid compressed record set with no inner records")
+    if any(each.attributes & _ATTRIBUTES_MASKS[0] or each.magic != message.magic for each in inner):
+        raise InvalidRecord("Inner messages must not be compressed, and must have the magic of their wrapper")
+    if not 0 <= inner[-1].offset - inner[0].offset <= message.offset:
+        raise InvalidRecord(f"Found invalid inner offsets in the wrapper with offset {message.offset}")
+    return inner
+
+
+def _with_lz4_checksum(frame: memoryview) -> memoryview:
+    """Return the frame with the right checksum in its header. With magic 0, Kafka's is wrong (KIP-57)."""
+    fixed = bytearray(frame)
+    has_size = any(flags & _LZ4_CONTENT_SIZE_FLAG for flags in fixed[_LZ4_DESCRIPTOR_AT:][:1])
+    end = _LZ4_DESCRIPTOR_AT + (10 if has_size else 2)
+    fixed[end : end + 1] = [_short_xxh32(fixed[_LZ4_DESCRIPTOR_AT:end]) >> 8 & 0xFF]
+    return memoryview(fixed)
+
+
+def _short_xxh32(data: bytearray) -> int:
+    """Return the hash XXH32 of fewer than 16 bytes."""
+
+    def rotated(value: int, bits: int) -> int:
+        value &= _UINT32
+        return (value << bits | value >> 32 - bits) & _UINT32
+
+    state, words_end = _PRIME_5 + len(data), len(data) & ~3
+    for at in range(0, words_end, 4):
+        state = rotated(state + int.from_bytes(data[at : at + 4], "little") * _PRIME_3, 17) * _PRIME_4
+    for byte in data[words_end:]:
+        state = rotated(state + byte * _PRIME_5, 11) * _PRIME_1
+    for shift, factor in ((15, _PRIME_2), (13, _PRIME_3), (16, 1)):
+        state &= _UINT32
+        state = (state ^ state >> shift) * factor
+    return state & _UINT32
