@@ -11,6 +11,7 @@ from ottla.connect.config.connector_config import SourceConfig, configure_connec
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.tasks.clients import admin_settings, consumer_group
+from ottla.connect.tasks.replay import Replayed, replay
 
 
 class Split(NamedTuple):
@@ -52,6 +53,10 @@ async def find_clients(worker: WorkerConfig, properties: Mapping[str, str]) -> C
     if isinstance(configured.config, SourceConfig):
         return Clients(settings, None, configured.config.offsets_storage_topic)
     return Clients(settings, consumer_group(configured, worker), None)
+
+
+async def replay_dead_letters(worker: WorkerConfig, properties: Mapping[str, str]) -> Replayed:
+    return await replay(configure_connector(properties, worker), worker)
 
 
 async def check_offsets(

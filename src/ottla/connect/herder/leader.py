@@ -9,8 +9,10 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.connect.core.config_state import Fencing, Properties, Target, fencing_entry, task_entries
 from ottla.connect.core.status_state import State, Status
+from ottla.connect.core.task_spec import TaskId
 from ottla.connect.herder import jobs
 from ottla.connect.herder.worker_state import WorkerState
+from ottla.connect.tasks.clients import transactional_id
 from ottla.protocol.errors import KafkaError
 
 _STATES = {Target.STARTED: State.RUNNING, Target.PAUSED: State.PAUSED, Target.STOPPED: State.STOPPED}
@@ -104,7 +106,7 @@ class LedConnector:
             clients = await worker.host.call(jobs.find_clients, properties)
             async with Admin(**clients.settings) as admin:
                 for task in range(earlier.task_count):
-                    await admin.fence_producer(f"{worker.config.group_id}-{name}-{task}")
+                    await admin.fence_producer(transactional_id(worker.config.group_id, TaskId(name, task)))
         await worker.logs.configs.append([fencing_entry(name, tasks)])
 
     def _set(self, state: State, trace: str | None = None) -> None:

@@ -11,7 +11,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.connect.herder.errors import AlreadyExists, BadRequest, NotFound, OtherWorker, Unavailable
 from ottla.connect.herder.herder import Herder
-from ottla.connect.rest import connectors, health, lifecycle, loggers, offsets, overview, plugins
+from ottla.connect.rest import connectors, dead_letters, health, lifecycle, loggers, offsets, overview, plugins
 from ottla.connect.rest.context import Context
 from ottla.connect.rest.security import advertised_url, other_workers, rest_service
 from ottla.protocol.authorization import Operation
@@ -50,6 +50,7 @@ _PATHS: Final[dict[str, _Handler]] = {
     "GET /connector-plugins/{plugin}/config": plugins.list_keys,
     "PUT /connector-plugins/{plugin}/config/validate": plugins.validate,
     "GET /ottla/overview": overview.get_overview,
+    "POST /ottla/connectors/{name}/replay": dead_letters.replay,
 }
 _ADMIN_PATHS: Final[dict[str, _Handler]] = {
     "GET /admin/loggers": loggers.list_loggers,
