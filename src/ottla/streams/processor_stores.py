@@ -88,6 +88,7 @@ class _StoreMapping(MutableMapping[K, V]):
         return None if found is None else found.value
 
     def write(self, key: K, value: V | None) -> None:
+        """Set a value, or delete it with None. Unlike `store[key] = value`, later changes are not saved."""
         self._store.put(key, value, self._context.timestamp)
 
     def _lent(self, key: K, stored: V) -> V:
