@@ -39,7 +39,9 @@ _FOR_TESTS: Final = {
     testing.SourceDriver: ("__init__", "read", "restart", "close"),
     testing.SinkDriver: ("__init__", "write", "commit", "restart", "close"),
 }
-_ORDER: Final = "Source SourceTask SinkTask Sink Record SourceRecord SinkRecord Header Schema Type setting Secret"
+_ORDER: Final = (
+    "Source SourceTask SinkTask Sink Record SourceRecord SinkRecord Header Schema Type setting Secret"
+)
 
 
 def connect_reference_page() -> str:
@@ -69,14 +71,21 @@ def connect_settings_page() -> str:
     parts += ["## All connectors\n", _table(ConnectorConfig)]
     parts += ["### All sources\n", _table(SourceConfig, ConnectorConfig)]
     parts += ["### All sinks\n", _table(SinkConfig, ConnectorConfig)]
-    parts += ["## Connectors\n", *_plugins(connectors.PLUGINS), "## Converters\n", *_plugins(converters.PLUGINS)]
+    parts += [
+        "## Connectors\n",
+        *_plugins(connectors.PLUGINS),
+        "## Converters\n",
+        *_plugins(converters.PLUGINS),
+    ]
     parts += ["## Transformations and predicates\n", "Each transformation also has these keys:\n"]
     return "\n".join([*parts, _table(Condition), *_plugins(transforms.PLUGINS)])
 
 
 def _documented(class_: type) -> dict[str, Any]:
     members = {name: each for name, each in vars(class_).items() if not name.startswith("_")}
-    functions = {name: each for name, each in members.items() if isinstance(each, property) or inspect.isfunction(each)}
+    functions = {
+        name: each for name, each in members.items() if isinstance(each, property) or inspect.isfunction(each)
+    }
     return {name: each for name, each in functions.items() if inspect.getdoc(each)}
 
 
@@ -105,4 +114,6 @@ def _row(key: Definition, meaning: str) -> str:
     default = ",".join(key.default) if isinstance(key.default, list) else java_text(key.default)
     shown = "required" if key.is_required else "none" if key.default is None else default and f"`{default}`"
     kind = ", ".join(f"`{each}`" for each in key.choices) or key.type.lower()
-    return "| " + " | ".join(cell.replace("|", "\\|") for cell in (f"`{key.key}`", kind, shown, meaning)) + " |"
+    return (
+        "| " + " | ".join(cell.replace("|", "\\|") for cell in (f"`{key.key}`", kind, shown, meaning)) + " |"
+    )

@@ -11,7 +11,16 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.connect.herder.errors import AlreadyExists, BadRequest, NotFound, OtherWorker, Unavailable
 from ottla.connect.herder.herder import Herder
-from ottla.connect.rest import connectors, dead_letters, health, lifecycle, loggers, offsets, overview, plugins
+from ottla.connect.rest import (
+    connectors,
+    dead_letters,
+    health,
+    lifecycle,
+    loggers,
+    offsets,
+    overview,
+    plugins,
+)
 from ottla.connect.rest.context import Context
 from ottla.connect.rest.security import advertised_url, other_workers, rest_service
 from ottla.protocol.authorization import Operation
