@@ -8,6 +8,7 @@ import pytest
 from ottla.sim.worlds import (
     CLUSTER,
     CLUSTER_CHAIN,
+    CONNECT,
     DISKS,
     NODE,
     NODE_CHAIN,
@@ -26,6 +27,7 @@ _REGRESSIONS = tomllib.loads((Path(__file__).parent / "regressions.toml").read_t
 _SHORT_FORM = [
     (NODE, range(1, 6)),
     *((world, range(1, 2)) for world in (CLUSTER, DISKS, TRANSACTIONS, SECURITY, SHARES, STREAMS)),
+    (CONNECT, range(3, 4)),
     (SURROUNDINGS, range(1, 2)),
     (CLUSTER_CHAIN, range(3, 4)),
     *((PROGRAM, range(seed, seed + 1)) for seed in (16, 47, 13, 4, 25)),  # one of each kind
@@ -34,7 +36,7 @@ _LONG_FORM = [
     *((NODE, range(first, first + 10)) for first in range(1, 201, 10)),
     *((CLUSTER, range(first, first + 10)) for first in range(1, 151, 10)),
     *((DISKS, range(first, first + 10)) for first in range(1, 51, 10)),
-    *((world, range(2, 11)) for world in (TRANSACTIONS, SECURITY, SHARES)),
+    *((world, range(2, 11)) for world in (TRANSACTIONS, SECURITY, SHARES, CONNECT)),
     (STREAMS, range(1, 6)),
     (SURROUNDINGS, range(2, 21)),
     (NODE_CHAIN, range(1, 3)),

@@ -21,7 +21,7 @@ _REFERENCE: Final = """\
 # Reference of Connect for Python
 
 Import the names on this page from `ottla.connect`, and those for tests from `ottla.testing`.
-[Write a connector](connect-connectors.md) shows how to use them. `MaybeAsync[T]` means that a method may be
+[Write a connector](connect-connectors.md) shows how to use them. A method that may return an `Awaitable` may be
 `async`, or plain.
 """
 _SETTINGS: Final = """\

@@ -4,6 +4,7 @@ from tests.sim.planted import (
     chains,
     client_api,
     clients,
+    connect,
     controllers,
     fetching,
     groups,
@@ -43,4 +44,5 @@ ALL: tuple[PlantedBug, ...] = (
     *streams.BUGS,
     *surroundings.BUGS,
     *shares.BUGS,
+    *connect.BUGS,
 )

@@ -249,6 +249,8 @@ class SourceWriter:
                 await self._handle_refused()
             else:
                 batch.tickets.append((batch.count - 1, outgoing))
+            if outgoing.error is None:
+                self.progress.topics.add(encoded[0])
         await self._handle_refused()
 
     async def _recover(self, outgoing: Outgoing, record: SourceRecord, error: StageError) -> Encoded | None:
@@ -287,8 +289,6 @@ class SourceWriter:
         await self._parts.topics.ensure(topic)
         await self._steps.of_kafka(f"the topic {topic}", partial(self._producer.partitions_for, topic))
         self._known_topics.add(topic)
-        if topic != self._parts.dead_letters.topic:
-            self.progress.topics.add(topic)
 
     async def _handle_refused(self) -> None:
         while self._refused:

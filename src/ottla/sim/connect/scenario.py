@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 from ottla.client import Consumer, KafkaError, Topic
@@ -22,6 +23,8 @@ from ottla.sim.world import SimWorld
 
 _ROWS: Final = Topic("rows", value=str)
 _SESSION_S: Final = 2.0
+_SINK_S: Final = 30
+"""Enough for a sink without faults to get its partitions, and to copy all rows."""
 _MEAN_TIME_BETWEEN_FAULTS_S, _MEAN_PAUSE_S, _REQUEST_S, _CHECK_S = 6.0, 0.02, 5.0, 0.2
 _BROKER_SETTINGS: Final = {
     # This scenario has more partitions, so the metadata batch of a leader change is larger.
@@ -120,11 +123,11 @@ class CopyingWorkers:
         self.systems.has_faults = False
         for name in ("rows", "copies"):
             await self._until_done(self._put(name))
-            await self._until_done(lambda herder, name=name: herder.set_target(name, Target.STARTED))  # type: ignore[misc]
+            await self._until_done(partial(Herder.set_target, name=name, target=Target.STARTED))
         await self._check_topic()
-        rows = {f"{table}:{row}" for table, count in enumerate(self.systems.rows) for row in range(count)}
-        while self.systems.copied != rows or not self._is_settled():  # noqa: ASYNC110  # there is no event
+        while not self._is_settled():  # noqa: ASYNC110  # there is no event for this
             await asyncio.sleep(_CHECK_S)
+        await self._check_target()
         await asyncio.gather(*(worker.stop() for worker in self._workers))
 
     async def _insert_rows(self) -> None:
@@ -215,3 +218,14 @@ class CopyingWorkers:
                     if row < found[table] and self._is_exactly_once:
                         raise Violation(Invariant.EXACTLY_ONCE, text)
                     found[table] = max(found[table], row + 1)
+
+    async def _check_target(self) -> None:
+        """Wait until the sink has flushed all rows. Raises Violation."""
+        rows = {f"{table}:{row}" for table, count in enumerate(self.systems.rows) for row in range(count)}
+        for _ in range(int(_SINK_S / _CHECK_S)):
+            if self.systems.copied == rows:
+                return
+            await asyncio.sleep(_CHECK_S)
+        raise Violation(
+            Invariant.HANDLED_BEFORE_COMMIT, f"the sink lacks row {min(rows - self.systems.copied)}"
+        )

@@ -14,6 +14,8 @@ COMMANDS: Final = {
     "BrokerApiVersionsCommand": "broker-api-versions",
     "ClusterTool": "cluster-tool",
     "ConfigCommand": "configs",
+    "ConnectDistributed": "connect-distributed",
+    "ConnectStandalone": "connect-standalone",
     "ConsoleConsumer": "console-consumer",
     "ConsoleProducer": "console-producer",
     "ConsoleShareConsumer": "console-share-consumer",

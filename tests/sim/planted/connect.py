@@ -1,0 +1,58 @@
+"""Bugs in `connect`: in the offsets of its tasks, and in the fencing of earlier tasks."""
+
+import asyncio
+from collections.abc import Hashable, Sequence
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.submitted_records import SubmittedRecords
+from ottla.connect.storage.offset_store import OffsetStore
+from ottla.connect.tasks.sink_offsets import SinkOffsets
+from ottla.sim.connect import scenario
+from ottla.sim.invariants import Invariant
+from ottla.sim.worlds import CONNECT
+from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
+
+
+def _with_settings(**keys: str) -> Plant:
+    """Harmless: other settings for all workers."""
+    added = {key.replace("_", "."): text for key, text in keys.items()}
+    return instead(scenario, "_WORKER_SETTINGS", scenario._WORKER_SETTINGS | added)
+
+
+def _offsets_are_stored_before_kafka_has_their_records() -> Plant:
+    def take_last(self: SubmittedRecords) -> dict[Hashable, SourceOffset]:
+        return {str(partition): SourceOffset(partition, offset) for partition, offset in self.offsets()}
+
+    return all_of(
+        instead(SubmittedRecords, "take_offsets", take_last), _with_settings(producer_linger_ms="2000")
+    )
+
+
+def _a_sink_commits_what_it_has_not_flushed() -> Plant:
+    mark_written = SinkOffsets.mark_written
+
+    def mark_flushed_too(self: SinkOffsets, records: Sequence[RawRecord]) -> None:
+        mark_written(self, records)
+        self._flushed |= self._written
+
+    return instead(SinkOffsets, "mark_written", mark_flushed_too)
+
+
+def _a_source_starts_at_offsets_from_before_its_last_transaction() -> Plant:
+    apply = OffsetStore._apply
+
+    def apply_late(self: OffsetStore, offset: int, key: bytes, value: bytes | None) -> None:
+        asyncio.get_running_loop().call_later(1, apply, self, offset, key, value)
+
+    return instead(OffsetStore, "_apply", apply_late)
+
+
+BUGS = tuple(
+    PlantedBug(f"connect: {plant.__name__.strip('_').replace('_', ' ')}", [invariant], seed, plant, CONNECT)
+    for plant, invariant, seed in (
+        (_offsets_are_stored_before_kafka_has_their_records, Invariant.SOURCE_OFFSETS, 2),
+        (_a_sink_commits_what_it_has_not_flushed, Invariant.HANDLED_BEFORE_COMMIT, 1),
+        (_a_source_starts_at_offsets_from_before_its_last_transaction, Invariant.EXACTLY_ONCE, 1),
+    )
+)

@@ -1,0 +1,124 @@
+"""`ottla connect` with a real worker."""
+
+import json
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.testing import Kafka
+from tests.system.connect.worker_process import WorkerProcess, distributed, lines_of
+
+Command = Callable[..., tuple[int, str]]
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("files")
+
+
+@pytest.fixture(scope="module")
+def shared_worker(files: Path, kafka: Kafka) -> Iterator[WorkerProcess]:
+    with WorkerProcess(files, kafka.bootstrap, distributed(uuid4().hex)) as process:
+        yield process.start()
+
+
+@pytest.fixture
+def worker(shared_worker: WorkerProcess) -> Iterator[WorkerProcess]:
+    yield shared_worker
+    for name in shared_worker.request("GET", "/connectors")[1]:
+        shared_worker.request("DELETE", f"/connectors/{name}")
+
+
+@pytest.fixture
+def connect(worker: WorkerProcess, capsys: pytest.CaptureFixture[str]) -> Command:
+    def command(*words: object) -> tuple[int, str]:
+        code = run(["connect", *map(str, words), "--url", worker.url])
+        return code, "".join(capsys.readouterr())
+
+    return command
+
+
+def save(folder: Path, name: str, **keys: object) -> None:
+    config = {"connector.class": "GeneratorSource", "topic": "t", "records.max": 0, **keys}
+    (folder / f"{name}.json").write_text(json.dumps({"name": name, "config": config}))
+
+
+def test_apply_shows_the_difference_and_makes_the_connectors_equal_to_the_files(
+    connect: Command, worker: WorkerProcess, tmp_path: Path
+) -> None:
+    for name in ("changed", "deleted", "same"):
+        save(tmp_path, name)
+    connect("apply", tmp_path, "--yes")
+    save(tmp_path, "changed", topic="u")
+    (tmp_path / "deleted.json").unlink()
+    shown = "~ changed\n    - topic=t\n    + topic=u\n- deleted\n"
+    assert connect("apply", tmp_path, "--dry-run") == (0, shown)
+    assert connect("apply", tmp_path, "--yes") == (0, f"{shown}Deleted deleted.\nChanged changed.\n")
+    assert connect("apply", tmp_path) == (0, "The connectors are equal to the files.\n")
+
+
+def test_apply_changes_nothing_if_one_file_is_wrong(
+    connect: Command, worker: WorkerProcess, tmp_path: Path
+) -> None:
+    save(tmp_path, "a")
+    save(tmp_path, "b", seed="x")
+    code, output = connect("apply", tmp_path, "--yes")
+    assert (code, worker.request("GET", "/connectors")[1]) == (1, [])
+    assert "b.json is invalid, so nothing is changed:\n  seed: Invalid value x" in output
+
+
+def test_apply_changes_nothing_without_a_confirmation(
+    connect: Command, worker: WorkerProcess, tmp_path: Path
+) -> None:
+    save(tmp_path, "a")
+    assert (connect("apply", tmp_path)[0], worker.request("GET", "/connectors")[1]) == (1, [])
+
+
+def test_apply_refuses_an_empty_folder(connect: Command, tmp_path: Path) -> None:
+    assert connect("apply", tmp_path, "--yes")[0] == 1
+
+
+def test_apply_prints_no_secret(connect: Command, tmp_path: Path) -> None:
+    save(tmp_path, "a", password="swordfish")
+    assert "swordfish" not in connect("apply", tmp_path, "--yes")[1] + connect("apply", tmp_path, "--yes")[1]
+
+
+def test_the_overview_shows_why_a_task_has_failed(
+    connect: Command, worker: WorkerProcess, files: Path
+) -> None:
+    (files / "symptom").touch()
+    worker.put("ill", "ill.Ill", illness="raises", symptom=files / "symptom")
+    worker.expect(lambda: worker.trace("ill"))
+    output = worker.expect(lambda: (shown := connect())[0] == 3 and shown[1])
+    assert "ill        source  FAILED" in str(output)
+    assert "ill, task 0: " in str(output)
+
+
+def test_dead_letters_arrive_after_their_cause_is_corrected(
+    connect: Command, worker: WorkerProcess, files: Path, kafka: Kafka
+) -> None:
+    topic, dead, sink = kafka.topic(), kafka.topic(), files / "replayed"
+    kafka.produce(topic, b"no JSON")
+    keys = {
+        "file": sink,
+        "topics": topic,
+        "errors_tolerance": "all",
+        "errors_deadletterqueue_topic_name": dead,
+    }
+    worker.put("out", "FileStreamSink", **keys, value_converter="JsonConverter")
+    kafka.read(dead, 1, timeout_ms=120_000)
+    worker.request("PUT", "/connectors/out/pause")
+    worker.expect(lambda: [task["state"] for task in worker.tasks("out")], equals=["PAUSED"])
+    worker.put("out", "FileStreamSink", **keys)
+    worker.request("PUT", "/connectors/out/resume")
+    assert connect("replay", "out") == (0, "Sent again: 1\n")
+    worker.expect(lambda: lines_of(sink), equals=["no JSON"])
+    assert connect("replay", "out") == (0, "Sent again: 0\n")
+
+
+def test_without_a_worker_the_command_says_how_to_start_one(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["connect", "--url", "127.0.0.1:1"]) == 1
+    assert "connect start" in capsys.readouterr().err
