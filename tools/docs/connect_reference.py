@@ -21,13 +21,13 @@ _REFERENCE: Final = """\
 # Reference of Connect for Python
 
 Import the names on this page from `ottla.connect`, and those for tests from `ottla.testing`.
-[Write a connector](connect-connectors.md) shows how to use them. A method that may return an `Awaitable` may be
-`async`, or plain.
+[Write a connector](connect-connectors.md) shows how to use them. A method that can return an
+`Awaitable` may be `async`, or plain.
 """
 _SETTINGS: Final = """\
 # Settings of Connect
 
-The keys of workers, connectors, converters and transformations. [Run Connect](connect.md) shows how to use them.
+The keys of workers, connectors, converters and transformations. [Run Connect](connect.md) explains them.
 """
 _WITH_BASES: Final[dict[type, list[type]]] = {
     connect.Source: [Plugin, Connector],

@@ -72,6 +72,8 @@ class WorkerConfig(Configurable):
     """Which settings of its clients a connector may change, with keys such as `producer.override.acks`."""
     override_allowlist: list[str] = setting(default=[], key="connector.client.config.override.allowlist")
     """The settings that the policy `Allowlist` allows, such as `linger.ms`."""
+    connector_tasks_max: int = setting(default=100, type="INT", at_least=1)
+    """A larger `tasks.max` counts as this number, because each task is a process."""
     topic_creation_enable: bool = True
     """Whether sources with `topic.creation.*` keys create their topics (KIP-158)."""
     topic_tracking_enable: bool = True

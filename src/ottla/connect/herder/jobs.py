@@ -36,7 +36,7 @@ async def split(worker: WorkerConfig, properties: Mapping[str, str]) -> Split:
     """Return the configurations of a connector's tasks."""
     connector, config, _ = configure_connector(properties, worker)
     with closing(Caller()) as caller:
-        parts = list(await caller.call(connector.split, config.tasks_max))
+        parts = list(await caller.call(connector.split, min(config.tasks_max, worker.connector_tasks_max)))
     if len(parts) > config.tasks_max and config.tasks_max_enforce:
         raise ConnectError(
             f"The connector {config.name} has generated {len(parts)} tasks, which is greater than "

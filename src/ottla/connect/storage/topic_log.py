@@ -56,6 +56,7 @@ class TopicLog:
                 allow_auto_create_topics=False,
             )
             self._producer = Producer(**self._client, acks="all", enable_idempotence=True, linger_ms=0)
+            self._producer.cluster.never_created = frozenset({self._topic.name})  # it would not be compacted
             async with self._consumer, self._producer:
                 reader = asyncio.create_task(self._read(apply))
                 try:
