@@ -42,7 +42,7 @@ class RestClient:
             method, self._url, path, timeout_s=_TIMEOUT_S, headers=headers, body=data
         )
         if response.status == HTTPStatus.UNAUTHORIZED:
-            raise Refused(f"{response.error_message} Log in with --user or --command-config.")
+            raise Refused("The worker needs a valid login. Give it with --user or --command-config.")
         if response.status == HTTPStatus.NOT_FOUND and path == "/ottla/overview":
             raise Refused(f"The program at {self._url} is not a worker of Ottla.")
         if response.status >= HTTPStatus.MULTIPLE_CHOICES:
