@@ -4,7 +4,7 @@ import os
 import resource
 import shutil
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 import pytest
@@ -172,3 +172,16 @@ def test_an_application_restores_a_truncated_file_from_its_changelog(
         assert "is damaged, so it is restored again" in caplog.text
 
     run(work)
+
+
+@each_database
+def test_state_leaves_files_for_connections(database: Database, tmp_path: Path) -> None:
+    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+    with ExitStack() as stack:
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (len(list(Path("/dev/fd").iterdir())) + 50, limits[1]))
+        states = (stack.enter_context(closing(database(tmp_path / f"0_{at}", _STORES))) for at in range(50))
+        with pytest.raises(StateFailed, match="ulimit -n"):
+            list(states)
+        for _ in range(10):
+            stack.enter_context(Path(os.devnull).open())

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Producer
-from ottla.streams import App, Topic
+from ottla.streams import App, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 BEDS, PULSES, ALARMS, OUT = (Topic(name, key=str, value=int) for name in ("beds", "pulses", "alarms", "out"))
@@ -30,18 +30,41 @@ async def keys(node: SimulatedNode) -> list[str]:
 @pytest.mark.parametrize("optimization", ["none", "all"])
 def test_merged_topics_can_have_different_numbers_of_partitions(optimization: Any) -> None:
     app = App("ward", bootstrap_servers=SERVERS, topology_optimization=optimization)
-    app.table(BEDS, name="beds").to_stream().merge(app.stream(PULSES)).to(OUT)
+    app.table(ALARMS, name="alarms").to_stream().merge(app.stream(BEDS)).merge(app.stream(PULSES)).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
-        await node.create(BEDS.name)
+        await node.create(ALARMS.name, BEDS.name)
+        await fill(ALARMS, 0)
         await node.create(PULSES.name, partitions=3)
         await fill(BEDS, 0)
         await fill(PULSES, 0, 1, 2)
         await node.start(app)
-        assert await keys(node) == ["b0", "p0", "p1", "p2"]
+        assert await keys(node) == ["a0", "b0", "p0", "p1", "p2"]
         await node.grow(BEDS.name, partitions=2)
         await fill(BEDS, 1)
-        assert await keys(node) == ["b0", "b1", "p0", "p1", "p2"]
+        assert await keys(node) == ["a0", "b0", "b1", "p0", "p1", "p2"]
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+@pytest.mark.parametrize(("optimization", "pulse_partitions"), [("all", 1), ("all", 3), ("none", 3)])
+def test_a_table_whose_keys_have_moved_ends_the_application(
+    optimization: Any, pulse_partitions: int, is_running: bool
+) -> None:
+    app = App("ward", bootstrap_servers=SERVERS, topology_optimization=optimization)
+    app.table(BEDS, name="beds").to_stream().merge(app.stream(PULSES)).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(BEDS.name)
+        await node.create(PULSES.name, partitions=pulse_partitions)
+        await fill(BEDS, 0)
+        process = await node.start(app)
+        if not is_running:
+            await process.stop()
+        await node.grow(BEDS.name, partitions=2)
+        with pytest.raises(TopologyError, match="beds has 2 partitions, but had 1 when the table beds began"):
+            await (keys(node) if is_running else node.start(app))
 
     with_a_node(check)
 

@@ -3,8 +3,10 @@
 import tracemalloc
 from collections.abc import Iterator
 from contextlib import closing
-from itertools import combinations_with_replacement
+from itertools import combinations_with_replacement, product
 from pathlib import Path
+from random import Random
+from time import process_time
 
 import pytest
 
@@ -64,3 +66,43 @@ def test_a_scan_keeps_only_a_part_of_the_store_in_memory(state: TaskState, scan:
     finally:
         tracemalloc.stop()
     assert peak_bytes < total_bytes / 3
+
+
+def test_a_queue_is_read_as_quickly_after_many_deletions(state: TaskState) -> None:
+    storage = state.storage("store")
+
+    def pass_through(numbers: range) -> float:
+        began_s = process_time()
+        for number in numbers:
+            storage.put(b"\1%08d" % number, b"")
+            for key, _ in storage.range(b"\1", b"\2"):
+                storage.delete(key)
+            if number % 100 == 0:
+                state.commit({})
+        return process_time() - began_s
+
+    first_s = pass_through(range(200))
+    for number in range(200, 30_000):
+        storage.put(b"\1%08d" % number, b"")
+    pass_through(range(30_000, 30_001))
+    assert pass_through(range(30_001, 30_201)) < 5 * first_s
+
+
+def test_scans_find_keys_that_are_put_before_deleted_ones(state: TaskState) -> None:
+    storage, random = state.storage("store"), Random(1)
+    for key in _KEYS[::2]:
+        storage.delete(key)
+    keys = [bytes(each) for size in range(4) for each in product(b"\0\1\xff", repeat=size)]
+    stored: set[bytes] = set()
+    for number in range(3_000):
+        if random.random() < 0.4:
+            stored.add(key := random.choice(keys))
+            storage.put(key, b"")
+        elif stored:
+            stored.remove(key := min(stored))
+            storage.delete(key)
+        if number % 50 == 0:
+            state.commit({})
+        start, end = random.choice([b"", b"\0", b"\1", b"\xff"]), random.choice([None, *keys])
+        expected = [key for key in sorted(stored) if start <= key and (end is None or key < end)]
+        assert [key for key, _ in storage.range(start, end)] == expected

@@ -2,11 +2,14 @@
 
 import asyncio
 import gc
+from contextlib import closing
 from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
+from ottla.sim.streams.timing import Timing
+from ottla.sim.world import SimWorld
 from ottla.streams import App, Context, TimeWindows, Topic
 from ottla.testing.streams import SimulatedTestDriver
 
@@ -143,3 +146,13 @@ def test_the_driver_is_refused_in_a_coroutine() -> None:
 
     with pytest.raises(RuntimeError, match="without `async`"):
         asyncio.run(create())
+
+
+def test_some_seeds_add_an_asynchronous_step() -> None:
+    app = App("ward")
+    app.stream(PULSES).to(RESULTS)
+    added = []
+    for seed in (1, 2):
+        with closing(SimWorld(seed)) as world:
+            added.append(len(Timing(world, print).with_async_step(app.topology).async_steps))
+    assert (added, app.topology.async_steps) == ([1, 0], {})

@@ -1,5 +1,6 @@
 """Groups have ready aggregations: sum, mean, minimum, maximum, and all of them at once."""
 
+import math
 from dataclasses import dataclass
 from datetime import timedelta
 from decimal import Decimal
@@ -7,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from ottla.client import nullable
+from ottla.client import Double, nullable
 from ottla.streams import (
     App,
     SessionWindows,
@@ -136,3 +137,22 @@ def test_the_error_for_a_decimal_says_what_to_use(step: str) -> None:
     getattr(app.stream(prices).group_by_key(), step)("result", Decimal)
     with pytest.raises(TypeError, match=r"an int or a float, but got `Decimal`.*map_values"):
         TopologyTestDriver(app).send(prices, "0.1", key="ana")
+
+
+@pytest.mark.parametrize("of", [None, float])
+@pytest.mark.parametrize("step", RESULTS)
+def test_nan_fails_its_record_whenever_it_arrives(step: str, of: Any) -> None:
+    app, readings = App("ward"), Topic("readings", key=str, value=Double())
+    getattr(app.stream(readings).group_by_key(), step)("results", *filter(None, [of]))
+    driver = TopologyTestDriver(app)
+    for _ in range(2):
+        with pytest.raises(ValueError, match="NaN has no sum"):
+            driver.send(readings, math.nan, key="ana")
+        driver.send(readings, 1.5, key="ana")
+
+
+def test_the_error_for_an_infinite_mean_names_infinity() -> None:
+    app, readings = App("ward"), Topic("readings", key=str, value=Double())
+    app.stream(readings).group_by_key().mean("means")
+    with pytest.raises(ValueError, match="infinity"):
+        TopologyTestDriver(app).send(readings, math.inf, key="ana")

@@ -5,9 +5,10 @@ import math
 from collections.abc import Callable, Iterator, MutableMapping
 from dataclasses import dataclass, field
 from datetime import timedelta
+from decimal import Decimal
 from functools import partial
 from threading import Lock
-from typing import Any
+from typing import Any, cast
 from uuid import uuid4
 
 import pytest
@@ -374,6 +375,68 @@ def test_a_function_that_only_promises_its_work_fails_the_record(step: str, func
         STEPS[step](app, lambda *_: function())
     with pytest.raises(TypeError, match="A function has returned"):
         TopologyTestDriver(app).send(PULSES, 72, key="ana")
+
+
+@pytest.mark.parametrize(
+    "add",
+    [
+        lambda app, function: app.stream(PULSES).map_values(function).filter(lambda _: False),
+        lambda app, function: (
+            app.stream(PULSES).map(lambda key, _: (key, function())).foreach(lambda *_: None)
+        ),
+        lambda app, function: app.stream(PULSES).left_join(app.table(OUT), function),
+        lambda app, function: app.table(PULSES).map_values(function),
+    ],
+)
+def test_a_coroutine_that_no_step_encodes_fails_the_record(add: Callable[[App, Any], object]) -> None:
+    app = App("ward")
+    add(app, lambda *_: is_high())
+    with pytest.raises(TypeError, match="must be awaited"):
+        TopologyTestDriver(app).send(PULSES, 72, key="ana")
+
+
+def test_the_error_for_a_plain_function_in_an_asynchronous_step_names_map_values() -> None:
+    app, function = App("ward"), cast(Any, str)
+    app.stream(PULSES).map_values_async(function).to(OUT)
+    with pytest.raises(TypeError, match="use `map_values` for a plain function"):
+        TopologyTestDriver(app).send(PULSES, 72, key="ana")
+
+
+@dataclass(frozen=True)
+class Diagnosis:
+    symptoms: frozenset[str]
+
+
+class Prescription(BaseModel):
+    drugs: set[str]
+
+
+@pytest.mark.parametrize(
+    "key", [frozenset[str], tuple[int, Diagnosis], Diagnosis | None, Prescription, list[Prescription]]
+)
+def test_keys_with_sets_are_refused_because_their_bytes_differ_in_each_process(key: Any) -> None:
+    pulses = App("ward").stream(PULSES)
+    with pytest.raises(TopologyError, match="sorted tuple"):
+        pulses.group_by(lambda _: key(), key=key).count("counts")
+    with pytest.raises(TopologyError, match="sorted tuple"):
+        pulses.process(partial(Calling, print), StateStore("seen", key=key, value=int))
+
+
+def test_a_value_leaves_its_group_if_an_equal_key_has_other_bytes() -> None:
+    app, doses = App("ward"), Topic("doses", key=str, value=Decimal)
+    counts = app.table(doses).group_by(lambda dose: dose, key=Decimal).count("counts")
+    driver = TopologyTestDriver(app)
+    for dose in ("1.5", "1.50", "2"):
+        driver.send(doses, Decimal(dose), key="ana")
+    assert [(str(dose), count) for dose, count in driver.query(counts).range() if count] == [("2", 1)]
+
+
+def test_equal_protobuf_maps_have_the_same_bytes() -> None:
+    topic = Topic("structs", value=Protobuf(SchemaRegistry(f"mock://{uuid4()}"), Struct))
+    topic.register_blocking()
+    fields = {str(number): Value(number_value=number) for number in range(50)}
+    orders = (fields, dict(reversed(fields.items())))
+    assert len({topic.value.serialize(Struct(fields=each)) for each in orders}) == 1
 
 
 def test_a_null_key_passes_a_repartition_for_a_left_join_with_a_global_table() -> None:

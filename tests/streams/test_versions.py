@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from ottla.client import Admin, Producer, nullable
 from ottla.client.serde import serde_for
 from ottla.streams import App, Table, Topic, TopologyError, TopologyTestDriver, Version
+from ottla.streams.state.key_value import ChangelogWriter, log_nothing
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.storage import MemoryStorage
 from ottla.streams.state.versions import VersionedStore
@@ -155,3 +156,26 @@ def test_every_process_returns_earlier_values(bootstrap: str) -> None:
             assert text == '[{"value":"north","valid_from_ms":10,"valid_to_ms":30}]\n'
 
     run(work)
+
+
+@given(st.lists(st.tuples(st.sampled_from("ab"), st.none() | st.integers(0, 9), TIMES), max_size=12))
+def test_a_compacted_changelog_restores_the_latest_values(records: list[tuple[str, int | None, int]]) -> None:
+    logged: list[tuple[bytes, bytes | None, int]] = []
+
+    def create(log: ChangelogWriter) -> VersionedStore[str, int]:
+        return VersionedStore(serde_for(str), serde_for(int), MemoryStorage(), log, HISTORY_MS)
+
+    store, from_compacted, from_all = (
+        create(lambda *change: logged.append(change)),
+        create(log_nothing),
+        create(log_nothing),
+    )
+    for record in records:
+        store.put(*record)
+    for at, change in enumerate(logged):
+        from_all.restore(*change)
+        if all(later[0] != change[0] for later in logged[at + 1 :]):
+            from_compacted.restore(*change)
+    for key in "ab":
+        assert from_compacted.get(key) == store.get(key)
+        assert list(from_all.versions(key, 0, TIME_MAX)) == list(store.versions(key, 0, TIME_MAX))

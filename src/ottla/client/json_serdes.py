@@ -1,11 +1,23 @@
 """JSON for typed objects, with msgspec or pydantic."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Set
+from contextlib import suppress
 from dataclasses import MISSING, dataclass, fields, is_dataclass
 from functools import cache
 from operator import attrgetter
 from types import UnionType
-from typing import Any, Generic, NamedTuple, TypeVar, Union, cast, get_args, get_origin
+from typing import (
+    Any,
+    ClassVar,
+    Generic,
+    NamedTuple,
+    TypeVar,
+    Union,
+    cast,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.round_trip import check_reads_back, from_msgspec
@@ -29,6 +41,7 @@ class Json(Generic[T]):
     def __init__(self, type_: type[T]) -> None:
         from msgspec.json import Decoder, Encoder
 
+        self.types = (type_,)
         self.serialize_unchecked = Encoder().encode
         """Like `serialize`, but faster. The result may not read back equal."""
         self._decode = Decoder(type_).decode
@@ -51,6 +64,8 @@ class Json(Generic[T]):
         except TypeError as error:  # names only the type that JSON lacks
             raise InvalidData(str(error)) from None
         except ValueError as error:
+            if "float" in str(error) and "got `null`" in str(error):
+                raise InvalidData(f"{from_msgspec(error)}. JSON also has null for NaN and infinity") from None
             raise from_msgspec(error) from None
         check_reads_back(data, read)
         return encoded
@@ -78,13 +93,13 @@ class DataclassUnionJson:
             field.name == "type" for each in classes for field in fields(each)
         ):
             raise TypeError("The dataclasses of a union need different names, and no field `type`.")
-        self._classes = classes
+        self.types = classes
         self._serdes: dict[str, Json[Any]] = {each.__name__: Json(each) for each in classes}
         self._tagged = Json(_Tagged)
 
     def serialize(self, data: Any) -> bytes:
         name = type(data).__name__
-        if type(data) not in self._classes:
+        if type(data) not in self.types:
             raise InvalidData(f"Expected `{' | '.join(self._serdes)}`, got `{name}`")
         encoded = self._serdes[name].serialize(data)
         return b'{"type":"%s"%s%s' % (name.encode(), b"" if encoded == b"{}" else b",", encoded[1:])
@@ -102,6 +117,7 @@ class PydanticJson(Generic[T]):
     def __init__(self, type_: type[T]) -> None:
         from pydantic import TypeAdapter, ValidationError
 
+        self.types = (type_,)
         self._adapter, self._validation_error = TypeAdapter(type_), ValidationError
         fields = list(_pydantic_fields(self._adapter.core_schema))
         self._names = {name for name, _ in fields} | {str(each.get("validation_alias")) for _, each in fields}
@@ -138,6 +154,24 @@ class PydanticJson(Generic[T]):
 def has_pydantic_model(type_: Any) -> bool:
     """Return whether a type is a pydantic model, or has one among its arguments at any depth."""
     return hasattr(type_, "model_validate_json") or any(map(has_pydantic_model, get_args(type_)))
+
+
+def has_set(types: Iterable[Any]) -> bool:
+    """Return whether a set is among these types, their arguments or their fields, at any depth."""
+    found = list(types)
+    for type_ in found:  # also visits the types that the loop appends
+        class_, inner = get_origin(type_) or type_, list(get_args(type_))
+        if isinstance(class_, type) and issubclass(class_, Set):
+            return True
+        if hasattr(class_, "model_validate_json"):
+            inner += [each.annotation for each in class_.model_fields.values()]
+        elif isinstance(class_, type):
+            with suppress(NameError):  # a name that only type checkers know
+                inner += [
+                    each for each in get_type_hints(class_).values() if get_origin(each) is not ClassVar
+                ]
+        found += [each for each in inner if each not in found]
+    return False
 
 
 def is_dataclass_union(type_: Any) -> bool:

@@ -12,6 +12,7 @@ from ottla.client.json_serdes import (
     Json,
     PydanticJson,
     has_pydantic_model,
+    has_set,
     is_dataclass_union,
 )
 from ottla.protocol.errors import KafkaError
@@ -224,12 +225,25 @@ def schema_serde(serde: "Serde[Any]") -> UsesSchemas | None:
 
 def all_schema_serdes(serde: "Serde[Any]") -> list[UsesSchemas]:
     """Return the serdes that use schemas, among `serde` and those in its attributes at any depth."""
+    serdes = _with_inner_serdes(serde)
+    return [each for each in serdes if hasattr(each, "register_blocking") and isinstance(each, UsesSchemas)]
+
+
+def writes_sets(serde: "Serde[Any]") -> bool:
+    """Return whether a serde writes sets as JSON. Their order, and so their bytes, differ in each process."""
+    serdes = _with_inner_serdes(serde)
+    return any(
+        has_set(each.types) for each in serdes if isinstance(each, Json | PydanticJson | DataclassUnionJson)
+    )
+
+
+def _with_inner_serdes(serde: "Serde[Any]") -> list[object]:
     serdes: list[object] = [serde]
     for outer in serdes:  # also visits the serdes that the loop appends
         for inner in getattr(outer, "__dict__", {}).values():
             if hasattr(inner, "serialize") and not isinstance(inner, type) and inner not in serdes:
                 serdes.append(inner)
-    return [each for each in serdes if hasattr(each, "register_blocking") and isinstance(each, UsesSchemas)]
+    return serdes
 
 
 def _checked(data: T, type_: type) -> T:

@@ -30,6 +30,7 @@ from ottla.streams.queries.retries import retry
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runner import Runner
 from ottla.streams.settings import StreamsSettings
+from ottla.streams.state import open_files
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed
@@ -149,6 +150,7 @@ class App:
             raise ValueError(f"processes is {processes}, but must be at least 1.")
         if has_running_loop():
             raise RuntimeError("An event loop runs in this thread, as in Jupyter. Use `async with app`.")
+        open_files.raise_limit()
         with self._started() as directory:
             if processes == 1:
                 asyncio.run(self._run_until_signal(directory))

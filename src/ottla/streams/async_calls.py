@@ -1,8 +1,9 @@
 """Runs the calls of asynchronous steps."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 from functools import partial
+from inspect import isawaitable
 from typing import Any
 
 from ottla.streams.pipeline import Call
@@ -46,7 +47,7 @@ async def _run_calls(calls: Sequence[Call], concurrency: Mapping[str, int], *, c
         async with slots[call.step]:
             began_s = now_s()
             try:
-                return await call.function()
+                return await _awaitable(call.function())
             except Exception:
                 for later in () if can_skip else running[at + 1 :]:
                     later.cancel()
@@ -64,6 +65,15 @@ async def _run_calls(calls: Sequence[Call], concurrency: Mapping[str, int], *, c
         running.append(each)
     await asyncio.gather(*running, return_exceptions=True)
     return longest_s
+
+
+def _awaitable(result: object) -> Awaitable[Any]:
+    if not isawaitable(result):
+        raise TypeError(
+            f"The function of map_values_async has returned a `{type(result).__name__}`, which can't be "
+            "awaited. Write it with `async def`, or use `map_values` for a plain function."
+        )
+    return result
 
 
 def _result_of(call: asyncio.Task[Any]) -> Any:

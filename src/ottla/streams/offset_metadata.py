@@ -37,7 +37,10 @@ class OffsetMetadata(NamedTuple):
     topic_ids: Mapping[str, int] = {}
     """The `short_id`s of its inputs and changelogs, by name. A topic that is created again has a new one."""
     first_counts: Mapping[str, int] = {}
-    """How many partitions its inputs had when `auto_offset_reset` chose their offsets, by name."""
+    """How many partitions its inputs had when `auto_offset_reset` chose their offsets, by name.
+
+    Names of the form `store/topic` have the number with which a table began.
+    """
 
     @property
     def all_formats(self) -> dict[str, str]:
@@ -56,23 +59,24 @@ class OffsetMetadata(NamedTuple):
         """Return the times of the steps with these stores. Their names are `store` or `store/purpose`."""
         return {name: ms for name, ms in self.times.items() if name.partition("/")[0] in stores}
 
-    def encode(self) -> str:
-        """Return the text to commit. If it is too long for a broker, formats and ids are left out.
+    def encode(self) -> tuple[str, bool]:
+        """Return the text to commit, and whether it is complete.
 
-        Results depend on the times. If even these alone are too long, the text is compressed.
+        A text that is too long for a broker is compressed. If this is not enough, formats and ids are left
+        out, because results only depend on the times.
         """
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
         counts = {f"{topic}{_COUNT_SUFFIX}": count for topic, count in self.first_counts.items()}
         contents: list[tuple[Mapping[str, str], Mapping[str, int]]]
         contents = [(self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})]
-        for is_compressed, (formats, numbers) in product((False, True), contents):
+        for (formats, numbers), is_compressed in product(contents, (False, True)):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
             data = _encode({**self.times, **counts, **names, **numbers})
             text = b64encode(_COMPRESSED + zlib.compress(data) if is_compressed else data).decode()
             if len(text) <= _METADATA_MAX:
                 break
-        return text
+        return text, (formats, numbers) == contents[0]
 
 
 def short_id(topic_id: bytes) -> int:

@@ -5,21 +5,24 @@ import sys
 from dataclasses import replace
 
 from ottla.client.admin import Admin
+from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state_directory import existing_state_directories, locked_state_directory
 from ottla.streams.topology import Topology
+from ottla.streams.upgrades import former_internal_topics
 
 
 async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool) -> None:
-    """Delete the group with its offsets, the internal topics and the state directory.
+    """Delete the group with its offsets, the internal topics of all versions and the state directory.
 
     Without `execute`, only print them. Raises ApiError, for example if the application runs.
     """
     application_id = topology.application_id
-    topics = topology.internal_topics()
     directories = existing_state_directories(settings, application_id)
     async with Admin(**settings.client_settings) as admin:
+        committed = await admin.cluster.call(fetch_offsets(application_id, None))
+        topics = topology.internal_topics() | former_internal_topics(topology, committed)
         existing = [listed.name for listed in await admin.list_topics() if listed.name in topics]
         found = [f"group {each.id}" for each in await admin.list_groups() if each.id == application_id]
         found += [f"topic {name}" for name in sorted(existing)]

@@ -211,7 +211,7 @@ class Runner:
             self._topology.application_id,
             self._member_id,
             process_id,
-            topology_message(self._topology, self._settings.replication_factor),
+            topology_message(self._topology, self._settings),
             describe_steps(self._topology),
             self._settings.max_poll_interval_ms,
             self.endpoint,
@@ -245,9 +245,7 @@ class Runner:
     def _start_maintenance(self, background: Background, cluster: Cluster, manager: TaskManager) -> None:
         """Refresh the limits of topics, purge repartition topics and delete unused state regularly."""
         if self._skipper is not None:
-            background.start(
-                refresh_limits(cluster, self._skipper.limits, self._settings.metadata_max_age_ms)
-            )
+            background.start(refresh_limits(cluster, self._skipper, self._settings.metadata_max_age_ms))
         background.start(self._purge(cluster, manager))
         if self._path is not None:
             background.start(clean_regularly(self._path, self._settings.state_cleanup_delay_ms))
@@ -337,7 +335,7 @@ class Runner:
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and error.code in REFUSED_RECORD:
                 skipper, topics = self._skipper, producer.cluster.view.topics
-                if skipper is None or not await fetch_limits(consumer.cluster, skipper.limits, topics):
+                if skipper is None or not await fetch_limits(consumer.cluster, skipper, topics):
                     raise
             elif isinstance(error, ApiError) and not _can_repeat(error, producer.cluster.view):
                 raise

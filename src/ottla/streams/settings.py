@@ -28,6 +28,7 @@ _OF_PRODUCER: Final = (
     "compression_zstd_level",
     "linger_ms",
     "batch_size",
+    "max_request_size",
     "buffer_memory",
     "max_block_ms",
     "delivery_timeout_ms",
@@ -102,6 +103,8 @@ class StreamsSettings(ClientSettings):
     """How long an incomplete batch of results waits for more records. A commit sends it at once."""
     batch_size: int = ProducerSettings.batch_size
     """Size in bytes at which a batch of results is sent without waiting for `linger_ms`."""
+    max_request_size: int = ProducerSettings.max_request_size
+    """Maximum size of a result or a stored value in bytes. New internal topics accept this size too."""
     buffer_memory: int = ProducerSettings.buffer_memory
     """Maximum size in bytes of all unwritten results. Tasks wait while the buffer is full."""
     max_block_ms: int = ProducerSettings.max_block_ms

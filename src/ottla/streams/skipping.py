@@ -27,7 +27,6 @@ _DETAIL_CHARACTERS_MAX: Final = 20_000
 """Per header of a dead letter. The message of an error can contain a whole value."""
 _NOT_SKIPPED: Final = (BufferFull, RegistryError, UnreadableState, StateFailed)
 """Errors that are never skipped, because the record has not caused them."""
-_DEFAULT_LIMITS: Final = Limits()
 _log = logging.getLogger("ottla.streams")
 
 
@@ -43,6 +42,8 @@ class Skipper:
                 f"The application reads its dead-letter topic {self._topic}, so a record could fail again "
                 "and again. Choose another errors_dead_letter_queue_topic_name."
             )
+        self.max_request_size = settings.max_request_size
+        self._default_limits = Limits(settings.max_request_size)
         self.limits: dict[str, Limits] = {}
         """By topic. The runner fetches them after a broker has refused a result."""
         self._fatal_error: Exception | None = None
@@ -91,12 +92,13 @@ class Skipper:
         added, limits = _error_headers(failure), self._limits_of(self._topic)
         no_key = place_of(record).encode() if limits.needs_key else None
         key, headers = no_key if record.key is None else record.key, (*record.headers, *added)
-        if limits.violation(key, record.value, record.timestamp, headers, now_ms):
+        timestamp = record.timestamp if record.timestamp >= 0 else now_ms
+        if limits.violation(key, record.value, timestamp, headers, now_ms):
             return [Output(self._topic, None, no_key, None, now_ms, added)]
-        return [Output(self._topic, None, key, record.value, record.timestamp, headers)]
+        return [Output(self._topic, None, key, record.value, timestamp, headers)]
 
     def _limits_of(self, topic: str) -> Limits:
-        return self.limits.get(topic, _DEFAULT_LIMITS)
+        return self.limits.get(topic, self._default_limits)
 
 
 def _error_headers(failure: Failure) -> list[tuple[str, bytes]]:

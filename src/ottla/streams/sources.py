@@ -12,6 +12,9 @@ from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology import Source
 from ottla.streams.windows import milliseconds
 
+NO_TIMESTAMP: Final = (
+    "Its timestamp is missing or before 1970. Pass a `timestamp` function to `app.stream` or `app.table`"
+)
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 
 
@@ -40,7 +43,7 @@ def decoded_timestamp(source: Source, record: RawRecord) -> int | None:
     try:
         key, value = source.key.deserialize(record.key), source.value.deserialize(record.value)
         if source.timestamp is None:
-            return record.timestamp
+            return record.timestamp if record.timestamp >= 0 else None
         return extract_timestamp(source.timestamp, record, key, value)
     except RegistryError:
         raise

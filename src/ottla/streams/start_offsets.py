@@ -26,6 +26,11 @@ _CANT_SUBTRACT: Final = (
     "The topic {} was deleted and created again. With a topology_optimization, its table has no changelog, "
     "so `group_by` can't subtract the old values. Stop all processes and run `reset`."
 )
+_KEYS_MOVED: Final = (
+    "The topic {} has {} partitions, but had {} when the table {} began. Keys have moved to other "
+    "partitions, so the table would have them twice. Write the current values to a new topic, and read it as "
+    "a new table. Or delete the old records, stop all processes and run `reset`."
+)
 _EXPIRED: Final = (
     "Offsets %d to %d of %s were deleted before task %s has read them, so their records are lost. Increase "
     "the retention of the topic."
@@ -90,6 +95,7 @@ class StartOffsets:
         new = [each for each in inputs if each not in committed and each not in recreated]
         chosen = await self._apply_reset(new, extents)
         counts = {each.topic: len(self._cluster.view.partitions_of(each.topic)) for each in chosen}
+        counts |= await self._check_table_partitions(task, metadata)
         for partition in recreated:
             if partition in inputs:
                 _log.warning(_RECREATED, partition, task)
@@ -134,6 +140,33 @@ class StartOffsets:
         if lost:
             raise TopologyError(_CANT_SUBTRACT.format(min(lost)))
         return ids
+
+    async def _check_table_partitions(self, task: TaskId, own: OffsetMetadata) -> dict[str, int]:
+        """Raise TopologyError if the input of a table has grown. Returns the numbers of partitions to commit.
+
+        The coordinator only notices this if the number of tasks no longer fits a changelog.
+        """
+        counts = {}
+        for store in self._stores[task.subtopology]:
+            for topic in sorted(self._topology.table_inputs.get(store, ())):
+                name, view = f"{store}/{topic}", await self._cluster.refresh([topic])
+                if not (partitions := view.partitions_of(topic)):
+                    continue
+                known = own if name in own.first_counts else await self._metadata_of(topic, len(partitions))
+                is_same_topic = known.topic_ids.get(topic) in (None, short_id(view.topic_id(topic)))
+                counts[name] = (
+                    known.first_counts.get(name, len(partitions)) if is_same_topic else len(partitions)
+                )
+                if counts[name] < len(partitions):
+                    raise TopologyError(_KEYS_MOVED.format(topic, len(partitions), counts[name], store))
+        return counts
+
+    async def _metadata_of(self, topic: str, count: int) -> OffsetMetadata:
+        """Return what the tasks of the first `count` partitions of a topic have committed."""
+        call = fetch_offsets(
+            self._topology.application_id, [TopicPartition(topic, at) for at in range(count)]
+        )
+        return decode_metadata(each.metadata for each in (await self._cluster.call(call)).values())
 
     async def _look_up(
         self, partitions: Sequence[TopicPartition]

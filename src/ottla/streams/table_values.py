@@ -71,6 +71,7 @@ class SourceValues:
         if self.store is None:
             self.store = self._store.name
             self._topology.add_store(self._store)
+            self._topology.table_inputs[self.store] = self._topology.inputs(self._step.name)
             self._step.stores = (self.store,)
         return (self.store,)
 

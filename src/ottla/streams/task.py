@@ -18,7 +18,7 @@ from ottla.streams.pipeline import Pipeline, QueuedWork
 from ottla.streams.processors.idling import IdleTimers
 from ottla.streams.results import Change
 from ottla.streams.sinks import start_sink
-from ottla.streams.sources import decoded_timestamp, extract_timestamp, restore_if_decodable
+from ottla.streams.sources import NO_TIMESTAMP, decoded_timestamp, extract_timestamp, restore_if_decodable
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal, Reloadable
 from ottla.streams.state.key_value import log_nothing
@@ -153,9 +153,9 @@ class Task:
     def saved_time(self, name: str) -> SavedTime:
         return self.saved_times.setdefault(name, SavedTime(-1))
 
-    def offset_metadata(self) -> str:
+    def offset_metadata(self) -> OffsetMetadata:
         """Return the metadata to commit with the current `offsets`."""
-        return self._metadata._replace(times=self._times_ms()).encode()
+        return self._metadata._replace(times=self._times_ms())
 
     def _times_ms(self) -> dict[str, int]:
         return {name: time.ms for name, time in self.saved_times.items()}
@@ -195,6 +195,8 @@ class Task:
             ) from error
         if extract is not None:
             timestamp = extract_timestamp(extract, record, key, value)
+        elif timestamp < 0 and not self.is_global:
+            raise UndecodableRecord(record, NO_TIMESTAMP)
         if timestamp > self._stream_time.ms:
             self._stream_time.ms = timestamp
             for expire in self._expirations:

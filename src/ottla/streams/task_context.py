@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from ottla.protocol.records.records import Header
 from ottla.streams.timers import Timer, TimerCallback
 from ottla.streams.topology import Node, RecordHandler, Sink
+from ottla.streams.user_function import discard
 
 if TYPE_CHECKING:
     from ottla.streams.task import Task
@@ -22,6 +23,7 @@ class TaskContext:
         self._name = next(iter(node.stores), node.name)
         """For failures. Users know the names of their stores, but not the generated names of steps."""
         self.isolate = partial(task.isolate, self._name)
+        children = children or [discard]
         self.forward: RecordHandler = (
             children[0] if len(children) == 1 else partial(_forward_to_all, children)
         )

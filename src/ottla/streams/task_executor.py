@@ -41,6 +41,11 @@ _WAITING_RECORDS_MAX: Final = 20_000
 """Per partition. A lower limit would be slow, because a pause discards the rest of a fetch."""
 _CAREFUL_TRANSACTIONS: Final = 100
 """How many transactions after an aborted one write their results only at their end."""
+_TOO_MANY_STORES: Final = (
+    "Task %s has too many stores to commit their formats with its offsets. A new version that does not fit "
+    "its state, or a topic that was created again, may not be noticed. Use shorter names for its steps, or "
+    "divide them with `repartition`."
+)
 _log = logging.getLogger("ottla.streams")
 
 
@@ -85,6 +90,8 @@ class TaskExecutor:
         self._changelog_ends: dict[TopicPartition, int] = {}
         self._changelog_failure: ApiError | None = None
         self._is_in_transaction = False
+        self._unchecked_subtopologies: set[int] = set()
+        """Those whose metadata is incomplete. The log has a warning for each."""
 
     def set_tasks(self, tasks: Iterable[Task]) -> None:
         before = self._feeders
@@ -215,11 +222,15 @@ class TaskExecutor:
         A task commits an offset even if only its timers had results. This lets the coordinator refuse the
         transaction of a process that has lost the task.
         """
-        return {
-            partition: CommittedOffset(offset, metadata=task.offset_metadata())
-            for task in self._changed_tasks
-            for partition, offset in task.offsets.items()
-        }
+        offsets = {}
+        for task in self._changed_tasks:
+            text, is_complete = task.offset_metadata().encode()
+            if not is_complete and task.subtopology.id not in self._unchecked_subtopologies:
+                self._unchecked_subtopologies.add(task.subtopology.id)
+                _log.warning(_TOO_MANY_STORES, task.id)
+            for partition, offset in task.offsets.items():
+                offsets[partition] = CommittedOffset(offset, metadata=text)
+        return offsets
 
     async def _process(self, ends_s: float) -> None:
         """Let the tasks take turns, until each has had one batch or the time is over."""

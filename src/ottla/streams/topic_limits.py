@@ -5,7 +5,6 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.admin.configs import ConfigEntry
 from ottla.client.core.producer.batch import record_size
-from ottla.client.core.producer.settings import ProducerSettings
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.records.records import Header
@@ -20,9 +19,9 @@ _OVERHEAD_BYTES_MAX: Final = HEADER_SIZE + 32
 
 
 class Limits(NamedTuple):
-    """The limits of a topic for its records. The defaults have only the producer's limit on the size."""
+    """The limits of a topic for its records."""
 
-    batch_bytes_max: int = ProducerSettings.max_request_size
+    batch_bytes_max: int
     before_ms_max: int = TIME_MAX
     after_ms_max: int = TIME_MAX
     needs_key: bool = False
@@ -45,11 +44,11 @@ class Limits(NamedTuple):
         return None
 
 
-def configured_limits(entries: Iterable[ConfigEntry]) -> Limits:
-    """Return the limits of a topic with this configuration."""
+def configured_limits(entries: Iterable[ConfigEntry], max_request_size: int) -> Limits:
+    """Return the limits of a topic with this configuration, for a producer with this limit."""
     config = {entry.name: entry.value or "" for entry in entries}
     limits = Limits(
-        batch_bytes_max=min(int(config["max.message.bytes"]), ProducerSettings.max_request_size),
+        batch_bytes_max=min(int(config["max.message.bytes"]), max_request_size),
         needs_key="compact" in config["cleanup.policy"],
     )
     if config["message.timestamp.type"] == "LogAppendTime":

@@ -4,10 +4,11 @@ import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from typing import Any, Final, Literal, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.serde import Serde, all_schema_serdes
+from ottla.client.serde import Serde, all_schema_serdes, writes_sets
 from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
@@ -227,6 +228,8 @@ class Topology:
     """Whether tables are restored from the topics that they read, instead of changelogs."""
     table_topics: set[str] = field(default_factory=set)
     """The topics that are read as tables."""
+    table_inputs: dict[str, set[str]] = field(default_factory=dict)
+    """For the store of each `app.table` and `to_table`, the topics from which its task gets its keys."""
     grouped_stores: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """For each aggregation of a table, the stores with the values that it subtracts."""
     is_optimized: bool = False
@@ -285,10 +288,12 @@ class Topology:
                 f"{name!r} can't be part of a topic's name. Use only letters, digits, '.', '_' and '-' in "
                 "the names of applications and steps."
             )
+        _check_keys(store)
         self.stores[store.name] = store
 
     def share_store(self, store: Store) -> None:
         """Add a store that several steps can use."""
+        _check_keys(store)
         if self.stores.setdefault(store.name, store) is not store:
             raise TopologyError(f"There are two stores with the name {store.name}. Give one another name.")
 
@@ -395,3 +400,12 @@ class Topology:
                     stores = ", ".join(sorted(node.stores))
                     yield f"    Processor: {node.name} (stores: [{stores}])\n      --> {children}\n"
                     yield f"      <-- {names(node.parents)}\n"
+
+
+def _check_keys(store: Store) -> None:
+    """Raise TopologyError if the bytes of a key can depend on the process. A store finds keys by them."""
+    if isinstance(store.create, partial) and writes_sets(store.create.args[0]):
+        raise TopologyError(
+            f"The keys of {store.name} have a set, whose order differs in each process, so equal keys would "
+            "not be found. Use a sorted tuple, as in `tuple(sorted(names))` with `key=tuple[str, ...]`."
+        )

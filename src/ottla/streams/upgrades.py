@@ -20,6 +20,7 @@ from ottla.streams.stored_formats import kept_times
 from ottla.streams.topology import Topology, TopologyError
 
 _POLL_MS: Final = 100
+_FOREIGN_KEY_SUFFIXES: Final = ("-subscription-registration-topic", "-subscription-response-topic")
 _UNLIMITED: Final = "-1"
 _UNPROCESSED: Final = (
     "The topic {} has records that were not processed, and this version no longer reads it. Run the previous "
@@ -57,11 +58,24 @@ async def _raise_config(cluster: Cluster, topic: str, config: str, needed: str) 
         await cluster.call(alter_configs(resource, {config: needed}, ()))
 
 
-def removed_repartitions(topology: Topology, committed: Mapping[TopicPartition, CommittedOffset]) -> set[str]:
+def former_internal_topics(
+    topology: Topology, committed: Mapping[TopicPartition, CommittedOffset]
+) -> set[str]:
+    """Return the names that the internal topics of earlier versions can have, as their offsets show."""
+    stores = decode_metadata(each.metadata for each in committed.values()).formats
+    changelogs = {f"{topology.application_id}-{store}-changelog" for store in stores}
+    return changelogs | removed_repartitions(topology, committed, ("-repartition", *_FOREIGN_KEY_SUFFIXES))
+
+
+def removed_repartitions(
+    topology: Topology,
+    committed: Mapping[TopicPartition, CommittedOffset],
+    suffixes: tuple[str, ...] = ("-repartition",),
+) -> set[str]:
     """Return the repartition topics that only earlier versions have read."""
     read = {topology.topic(topic) for each in topology.subtopologies() for topic in each.topics}
     own = {topic for topic, _ in committed if topic.startswith(f"{topology.application_id}-")}
-    return {topic for topic in own - read if topic.endswith("-repartition")}
+    return {topic for topic in own - read if topic.endswith(suffixes)}
 
 
 async def check_is_processed(

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
+from types import CoroutineType
 from typing import Any, Final, NamedTuple
 
 ONLY_AWAITED_BY: Final = "Only map_values_async awaits its function: let it fetch what later steps need."
@@ -33,6 +34,13 @@ def holds(result: object) -> bool:
         return result
     check_has_run(result)
     return bool(result)
+
+
+def discard(_key: Any, value: Any, _timestamp: int) -> None:
+    """Get the results of a step without children. Raises TypeError for a coroutine, which would never run."""
+    new = value[0] if value.__class__ is tuple and value else value  # tables pass pairs of new and old value
+    if new.__class__ is CoroutineType:
+        check_has_run(new)
 
 
 def check_has_run(result: object) -> None:

@@ -20,6 +20,8 @@ _OWN_FORMATS = ("app-final-store-changelog", "app-late-Buffer-changelog")
 """Changelogs of `suppress` and of joins with a grace period, whose format is not that of Kafka Streams."""
 _NO_MATCH = ("__streams.no-match", b"")
 """The header of the responses in a join by foreign key that Kafka Streams does not send."""
+_VERSIONED = re.compile(r"(app-(?:\w+-history|latest|versions)-changelog)\t.*\t(\d+)")
+_HISTORY_MS = 300
 RECORDED = Path(__file__).parent / "outputs.txt"
 _REUSING = ("table_with_store", "table_join", "stream_table_join", "stream_versions_join", "foreign_key_join")
 COMPARED = [*TOPOLOGIES, *(f"{name} with reuse.ktable.source.topics" for name in _REUSING)]
@@ -40,7 +42,24 @@ def by_topology(lines: Iterable[str]) -> dict[str, list[str]]:
             continue
         else:
             output.append(_comparable(line))
-    return found
+    return {name: _without_ignored_versions(output) for name, output in found.items()}
+
+
+def _without_ignored_versions(lines: list[str]) -> list[str]:
+    """Leave out records of changelogs that have no effect on a store with a history.
+
+    Only Java logs those that are older than the history. Only Ottla repeats the latest value of a key.
+    """
+    kept: list[str] = []
+    latest_ms: dict[str, int] = {}
+    for line in lines:
+        if versioned := _VERSIONED.fullmatch(line):
+            topic, timestamp = versioned[1], int(versioned[2])
+            latest_ms[topic] = max(timestamp, latest_ms.get(topic, 0))
+            if timestamp < latest_ms[topic] - _HISTORY_MS or line in kept:
+                continue
+        kept.append(line)
+    return kept
 
 
 def _comparable(line: str) -> str:
@@ -74,7 +93,7 @@ def output_of(
     for topic, written in sorted(driver.written.items()):
         if topic not in (*topics, *_OWN_FORMATS):
             lines += [f"{topic}\t{_line(record)}" for record in written if _NO_MATCH not in record.headers]
-    return lines
+    return _without_ignored_versions(lines)
 
 
 def _line(record: RawRecord) -> str:

@@ -32,7 +32,7 @@ class Protobuf(RegisteredSerde[M]):
         if not isinstance(data, self._message):
             raise InvalidData(f"Expected `{self._message.__name__}`, got `{type(data).__name__}`")
         try:
-            content: bytes = data.SerializeToString()
+            content: bytes = data.SerializeToString(deterministic=True)  # maps in keys
         except EncodeError as error:  # names the required fields that are missing
             raise InvalidData(str(error)) from None
         if len(content) >= _TOO_DEEP_SIZE_MIN:

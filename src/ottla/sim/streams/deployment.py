@@ -69,9 +69,10 @@ class Deployment:
         world.loop.iterations_max = sys.maxsize  # tests can have any length
         self._timing = Timing(world, self._log)
         topology = replace(topology, repartition_topics=dict.fromkeys(topology.repartition_topics))
-        self._topology = self._timing.with_slow_steps(topology)
+        self._topology = self._timing.with_slow_steps(self._timing.with_async_step(topology))
         standby = {"group.streams.num.standby.replicas": world.random.choice(["0", "1"])}
-        self._members = members = create_cluster(world, 1, 3, _SETTINGS | standby)
+        sizes = {"message.max.bytes": str(settings.max_request_size)}
+        self._members = members = create_cluster(world, 1, 3, _SETTINGS | standby | sizes)
         self._settings = StreamsSettings(
             processing_guarantee=settings.processing_guarantee,
             errors_dead_letter_queue_topic_name=settings.errors_dead_letter_queue_topic_name,
@@ -79,6 +80,7 @@ class Deployment:
             error_handler=settings.error_handler,
             group_instance_id=settings.group_instance_id,
             transaction_timeout_ms=settings.transaction_timeout_ms,
+            max_request_size=settings.max_request_size,
             max_poll_records=self._timing.poll_records_max,
             **members.settings(topology.application_id),
         )
@@ -93,7 +95,9 @@ class Deployment:
         """Start the cluster, create the input topics, and start the application."""
         members, topology = self._members, self._topology
         await asyncio.gather(*(machine.start() for machine in members.machines))
-        self._producer = Producer(**members.settings("test"))
+        self._producer = Producer(
+            **members.settings("test"), max_request_size=self._settings.max_request_size
+        )
         self.observer = Observer(members, topology, 2 * self._timeout_s * 1000)
         await self._producer.start()
         await self.observer.start()

@@ -11,8 +11,10 @@ from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.members import Members
 from ottla.sim.streams.process import SimProcess
 from ottla.sim.world import SimWorld
+from ottla.streams.processors.stateless import map_values_async
 from ottla.streams.results import Output
 from ottla.streams.topology import Processor, Topology
+from ottla.streams.user_function import UserFunction
 
 _POLL_RECORDS: Final = (1, 500, 3)
 """Consecutive seeds use all of these batch sizes."""
@@ -22,10 +24,12 @@ _SLOW_S: Final = 0.3
 _PAUSE_S: Final = 0.4
 """Before and after a backlog is written. A running poll ends in this time."""
 _LATE_S: Final = 0.5
+_CALL_S_MAX: Final = 0.002
+_CALLS_MAX: Final = 4
 
 
 class Timing:
-    """The batch size, the slow steps and the backlogs of one simulation."""
+    """The batch size, the slow and asynchronous steps and the backlogs of one simulation."""
 
     def __init__(self, world: SimWorld, log: Callable[[str], None]) -> None:
         self._world, self._random, self._log = world, Random(world.seed), log
@@ -34,14 +38,30 @@ class Timing:
 
     def with_slow_steps(self, topology: Topology) -> Topology:
         """Return the topology with one more step after each source, which can block the event loop."""
-        sources = (
-            source.name
-            for each in topology.subtopologies()
-            if not each.is_global
-            for source in each.sources.values()
-        )
+        sources = _sources(topology)
         steps = [Processor(f"{source}-delay", (source,), lambda _: self._block) for source in sources]
         return replace(topology, nodes=topology.nodes | {step.name: step for step in steps})
+
+    def with_async_step(self, topology: Topology) -> Topology:
+        """For odd seeds, return the topology with an asynchronous step after one source.
+
+        Not if records can be skipped: the stream time would keep the timestamp of such a record.
+        """
+        if self._world.seed % 2 == 0 or topology.can_skip_records:
+            return topology
+        chosen = Random(self._world.seed)
+        source = chosen.choice(_sources(topology))
+        name = f"{source}-wait"
+
+        async def wait(value: Any) -> Any:
+            await asyncio.sleep(chosen.uniform(0, _CALL_S_MAX))
+            return value
+
+        nodes = topology.nodes | {name: Processor(name, (source,), map_values_async(UserFunction(wait)))}
+        for child in topology.children(source):
+            parents = tuple(name if parent == source else parent for parent in child.parents)
+            nodes[child.name] = replace(child, parents=parents)
+        return replace(topology, nodes=nodes, async_steps=topology.async_steps | {name: _CALLS_MAX})
 
     def slow_down_sometimes(self) -> None:
         """Let the next few records take long, or none of them."""
@@ -74,3 +94,9 @@ class Timing:
             process.is_paused = False
         await asyncio.sleep(_LATE_S)
         self._world.network.restore(routes)
+
+
+def _sources(topology: Topology) -> list[str]:
+    """Return the names of the sources, except those of global tables."""
+    local = (each for each in topology.subtopologies() if not each.is_global)
+    return [source.name for each in local for source in each.sources.values()]

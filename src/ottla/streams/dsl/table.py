@@ -14,7 +14,7 @@ from ottla.streams.dsl.type_variables import K, Key, NewKey, NewValue, V
 from ottla.streams.processors import suppressing, tables
 from ottla.streams.steps import Step
 from ottla.streams.table_values import StoredValues, Values
-from ottla.streams.types import Type, WritableTopic, format_of
+from ottla.streams.types import Type, WritableTopic, format_of, require_serde
 from ottla.streams.user_function import UserFunction, holds
 
 
@@ -140,7 +140,11 @@ class Table(TableJoins[K, V, *Key]):
         """
         selector = self._function(function, "value")
         self.values.require_old_values()
-        start = tables.without_late_changes(self.values, tables.group_by(selector))
+
+        def serialize(group: Any) -> bytes | None:  # `grouped` needs the name of the step, so it comes later
+            return require_serde(grouped.key, step.name).serialize(group)
+
+        start = tables.without_late_changes(self.values, tables.group_by(selector, serialize))
         step = self.step.then("KTABLE-SELECT-", start)
         grouped = replace(step, key=format_of(function, key, step.name, "key"))
         return dsl.GroupedTable(grouped, self.values.require_stores())

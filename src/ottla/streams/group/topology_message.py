@@ -1,8 +1,9 @@
 """Describes a topology to the coordinator, which then creates the internal topics and assigns the tasks."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final
+from typing import Final, Protocol
 
+from ottla.client.core.producer.settings import ProducerSettings
 from ottla.protocol.wire.messages import streams_group_heartbeat_request as messages
 from ottla.protocol.wire.messages.streams_group_heartbeat_request import CopartitionGroup, KeyValue, TopicInfo
 from ottla.streams.topology import Sink, Store, Subtopology, Topology
@@ -12,16 +13,27 @@ _ADDITIONAL_RETENTION_MS: Final = 24 * 60 * 60 * 1000
 """How much longer than the store a changelog keeps windows, as in Kafka Streams."""
 
 
-def topology_message(topology: Topology, replication_factor: int) -> messages.Topology:
-    """Return the topology for a heartbeat. `replication_factor` is for internal topics. -1 is the default."""
-    replicas = max(0, replication_factor)
+class TopicSettings(Protocol):
+    """The part of `StreamsSettings` that internal topics depend on."""
+
+    @property
+    def replication_factor(self) -> int: ...
+
+    @property
+    def max_request_size(self) -> int: ...
+
+
+def topology_message(topology: Topology, settings: TopicSettings) -> messages.Topology:
+    """Return the topology for a heartbeat."""
     described = [
-        _subtopology(topology, each, replicas) for each in topology.subtopologies() if not each.is_global
+        _subtopology(topology, each, settings) for each in topology.subtopologies() if not each.is_global
     ]
     return messages.Topology(subtopologies=sorted(described, key=lambda each: each.subtopology_id))
 
 
-def _subtopology(topology: Topology, subtopology: Subtopology, replicas: int) -> messages.Subtopology:
+def _subtopology(
+    topology: Topology, subtopology: Subtopology, settings: TopicSettings
+) -> messages.Subtopology:
     own = topology.repartition_topics
     external = [name for name in subtopology.topics if name not in own]
     internal = sorted((topology.topic(name), own[name] or 0) for name in subtopology.topics if name in own)
@@ -32,10 +44,10 @@ def _subtopology(topology: Topology, subtopology: Subtopology, replicas: int) ->
         source_topics=external,
         repartition_sink_topics=sorted(map(topology.topic, sinks)),
         repartition_source_topics=[
-            _topic(name, _REPARTITION, replicas, partitions) for name, partitions in internal
+            _topic(name, _REPARTITION, settings, partitions) for name, partitions in internal
         ],
         state_changelog_topics=[
-            _topic(topology.changelog(store.name), changelog_configs(store), replicas)
+            _topic(topology.changelog(store.name), changelog_configs(store), settings)
             for store in stores
             if store.source_topic is None
         ],
@@ -68,7 +80,10 @@ def changelog_configs(store: Store) -> Mapping[str, str]:
     return {"cleanup.policy": "compact,delete", "retention.ms": str(retention_ms)}
 
 
-def _topic(name: str, configs: Mapping[str, str], replicas: int, partitions: int = 0) -> TopicInfo:
+def _topic(name: str, configs: Mapping[str, str], settings: TopicSettings, partitions: int = 0) -> TopicInfo:
+    if settings.max_request_size > ProducerSettings.max_request_size:
+        configs = {**configs, "max.message.bytes": str(settings.max_request_size)}
+    replicas = max(0, settings.replication_factor)  # 0 is the default of the cluster
     return TopicInfo(
         name=name, partitions=partitions, replication_factor=replicas, topic_configs=_pairs(configs.items())
     )

@@ -67,7 +67,7 @@ class ForeignKeyJoin:
         old_key = None if old is None else select(key, old) if takes_key else select(old)
         if new is None and old is None:
             return []
-        has_moved = old_key is not None and new_key != old_key
+        has_moved = old_key is not None and self._encode(new_key) != self._encode(old_key)
         if self.is_left:
             leave = [(old_key, Instruction.DELETE_KEY_NO_PROPAGATE)] if has_moved else []
             return [*leave, (new_key, Instruction.PROPAGATE_NULL_IF_NO_FK_VAL_AVAILABLE)]

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
+from types import CoroutineType
 from typing import Any
 
 from ottla.streams.copying import copy_of
@@ -44,7 +45,10 @@ def map_values(function: UserFunction) -> ProcessorFactory:
         forward = context.forward
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            forward(key, call(key, value) if takes_key else call(value), timestamp)
+            result = call(key, value) if takes_key else call(value)
+            if result.__class__ is CoroutineType:
+                check_has_run(result)
+            forward(key, result, timestamp)
 
         return process
 

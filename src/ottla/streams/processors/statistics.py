@@ -77,7 +77,8 @@ MEAN: Final[Serde[Any]] = MeanSerde()
 def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
     """Return the aggregation that adds numbers, or subtracts them if `sign` is -1."""
     if of is None:  # the sum has the type of the values
-        return _merging(of, operator.pos if sign > 0 else operator.neg, operator.add)
+        signed = operator.pos if sign > 0 else operator.neg
+        return _merging(of, lambda value: signed(_not_nan(value)), operator.add)
     return _merging(of, lambda number: sign * _checked(number), operator.add)
 
 
@@ -93,7 +94,7 @@ def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
 
 def choosing(choose: Callable[[Any, Any], Any], of: UserFunction | None) -> Aggregation:
     """Return the aggregation that keeps the value that `min` or `max` chooses."""
-    return _merging(of, lambda value: value, choose)
+    return _merging(of, _not_nan, choose)
 
 
 def summarizing(of: UserFunction | None) -> Aggregation:
@@ -122,7 +123,14 @@ def _checked(number: object) -> float:
             f"sum, mean and summarize need an int or a float, but got `{type(number).__name__}`. Convert it "
             "with `float`. For an exact sum, use `map_values(…, value=Decimal)` and `sum(name)`."
         )
-    return number
+    return _not_nan(number)  # type: ignore[no-any-return]
+
+
+def _not_nan(value: Any) -> Any:
+    """NaN would stay in a sum forever, and `min` and `max` would depend on the order of the values."""
+    if value != value:  # also for a Decimal
+        raise InvalidData("NaN has no sum, mean, minimum or maximum. Remove such values with `filter` first.")
+    return value
 
 
 def _summary_of(number: float) -> Summary:

@@ -1,5 +1,6 @@
 """Steps of tables. They get and forward changes: pairs of new and old value."""
 
+from collections.abc import Callable
 from typing import Any
 
 from ottla.client.serde import Serde, nullable
@@ -139,8 +140,11 @@ def replace_values(
     return start
 
 
-def group_by(function: UserFunction) -> ProcessorFactory:
-    """Forward changes with the key that `function` returns. If it changes, the old key gets a deletion."""
+def group_by(function: UserFunction, serialize: Callable[[Any], object]) -> ProcessorFactory:
+    """Forward changes with the key that `function` returns. If it changes, the old key gets a deletion.
+
+    Groups are found by their bytes. Equal keys can have different ones, such as 1 and 1.0.
+    """
     call, takes_key = function
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -150,7 +154,7 @@ def group_by(function: UserFunction) -> ProcessorFactory:
             new, old = change
             new_key = None if new is None else call(key, new) if takes_key else call(new)
             old_key = None if old is None else call(key, old) if takes_key else call(old)
-            if new_key is not None and new_key == old_key:
+            if new_key is not None and new_key == old_key and serialize(new_key) == serialize(old_key):
                 forward(new_key, (new, old), timestamp)
                 return
             if old_key is not None:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from heapq import merge
 from importlib import import_module
-from itertools import islice, takewhile
+from itertools import chain, islice, takewhile
 from pathlib import Path
 from typing import Any, Final
 
@@ -117,6 +117,12 @@ class RocksStorage:
         self._committed, self._folder = committed, folder
         self.changes = MemoryStorage()
         """By key, since the last commit: `_DELETED`, or `_CHANGED` and the new value."""
+        self._first_keys: dict[bytes, bytes] = {}
+        """For prefixes of at most one byte: no key with the prefix is lower.
+
+        Stores use such ranges as queues. A deleted key stays in RocksDB as a tombstone, and a scan from the
+        prefix would pass all of them again for each record.
+        """
 
     def get(self, key: bytes) -> bytes | None:
         change = self.changes.get(key)
@@ -130,6 +136,9 @@ class RocksStorage:
 
     def put(self, key: bytes, value: bytes) -> None:
         self.changes.put(key, _CHANGED + value)
+        for prefix in (b"", key[:1]) if self._first_keys else ():
+            if key < self._first_keys.get(prefix, prefix):
+                self._first_keys[prefix] = key
 
     def delete(self, key: bytes) -> None:
         self.changes.put(key, _DELETED)
@@ -140,7 +149,18 @@ class RocksStorage:
         return max([*changed[-1:], *islice(committed, 1)], default=None)
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
-        return scan_in_blocks(self._range, start, end)
+        return scan_in_blocks(self._range_after_tombstones, start, end)
+
+    def _range_after_tombstones(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
+        if len(start) > 1:
+            return self._range(start, end)
+        first, last = self._first_keys.get(start, start), start + b"\xff"
+        if end is not None and end <= first:
+            return iter(())
+        entries = self._range(first, end)
+        found = list(islice(entries, 1))
+        self._first_keys[start] = min(found[0][0] if found else end or last, last)
+        return chain(found, entries)
 
     def _range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
         committed = takewhile(lambda item: end is None or item[0] < end, self._scan(start))

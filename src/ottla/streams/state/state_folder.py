@@ -1,5 +1,6 @@
 """The folder with the state of a task, and the format of its offsets. All databases share these."""
 
+import errno
 import fcntl
 import json
 import logging
@@ -12,6 +13,7 @@ from pathlib import Path
 from typing import IO, Any, BinaryIO, Final
 
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.state.open_files import TOO_MANY_FILES, check_reserve
 from ottla.streams.state.task_state import StateFailed
 
 _BOOT_ID: Final = Path("/proc/sys/kernel/random/boot_id")
@@ -51,6 +53,7 @@ class StateFolder:
     def open(self, open_database: Callable[[], None], close_database: Callable[[], None]) -> None:
         """Open the database. If it is outdated or damaged, open an empty one. Raises StateFailed."""
         try:
+            check_reserve()
             with self.reporting_failures():
                 if self._read("valid-for") == self._valid_for:
                     damage = self._try_open(open_database)
@@ -130,6 +133,8 @@ class StateFolder:
             _log.warning("%s", error)
 
     def _failure_text(self, error: Exception) -> str:
+        if os.strerror(errno.EMFILE) in str(error):  # RocksDB only has the text
+            return TOO_MANY_FILES
         disk = next(folder for folder in self.path.absolute().parents if os.access(folder, os.F_OK))
         return (
             f"The state in {self.path} can't be used: {error}. On its disk, "

@@ -121,8 +121,19 @@ class VersionedStore(Generic[K, V]):
         key_bytes = self._key.serialize(key) or b""
         value_bytes = None if value is None else self._value.serialize(value)
         is_latest = self.restore(key_bytes, value_bytes, timestamp)
-        self._log(key_bytes, value_bytes, timestamp)
+        if is_latest is not None:
+            self._log(key_bytes, value_bytes, timestamp)
+        if is_latest is False:
+            self._log_latest(key_bytes, timestamp)
         return is_latest
+
+    def _log_latest(self, key: bytes, after_ms: int) -> None:
+        """Log the latest value or deletion again, because compaction only keeps the last record of a key."""
+        latest = self._latest.get(key)
+        if latest is not None:
+            self._log(key, latest[TIMESTAMP.size :], TIMESTAMP.unpack_from(latest)[0])
+        else:
+            self._log(key, None, max(each.until_ms for each in self._all_ending_after(key, after_ms)))
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> bool | None:
         """Apply a record of the changelog. Returns the same as `put`."""
