@@ -45,9 +45,10 @@ class Timing:
     def with_async_step(self, topology: Topology) -> Topology:
         """For odd seeds, return the topology with an asynchronous step after one source.
 
-        Not if records can be skipped: the stream time would keep the timestamp of such a record.
+        Not if records can be skipped: the stream time would keep the timestamp of such a record. Not if there
+        are asynchronous steps already: a second one could hide that the first one changes the order.
         """
-        if self._world.seed % 2 == 0 or topology.can_skip_records:
+        if self._world.seed % 2 == 0 or topology.can_skip_records or topology.async_steps:
             return topology
         chosen = Random(self._world.seed)
         source = chosen.choice(_sources(topology))
