@@ -90,10 +90,10 @@ def test_a_record_that_fails_ends_the_application_with_what_the_user_can_change(
 def test_a_missing_package_is_named_with_the_command_that_installs_it(
     ottla_servers: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setitem(sys.modules, "aiohttp", None)
-    app = App("words", bootstrap_servers=ottla_servers, application_server="localhost:1")
-    app.stream(Topic("lines", value=str))
-    with pytest.raises(SystemExit, match=r"aiohttp.* pip install 'path/to/ottla\[streams\]'"):
+    monkeypatch.setitem(sys.modules, "rocksdict", None)
+    app = App("words", bootstrap_servers=ottla_servers, state_store="rocksdb")
+    app.table(Topic("lines", key=str, value=str))
+    with pytest.raises(SystemExit, match=r"rocksdict.* pip install 'path/to/ottla\[rocksdb\]'"):
         app.main(["run"])
 
 
@@ -109,7 +109,6 @@ def test_a_query_of_an_unknown_table_names_the_tables() -> None:
 
 
 def test_a_query_of_an_application_that_does_not_run_fails_immediately(ottla_servers: str) -> None:
-    pytest.importorskip("aiohttp")
     program = Program(ottla_servers)
     assert "does not run" in program.run("query", "word-counts", "hello").stderr
 

@@ -51,7 +51,6 @@ def test_a_state_directory_that_cant_be_written_is_named(tmp_path: Path) -> None
 
 
 def test_an_address_that_another_process_uses_is_refused(ottla_servers: str) -> None:
-    pytest.importorskip("aiohttp")
     app = App("word-count", bootstrap_servers=ottla_servers, application_server=ottla_servers)
     app.stream(Topic("lines", value=str))
     with pytest.raises(UnusableSetting, match="Choose another application_server"):

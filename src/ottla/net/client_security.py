@@ -63,7 +63,7 @@ def user_of(settings: ClientSettings) -> str | None:
     from ottla.net.tls.identity import identity_of
     from ottla.net.tls.stores import read_key_pair
 
-    key_pair = read_key_pair(_tls_settings(settings))
+    key_pair = read_key_pair(tls_settings_of(settings))
     return None if key_pair is None else identity_of(key_pair).subject
 
 
@@ -71,11 +71,11 @@ def _tls(settings: ClientSettings) -> Callable[[], ssl.SSLContext]:
     from ottla.net.tls.contexts import client_context
     from ottla.net.tls.current_context import CurrentContext
 
-    given = _tls_settings(settings)
+    given = tls_settings_of(settings)
     return CurrentContext(client_context, lambda: given)
 
 
-def _tls_settings(settings: ClientSettings) -> "TlsSettings":
+def tls_settings_of(settings: ClientSettings) -> "TlsSettings":
     from ottla.net.tls.settings import TlsSettings
 
     names = [name for name in TlsSettings._fields if hasattr(settings, f"ssl_{name}")]

@@ -17,7 +17,7 @@ from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology import TopologyError
 
 _EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull, StateFailed)
-_EXTRAS = {"aiohttp": "streams", "rocksdict": "rocksdb"}
+_EXTRAS = {"rocksdict": "rocksdb"}
 """What to install for each missing package."""
 _HOW_TO_SKIP = "To skip such records, set errors_dead_letter_queue_topic_name."
 _INTERRUPTED = 128 + signal.SIGINT

@@ -76,7 +76,15 @@ class StreamsSettings(ClientSettings):
     group_instance_id: str | None = None
     """A name that this process has after each restart, so that it gets its partitions back (KIP-345)."""
     application_server: str | None = None
-    """Address at which this process answers queries of others, such as `localhost:8080`. It has no login."""
+    """Address at which this process answers queries of others, such as `localhost:8080`."""
+    application_server_keystore_location: str | None = None
+    """File with the key and certificate for queries over HTTPS. Default: `ssl_keystore_location`."""
+    application_server_keystore_password: str | None = None
+    """Password of this file, or of the private key in it."""
+    application_server_subjects: str = ""
+    """If clients log in with certificates: the others that may query all tables, as in `CN=ana;CN=ben`."""
+    application_server_behind_proxy: bool = False
+    """Whether a proxy protects the queries of a secured cluster, so that they need no certificates."""
     replication_factor: int = -1
     """Number of replicas of the topics that the application creates. -1: the default of the cluster."""
     transaction_timeout_ms: int = 10_000

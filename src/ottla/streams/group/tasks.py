@@ -40,10 +40,6 @@ class Endpoint(NamedTuple):
     host: str
     port: int
 
-    @property
-    def url(self) -> str:
-        return f"http://{self.host}:{self.port}"
-
 
 class Progress(NamedTuple):
     """How far the changelogs of a task are read. Both fields are sums of offsets."""

@@ -2,7 +2,8 @@
 
 from collections.abc import Sequence
 from contextlib import aclosing
-from typing import TYPE_CHECKING, Final
+from http import HTTPStatus
+from typing import Final
 
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
@@ -12,27 +13,31 @@ from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.errors import QueryFailed, Unavailable
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.paths import path_of
-from ottla.streams.queries.results import BYTES, JSON, decode_result
+from ottla.streams.queries.results import BYTES, NO_VALUE, decode_result
 from ottla.streams.queries.retries import retry
+from ottla.streams.queries.security import QueryAccess
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.subjects import changelog_of
 from ottla.streams.topology import Topology
+from ottla.web.peers import PeerUnreachable
 
-if TYPE_CHECKING:
-    from aiohttp import ClientSession
-
-_FOUND, _BAD_REQUEST, _NOT_FOUND = 200, 400, 404
+_REFUSALS: Final = (
+    HTTPStatus.BAD_REQUEST,
+    HTTPStatus.UNAUTHORIZED,
+    HTTPStatus.FORBIDDEN,
+    HTTPStatus.NOT_FOUND,
+)
 _ROUTED_STALE_TIMEOUT_MS: Final = 3_000
 """How long a query with `allow_stale` waits for a process, which may itself wait for another one."""
 
 
 class QueryClient:
-    """The HTTP connections of one query. `aiohttp` is imported only for the first request."""
+    """The HTTP connections of one query."""
 
-    def __init__(self, content_type: str, timeout_ms: int) -> None:
+    def __init__(self, access: QueryAccess, content_type: str, timeout_ms: int) -> None:
         """`timeout_ms` applies to each request."""
+        self._access, self._peers = access, access.new_peers()
         self._content_type, self._timeout_s = content_type, timeout_ms / 1000
-        self._session: ClientSession | None = None
         self._unreachable: set[Endpoint] = set()
 
     async def ask_any(self, endpoints: Sequence[Endpoint], path: str) -> bytes:
@@ -49,26 +54,19 @@ class QueryClient:
         raise Unavailable(" ".join(dict.fromkeys(reasons)) or "No process runs the application.")
 
     async def aclose(self) -> None:
-        if self._session is not None:
-            await self._session.close()
+        await self._peers.aclose()
 
     async def _ask(self, endpoint: Endpoint, path: str) -> bytes:
-        from aiohttp import ClientError, ClientSession, ClientTimeout
-        from yarl import URL
-
-        if self._session is None:
-            timeout = ClientTimeout(self._timeout_s)
-            self._session = ClientSession(headers={"Accept": self._content_type}, timeout=timeout)
+        url = self._access.url_of(endpoint)
         try:
-            async with self._session.get(URL(endpoint.url + path, encoded=True)) as response:
-                body: bytes = await response.read()
-        except (ClientError, TimeoutError) as error:
+            headers = {"Accept": self._content_type, **await self._access.authorization()}
+            response = await self._peers.call("GET", url, path, timeout_s=self._timeout_s, headers=headers)
+        except PeerUnreachable as error:
             self._unreachable.add(endpoint)
-            raise Unavailable(f"{endpoint.url} does not respond: {str(error) or 'timed out'}.") from None
-        if response.status == _FOUND or (response.status, response.content_type) == (_NOT_FOUND, JSON):
-            return body
-        failure = QueryFailed if response.status in (_BAD_REQUEST, _NOT_FOUND) else Unavailable
-        raise failure(body.decode(errors="replace").strip())
+            raise Unavailable(str(error)) from None
+        if response.status == HTTPStatus.OK or response.body == NO_VALUE:
+            return response.body
+        raise (QueryFailed if response.status in _REFUSALS else Unavailable)(response.error_message)
 
 
 async def ask_application(topology: Topology, settings: StreamsSettings, query: KeyQuery) -> Result:
@@ -96,7 +94,9 @@ async def fetch(
     """
     cluster = Cluster(settings.addresses, settings)
     client = QueryClient(
-        content_type, _ROUTED_STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms
+        QueryAccess(settings),
+        content_type,
+        _ROUTED_STALE_TIMEOUT_MS if allow_stale else settings.request_timeout_ms,
     )
 
     async def attempt() -> bytes:

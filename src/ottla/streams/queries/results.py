@@ -14,6 +14,8 @@ from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed
 
 BYTES: Final = "application/octet-stream"
+NO_VALUE: Final = b"null\n"
+"""The JSON for a missing key, which has the status 404."""
 JSON: Final = "application/json"
 
 

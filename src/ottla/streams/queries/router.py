@@ -13,6 +13,7 @@ from ottla.streams.queries.locator import Locator
 from ottla.streams.queries.paths import path_of
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.results import BYTES, decode_result
+from ottla.streams.queries.security import QueryAccess
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.topology import Topology
 
@@ -37,6 +38,7 @@ class Router:
         """`endpoint` is the address of this process. `find_replicas` is `Runner.replicas`."""
         self._topology, self._settings, self._locator = topology, settings, locator
         self._endpoint, self._find_replicas = endpoint, find_replicas
+        self._access = QueryAccess(settings)
 
     async def answer(self, query: KeyQuery) -> Result:
         """Return the result of a query. Raises Unavailable, and ValueError or TypeError for a wrong query."""
@@ -44,7 +46,7 @@ class Router:
         partitions = await self._partitions(query, key_format.serialize(query.key_in(key_format)) or b"")
         timeout_ms = _STALE_TIMEOUT_MS if query.allow_stale else self._settings.request_timeout_ms
         position = set()
-        async with aclosing(QueryClient(BYTES, timeout_ms)) as client:
+        async with aclosing(QueryClient(self._access, BYTES, timeout_ms)) as client:
             for partition in partitions:
                 part = query._replace(partition=partition)
                 try:

@@ -1,0 +1,116 @@
+"""Protects queries as the cluster protects the topics of the tables.
+
+A group reports only the host and port of each process. So both ends decide on TLS by the same rule.
+"""
+
+import asyncio
+from collections.abc import Callable
+from ssl import SSLContext
+from typing import Final
+
+from ottla.net.client_security import tls_settings_of
+from ottla.net.tls.settings import TlsError, TlsSettings
+from ottla.streams.group.tasks import Endpoint
+from ottla.streams.settings import StreamsSettings, UnusableSetting
+from ottla.web.cluster_login import ClusterLogin, has_http_credentials, requires_login
+from ottla.web.listeners import Listener, is_loopback
+from ottla.web.own_logins import CertificateLogin
+from ottla.web.peers import Peers, own_authorization
+from ottla.web.service import Service
+
+_URL_BYTES_MAX: Final = 2**18
+"""Enough for a position with thousands of partitions."""
+_TOKEN_S: Final = 10
+"""How long the queries of a process share an access token."""
+
+
+def query_service(settings: StreamsSettings, endpoint: Endpoint) -> Service:
+    """Return the service of a process. Raises UnusableSetting."""
+    listener, tls = _listener(settings, endpoint), _tls(settings)
+    login: ClusterLogin | CertificateLogin | None = None
+    if listener.scheme == "https" and not (tls.keystore_location or tls.keystore_key):
+        raise UnusableSetting(
+            f"The cluster is secured, so queries at {listener.host} need TLS. Set "
+            "application_server_keystore_location. If a proxy protects them, set "
+            "application_server_behind_proxy."
+        )
+    if has_http_credentials(settings):
+        login = ClusterLogin(settings)
+    elif _needs_certificates(settings):
+        tls, login = tls._replace(client_auth="required"), CertificateLogin(_subjects(settings))
+    return Service(
+        name="The service for queries",
+        listeners=[listener],
+        tls=tls,
+        login=login,
+        is_behind_proxy=settings.application_server_behind_proxy,
+        line_bytes_max=_URL_BYTES_MAX,
+        timeout_s=settings.default_api_timeout_ms / 1000 + 1,  # the query times out first, and says why
+    )
+
+
+class QueryAccess:
+    """How a program reaches the processes of an application: with its own login to the cluster."""
+
+    def __init__(self, settings: StreamsSettings) -> None:
+        self._settings = settings
+        self._authorization: dict[str, str] = {}
+        self._authorized_until_s = float("-inf")
+        self._context: Callable[[], SSLContext] | None = None
+
+    def url_of(self, endpoint: Endpoint) -> str:
+        return _listener(self._settings, endpoint).url
+
+    def new_peers(self) -> Peers:
+        return Peers(self._current_context)
+
+    async def authorization(self) -> dict[str, str]:
+        """Raises PeerUnreachable."""
+        if (now_s := asyncio.get_running_loop().time()) >= self._authorized_until_s:
+            self._authorization = await own_authorization(self._settings)
+            self._authorized_until_s = now_s + _TOKEN_S
+        return self._authorization
+
+    def _current_context(self) -> SSLContext:
+        from ottla.web.tls import peer_context  # imports cryptography
+
+        self._context = self._context or peer_context(_tls(self._settings))
+        return self._context()
+
+
+def _listener(settings: StreamsSettings, endpoint: Endpoint) -> Listener:
+    is_secured = settings.security_protocol != "PLAINTEXT" and not settings.application_server_behind_proxy
+    needs_tls = is_secured and (_needs_certificates(settings) or not is_loopback(endpoint.host))
+    has_tls = needs_tls or settings.application_server_keystore_location is not None
+    return Listener("https" if has_tls else "http", endpoint.host, endpoint.port)
+
+
+def _needs_certificates(settings: StreamsSettings) -> bool:
+    is_left_to_proxy = settings.application_server_behind_proxy
+    return requires_login(settings) and not has_http_credentials(settings) and not is_left_to_proxy
+
+
+def _tls(settings: StreamsSettings) -> TlsSettings:
+    """Return the trust store of the cluster, with the key store for queries or else that for the cluster."""
+    if settings.application_server_keystore_location is None:
+        return tls_settings_of(settings)
+    return tls_settings_of(settings)._replace(
+        keystore_location=settings.application_server_keystore_location,
+        keystore_password=settings.application_server_keystore_password,
+        key_password=settings.application_server_keystore_password,
+        keystore_key=None,
+        keystore_certificate_chain=None,
+    )
+
+
+def _subjects(settings: StreamsSettings) -> set[str]:
+    """The cluster can't be asked what another certificate may read, so only named ones have access."""
+    from ottla.net.tls.identity import identity_of
+    from ottla.net.tls.stores import read_key_pair
+
+    try:
+        key_pairs = map(read_key_pair, (_tls(settings), tls_settings_of(settings)))
+        own = {identity_of(each).subject for each in key_pairs if each is not None}
+    except TlsError as error:
+        raise UnusableSetting(str(error)) from None
+    return own | {each.strip() for each in settings.application_server_subjects.split(";")}
