@@ -13,6 +13,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, Producer, Topic
+from ottla.client.blocking import Admin as BlockingAdmin
 from ottla.streams import App
 from ottla.testing import broker
 from tests.client.running import run
@@ -92,7 +93,9 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it(
 ) -> None:
     monkeypatch.setitem(sys.modules, "rocksdict", None)
     app = App("words", bootstrap_servers=ottla_servers, state_store="rocksdb")
-    app.table(Topic("lines", key=str, value=str))
+    with BlockingAdmin(bootstrap_servers=ottla_servers) as admin:
+        admin.create_topic("words-in", 1)
+    app.stream(Topic("words-in", key=str, value=str)).group_by_key().count("counts")
     with pytest.raises(SystemExit, match=r"rocksdict.* pip install 'path/to/ottla\[rocksdb\]'"):
         app.main(["run"])
 

@@ -223,23 +223,6 @@ def calls() -> list[Call]:
     return [call for part in parts for call in part()]
 
 
-def worker_properties(bootstrap: str, port: int, files: Path) -> dict[str, str]:
-    """Return the configuration of both workers."""
-    return {
-        "bootstrap.servers": bootstrap,
-        "listeners": f"http://127.0.0.1:{port}",
-        "group.id": "connect-cluster",
-        "key.converter": "org.apache.kafka.connect.storage.StringConverter",
-        "value.converter": "org.apache.kafka.connect.storage.StringConverter",
-        **{f"{kind}.storage.topic": f"connect-{kind}" for kind in ("config", "offset", "status")},
-        **{f"{kind}.storage.replication.factor": "1" for kind in ("config", "offset", "status")},
-        **{f"{kind}.storage.partitions": "1" for kind in ("offset", "status")},
-        "offset.flush.interval.ms": "100",
-        "plugin.discovery": "service_load",
-        "allowed.paths": str(files),
-    }
-
-
 def run_script(port: int, files: Path) -> dict[str, Any]:
     """Return the response to each call by its name, without the port and the folder of this run."""
     (files / "in.txt").write_text("one\ntwo\n")

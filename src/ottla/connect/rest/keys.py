@@ -8,7 +8,6 @@ from typing import Any, Final, NamedTuple
 from ottla.connect.api.connector import Connector, Source
 from ottla.connect.api.settings import HIDDEN, Configurable, Definition, definitions, documentation
 from ottla.connect.config.connector_config import SinkConfig, SourceConfig
-from ottla.connect.config.worker_config import WorkerConfig
 from ottla.protocol.config_exception import java_text
 
 CONVERTERS: Final = ("key.converter", "value.converter", "header.converter")
@@ -73,13 +72,9 @@ def keys_of(configurable: type[Configurable], prefix: str = "", group: str | Non
     ]
 
 
-def common_keys(connector: type[Connector], worker: WorkerConfig) -> list[Key]:
-    """Return the keys that all sources or all sinks have. The default converters are the worker's."""
-    keys = []
-    for key in keys_of(SourceConfig if issubclass(connector, Source) else SinkConfig, group="Common"):
-        definition = key.definition
-        if key.name in CONVERTERS:
-            definition = replace(definition, default=getattr(worker, definition.attribute))
-        group = next(name for start, name in _GROUPS.items() if key.name.startswith(start))
-        keys.append(key._replace(definition=definition, group=group))
-    return keys
+def common_keys(connector: type[Connector]) -> list[Key]:
+    """Return the keys that all sources or all sinks have."""
+    return [
+        key._replace(group=next(name for start, name in _GROUPS.items() if key.name.startswith(start)))
+        for key in keys_of(SourceConfig if issubclass(connector, Source) else SinkConfig, group="Common")
+    ]

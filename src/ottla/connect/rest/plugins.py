@@ -46,7 +46,7 @@ async def list_keys(context: Context, request: Request) -> Response:
     keys = keys_of(plugin)
     if issubclass(plugin, Connector):
         own = {each.name for each in keys}
-        keys += [each for each in common_keys(plugin, context.state.config) if each.name not in own]
+        keys += [each for each in common_keys(plugin) if each.name not in own]
     return json_response([each.describe() for each in keys])
 
 

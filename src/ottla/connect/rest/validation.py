@@ -10,7 +10,7 @@ from dataclasses import MISSING, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from ottla.connect.api.connector import Connector, Sink
+from ottla.connect.api.connector import Connector, Sink, Source
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import explain
 from ottla.connect.api.plugin import Plugin
@@ -78,7 +78,7 @@ class _Validation:
         self._entries: dict[str, _Entry] = {}
 
     def check(self, connector: type[Connector], nulls: Sequence[str]) -> None:
-        self._check_keys(common_keys(connector, self._worker))
+        self._check_keys(common_keys(connector))
         self._check_name()
         self._check_chain("transforms", Transformation)
         self._check_chain("predicates", Predicate)
@@ -94,6 +94,8 @@ class _Validation:
             self._refuse(name, "Null value can not be supplied as the configuration value.")
         if issubclass(connector, Sink):
             self._check_sink()
+        if issubclass(connector, Source):
+            self._check_source(connector)
         if not any(entry.errors for entry in self._entries.values()):
             self._check_task()
 
@@ -158,6 +160,8 @@ class _Validation:
                 self._check_keys([*keys_of(plugin, prefix, group), *condition])
 
     def _check_converter(self, name: str) -> None:
+        entry = self._entries[name]
+        entry.value = entry.value or getattr(self._worker, name.replace(".", "_"))
         plugin = self._find(name, Converter)
         if plugin is not None and self._properties.get(name, "").strip():
             keys = keys_of(plugin, f"{name}.")
@@ -167,7 +171,7 @@ class _Validation:
         entry = self._entries[name]
         entry.recommended = [each.class_name for each in self._worker.plugins.all(kind)]
         if not entry.value:
-            if not entry.errors and name not in CONVERTERS:
+            if not entry.errors:
                 self._refuse(name, str(invalid(name, "", "String may not be empty")))
             return None
         try:
@@ -175,6 +179,15 @@ class _Validation:
         except UnknownPlugin as error:
             self._refuse(name, str(invalid(name, entry.value, str(error))))
             return None
+
+    def _check_source(self, source: type[Source]) -> None:
+        name = "exactly.once.support"
+        if self._entries[name].value != "required":
+            return
+        if not self._worker.is_exactly_once:
+            self._refuse(name, "This worker does not have exactly-once source support enabled.")
+        if not source.can_resume_exactly:
+            self._refuse(name, "The connector does not support exactly-once semantics with the provided configuration.")
 
     def _check_sink(self) -> None:
         names = ("topics", "topics.regex", "errors.deadletterqueue.topic.name")

@@ -317,10 +317,10 @@ def subscription(config: SinkConfig) -> list[str] | re.Pattern[str]:
     try:
         pattern = compile_java(expression)
     except ValueError as error:
-        raise invalid("topics.regex", expression, str(error)) from None
+        raise invalid("topics.regex", expression, f"Invalid regex: {error}") from None
     if dead_letters and pattern.fullmatch(dead_letters):
         raise ConfigException(
-            f"The DLQ topic '{dead_letters}' may not be included in the regex matching the topics "
+            f"The DLQ topic '{dead_letters}' may not be matched by the regex for the topics "
             f"('topics.regex={expression}') consumed by the connector"
         )
     return pattern

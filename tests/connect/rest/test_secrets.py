@@ -1,0 +1,88 @@
+"""Secrets are hidden, and kept only where they were."""
+
+from pathlib import Path
+
+import pytest
+
+from ottla.connect.config.plugins import Plugins
+from ottla.connect.herder.errors import BadRequest
+from ottla.connect.rest.secrets import Secrets
+
+PLUGINS = Plugins([str(Path(__file__).parent / "plugins")])
+STORED = {
+    "name": "lab",
+    "connector.class": "rest_plugins.Lab",
+    "host": "lab.example",
+    "pin": "tiger",
+    "transforms": "seal",
+    "transforms.seal.type": "rest_plugins.Seal",
+    "transforms.seal.salt": "pepper",
+    "producer.override.sasl.jaas.config": 'Module required username="a" password="lion";',
+}
+SECRETS = Secrets(STORED, PLUGINS)
+
+
+def test_settings_of_the_type_secret_and_jaas_lines_are_hidden() -> None:
+    hidden = [key for key, text in SECRETS.masked().items() if text == "[hidden]"]
+    assert hidden == ["pin", "transforms.seal.salt", "producer.override.sasl.jaas.config"]
+
+
+@pytest.mark.parametrize(
+    ("key", "text", "is_secret"),
+    [
+        ("connection.password", "a", True),
+        ("aws.secret.access.key", "a", True),
+        ("ssl.keystore.key", "a", True),
+        ("url", "postgresql://ana:tiger@db/lab", True),
+        ("url", "Server=db;Pwd=tiger", True),
+        ("password", "${file:a:b}x", True),
+        ("password", "${file:/run/secrets:lab}", False),
+        ("url", "postgresql://ana:${env:PASSWORD}@db/lab", False),
+        ("url", "https://db:5432/lab", False),
+        ("token.endpoint.url", "https://login", False),
+        ("key", "id", False),
+    ],
+)
+def test_keys_and_values_that_look_like_passwords_are_secret(key: str, text: str, *, is_secret: bool) -> None:
+    assert SECRETS.is_secret(key, text) == is_secret
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        {},
+        {"tasks.max": "2", "topic": "other", "batch.size": "5", "errors.tolerance": "all"},
+        {"value.converter": "StringConverter", "producer.override.linger.ms": "5"},
+        {"transforms": "seal,new", "transforms.new.type": "Filter"},
+        {"host": "new.example", "pin": "new"},
+    ],
+)
+def test_a_harmless_change_keeps_the_secrets(changed: dict[str, str]) -> None:
+    assert SECRETS.restore(SECRETS.masked() | changed) == STORED | changed
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        {"host": "evil.example"},
+        {"port": "1"},
+        {"proxy": "2130706433"},
+        {"connector.class": "FileStreamSource"},
+        {"transforms.seal.type": "InsertField$Value"},
+        {"producer.override.bootstrap.servers": "evil.example:9092"},
+        {"producer.override.sasl_mechanism": "PLAIN"},
+        {"topic": "[hidden]"},
+    ],
+)
+def test_a_secret_can_not_be_sent_elsewhere(changed: dict[str, str]) -> None:
+    with pytest.raises(BadRequest):
+        SECRETS.restore(SECRETS.masked() | changed)
+
+
+def test_a_secret_stays_hidden_when_its_transformation_is_no_longer_listed() -> None:
+    assert "pepper" not in Secrets(STORED | {"transforms": ""}, PLUGINS).masked().values()
+
+
+def test_a_secret_that_a_connector_has_copied_is_hidden_in_tasks_and_messages() -> None:
+    assert SECRETS.mask_task({"pin": "tiger", "login": "ana/tiger"}) == {"pin": "[hidden]", "login": "ana/[hidden]"}
+    assert SECRETS.scrub("lion was refused") == "[hidden] was refused"

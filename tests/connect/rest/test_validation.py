@@ -1,0 +1,59 @@
+"""What validation refuses beyond Kafka's, and what it never shows."""
+
+import asyncio
+import json
+from pathlib import Path
+from typing import Any
+
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.rest.validation import validate
+
+LAB = {"name": "lab", "connector.class": "rest_plugins.Lab", "host": "lab.example", "pin": "tiger"}
+
+
+def validated(properties: dict[str, str], worker: dict[str, str] | None = None) -> dict[str, Any]:
+    config = WorkerConfig.configured({"plugin.path": str(Path(__file__).parent / "plugins"), **(worker or {})})
+    result = asyncio.run(validate(config, properties, []))
+    assert isinstance(result, dict), result
+    return result
+
+
+def errors_of(result: dict[str, Any]) -> dict[str, list[str]]:
+    return {each["value"]["name"]: each["value"]["errors"] for each in result["configs"] if each["value"]["errors"]}
+
+
+def test_a_file_outside_of_the_allowed_paths_is_refused(tmp_path: Path) -> None:
+    source = {"name": "a", "connector.class": "FileStreamSource", "topic": "a"}
+    worker = {"allowed.paths": str(tmp_path)}
+    assert not errors_of(validated(source | {"file": str(tmp_path / "a")}, worker))
+    assert "allowed.paths" in errors_of(validated(source | {"file": f"{tmp_path}/../a"}, worker))["file"][0]
+
+
+def test_the_policy_for_overrides_applies() -> None:
+    result = validated(LAB | {"producer.override.acks": "0"}, {"connector.client.config.override.policy": "None"})
+    assert list(errors_of(result)) == ["producer.override.acks"]
+
+
+def test_a_source_that_can_not_resume_exactly_can_not_require_it() -> None:
+    errors = errors_of(validated(LAB | {"exactly.once.support": "required"}))
+    assert "The connector does not support exactly-once" in errors["exactly.once.support"][-1]
+
+
+def test_the_own_check_of_a_plugin_is_an_error_of_its_key_without_the_secret() -> None:
+    result = validated(LAB | {"pin": "old-tiger"})
+    assert errors_of(result) == {"pin": ["The pin [hidden] has expired."]}
+    assert "tiger" not in json.dumps(result)
+
+
+def test_the_value_of_a_variable_is_checked_but_not_shown(tmp_path: Path) -> None:
+    (tmp_path / "values").write_text("word=walrus\n")
+    variable = f"${{file:{tmp_path}/values:word}}"
+    worker = {
+        "allowed.paths": str(tmp_path),
+        "config.providers": "file",
+        "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
+    }
+    for key in ("port", "producer.override.linger.ms"):
+        result = validated(LAB | {"host": variable, key: variable}, worker)
+        assert list(errors_of(result)) == [key]
+        assert "walrus" not in json.dumps(result)

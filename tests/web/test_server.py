@@ -1,0 +1,105 @@
+"""What each service does for all its requests."""
+
+import socket
+from collections.abc import Iterator
+from contextlib import ExitStack
+from urllib.parse import urlsplit
+
+import pytest
+
+from ottla.web import connections
+from tests.support.http_calls import call
+from tests.web.serving import service_at
+
+
+@pytest.fixture(scope="module")
+def url() -> Iterator[str]:
+    with service_at(body_bytes_max=100_000, allowed_origins=["https://portal.example"]) as found:
+        yield found
+
+
+def connect(url: str) -> socket.socket:
+    return socket.create_connection(("127.0.0.1", urlsplit(url).port or 0), timeout=10)
+
+
+def test_parts_of_a_path_are_decoded_and_a_final_slash_is_optional(url: str) -> None:
+    assert call(f"{url}/echo/a%2F%C3%B1/").body == {"word": "a/ñ"}
+
+
+def test_errors_are_json(url: str) -> None:
+    assert call(f"{url}/nothing").body == {"error_code": 404, "message": "HTTP 404 Not Found"}
+    assert call(f"{url}/echo", "PUT").status == 405
+
+
+@pytest.mark.parametrize("body", [b"{", b"\xff", b"NaN", b"1e999", b'"\\ud800"', b"[" * 50_000, b"1" * 5_000])
+def test_a_body_that_is_not_json_is_a_bad_request(url: str, body: bytes) -> None:
+    assert call(f"{url}/echo", "POST", body).status == 400
+
+
+def test_a_large_body_is_refused(url: str) -> None:
+    assert call(f"{url}/echo", "POST", "x" * 100_000).status == 413
+
+
+def test_a_client_that_waits_before_its_body_is_asked_for_it(url: str) -> None:
+    with connect(url) as client:
+        client.sendall(b"POST /echo HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n")
+        assert client.recv(100).startswith(b"HTTP/1.1 100")
+        client.sendall(b"1")
+        assert client.recv(100).startswith(b"HTTP/1.1 200")
+
+
+def test_neither_a_failure_nor_a_malformed_request_shows_its_content(
+    url: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    answer = call(f"{url}/fail/patient")
+    with connect(url) as client:
+        client.sendall(b"GET /patient \0 HTTP/9\r\n\r\n")
+        client.recv(100)
+    assert answer.status == 500
+    assert "KeyError" in caplog.text
+    assert "patient" not in caplog.text + answer.body["message"]
+
+
+def test_a_foreign_name_for_this_machine_is_refused(url: str) -> None:
+    assert call(f"{url}/public", headers={"Host": "evil.example:80"}).status == 403
+    assert call(f"{url}/public", headers={"Host": "[::1]:80"}).status == 200
+
+
+def test_only_own_and_allowed_pages_may_call(url: str) -> None:
+    for origin, status in {url: 200, "https://portal.example": 200, "https://evil.example": 403, "null": 403}.items():
+        assert call(f"{url}/echo", "POST", 1, headers={"Origin": origin}).status == status
+
+
+def test_an_allowed_page_gets_its_preflight_but_no_other_method(url: str) -> None:
+    origin = {"Origin": "https://portal.example"}
+    assert call(f"{url}/echo", "OPTIONS", headers=origin).headers["Access-Control-Allow-Origin"] == origin["Origin"]
+    assert call(f"{url}/echo", "DELETE", headers=origin).status == 403
+
+
+def test_all_paths_begin_with_the_base_path() -> None:
+    with service_at(base_path="/base") as url:
+        assert [call(f"{url}{path}/public").status for path in ("/base", "", "/based")] == [200, 404, 404]
+
+
+def test_a_request_has_a_time_limit() -> None:
+    with service_at(timeout_s=0.01) as url:
+        assert call(f"{url}/hang").body == {"error_code": 500, "message": "Request timed out"}
+
+
+def test_a_client_that_never_ends_its_headers_is_disconnected() -> None:
+    with service_at(idle_s=0.2) as url, connect(url) as client:
+        client.sendall(b"GET /public HTTP/1.1\r\n")
+        assert client.recv(1) == b""
+
+
+def test_idle_connections_make_room_for_a_request(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(connections, "CONNECTIONS_MAX", 3)
+    with service_at() as url, ExitStack() as stack:
+        idle = [stack.enter_context(connect(url)) for _ in range(3)]
+        assert call(f"{url}/public").status == 200
+        assert idle[0].recv(1) == b""
+
+
+def test_a_service_that_others_can_reach_without_a_login_warns(caplog: pytest.LogCaptureFixture) -> None:
+    with service_at(host="0.0.0.0"):
+        assert "is open to other machines without TLS and a login" in caplog.text
