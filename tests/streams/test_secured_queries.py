@@ -24,7 +24,10 @@ PATIENTS = "ana", "luis", "eva", "juan", "rosa"
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WithLogins]:
     async def send() -> None:
-        async with Admin(bootstrap_servers=found.open) as admin, Producer(bootstrap_servers=found.open) as producer:
+        async with (
+            Admin(bootstrap_servers=found.open) as admin,
+            Producer(bootstrap_servers=found.open) as producer,
+        ):
             await admin.create_topic(BEATS.name, 2)
             for patient in PATIENTS:
                 await producer.send(BEATS, 1, key=patient)
@@ -51,7 +54,9 @@ def test_a_user_needs_a_kafka_password_and_the_permission_to_read_the_changelog(
     cluster.allow("ben", Operation.DESCRIBE, f"{id_}-totals-changelog")
 
     async def work() -> None:
-        first, second = (counter(id_, application_server=f"localhost:{port}", **cluster.settings()) for port in ports)
+        first, second = (
+            counter(id_, application_server=f"localhost:{port}", **cluster.settings()) for port in ports
+        )
         async with first[0], second[0]:
             await wait_for_counts(*counter(id_, **cluster.settings()))
             for user, status in {"ana:secret": 200, "ben:secret": 403, "ana:wrong": 401, None: 401}.items():

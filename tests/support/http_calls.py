@@ -34,7 +34,9 @@ def call(
     login = {} if user is None else {"Authorization": f"Basic {b64encode(user.encode()).decode()}"}
     data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
     try:
-        connection.request(method, f"{parts.path}?{parts.query}".removesuffix("?"), data, login | dict(headers or {}))
+        connection.request(
+            method, f"{parts.path}?{parts.query}".removesuffix("?"), data, login | dict(headers or {})
+        )
         with connection.getresponse() as response:
             return Answer(response.status, json.loads(response.read() or b"null"), dict(response.headers))
     finally:

@@ -5,12 +5,12 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ottla.client.blocking import Admin
 from ottla.client.admin import Acl, AclFilter, Operation, PatternType, PermissionType, ResourceType
-from tests.system.e2e.ottla_node import ottla_node
+from ottla.client.blocking import Admin
 from tests.support.certificates import Certificates, create_certificates
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
+from tests.system.e2e.ottla_node import ottla_node
 
 _PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 
@@ -36,7 +36,15 @@ class WithLogins(NamedTuple):
         }
 
     def allow(self, user: str, operation: Operation, topic: str) -> None:
-        acl = Acl(ResourceType.TOPIC, topic, PatternType.LITERAL, f"User:{user}", "*", operation, PermissionType.ALLOW)
+        acl = Acl(
+            ResourceType.TOPIC,
+            topic,
+            PatternType.LITERAL,
+            f"User:{user}",
+            "*",
+            operation,
+            PermissionType.ALLOW,
+        )
         with Admin(bootstrap_servers=self.open) as admin:
             admin.create_acls([acl])
             wait_until(lambda: acl in admin.describe_acls(AclFilter()))
@@ -51,7 +59,7 @@ def broker_with_logins(directory: Path) -> Iterator[WithLogins]:
     settings = {
         "listeners": ",".join(f"{name}://{address}" for name, address in addresses.items()),
         "controller.quorum.bootstrap.servers": addresses["CONTROLLER"],
-        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,SSL:SSL,CONTROLLER:PLAINTEXT",
+        "listener.security.protocol.map": "CONTROLLER:PLAINTEXT," + ",".join(f"{n}:{n}" for n in names[:3]),
         "ssl.keystore.type": "PEM",
         "ssl.keystore.location": str(files.server),
         "ssl.truststore.type": "PEM",

@@ -17,10 +17,11 @@ from ottla.protocol.config_exception import ConfigException
 from ottla.web import sessions
 from ottla.web.cluster_login import ClusterLogin
 from ottla.web.own_logins import CertificateLogin, PasswordFile
-from ottla.web.peers import Peers, PeerUnreachable
+from ottla.web.peers import Peers, PeerUnreachable, own_authorization
 from tests.support.certificates import create_certificates
 from tests.support.http_calls import call, trusting
 from tests.support.logins import WithLogins, broker_with_logins
+from tests.support.secured import secured_node
 from tests.web.serving import service_at
 
 
@@ -43,7 +44,9 @@ def test_only_a_right_password_opens_more_than_public_paths(with_file: str) -> N
     assert call(f"{with_file}/public").status == 200
 
 
-@pytest.mark.parametrize("header", ["Basic", "Basic !", "Basic /w==", "Basic ñ", "Bearer a", "Bearer", "Other a"])
+@pytest.mark.parametrize(
+    "header", ["Basic", "Basic !", "Basic /w==", "Basic ñ", "Bearer a", "Bearer", "Other a"]
+)
 def test_other_credentials_are_refused(with_file: str, header: str) -> None:
     assert call(f"{with_file}/echo/a", headers={"Authorization": header}).status == 401
 
@@ -123,3 +126,23 @@ def test_a_renewed_certificate_is_used_without_a_restart(cluster: WithLogins, tm
     with service_at("https", tls=TlsSettings(str(own))) as url:
         own.write_bytes(renewed.server.read_bytes())
         assert call(f"{url}/public", tls=trusting(renewed.authority)).status == 200
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize(
+    "implementation", ["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))]
+)
+def test_a_service_with_oauth_takes_tokens_and_passwords(implementation: str, tmp_path: Path) -> None:
+    with secured_node(tmp_path, implementation) as node:
+        own = ClientSettings(
+            bootstrap_servers=node.sasl,
+            security_protocol="SASL_SSL",
+            sasl_mechanism="OAUTHBEARER",
+            sasl_oauth_token=node.new_token,
+            **node.trust,
+        )
+        with service_at(login=ClusterLogin(own)) as url:
+            headers = (asyncio.run(own_authorization(own)), {"Authorization": "Bearer a.b.c"})
+            assert [call(f"{url}/echo/a", headers=each).status for each in headers] == [200, 401]
+            users = ("ana:secret", "ana:wrong", "a,=\n\u202e:\x07ñ")
+            assert [call(f"{url}/echo/a", user=each).status for each in users] == [200, 401, 401]

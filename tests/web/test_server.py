@@ -42,7 +42,9 @@ def test_a_large_body_is_refused(url: str) -> None:
 
 def test_a_client_that_waits_before_its_body_is_asked_for_it(url: str) -> None:
     with connect(url) as client:
-        client.sendall(b"POST /echo HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n")
+        client.sendall(
+            b"POST /echo HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n"
+        )
         assert client.recv(100).startswith(b"HTTP/1.1 100")
         client.sendall(b"1")
         assert client.recv(100).startswith(b"HTTP/1.1 200")
@@ -66,13 +68,21 @@ def test_a_foreign_name_for_this_machine_is_refused(url: str) -> None:
 
 
 def test_only_own_and_allowed_pages_may_call(url: str) -> None:
-    for origin, status in {url: 200, "https://portal.example": 200, "https://evil.example": 403, "null": 403}.items():
+    for origin, status in {
+        url: 200,
+        "https://portal.example": 200,
+        "https://evil.example": 403,
+        "null": 403,
+    }.items():
         assert call(f"{url}/echo", "POST", 1, headers={"Origin": origin}).status == status
 
 
 def test_an_allowed_page_gets_its_preflight_but_no_other_method(url: str) -> None:
     origin = {"Origin": "https://portal.example"}
-    assert call(f"{url}/echo", "OPTIONS", headers=origin).headers["Access-Control-Allow-Origin"] == origin["Origin"]
+    assert (
+        call(f"{url}/echo", "OPTIONS", headers=origin).headers["Access-Control-Allow-Origin"]
+        == origin["Origin"]
+    )
     assert call(f"{url}/echo", "DELETE", headers=origin).status == 403
 
 

@@ -83,6 +83,15 @@ def test_a_secret_stays_hidden_when_its_transformation_is_no_longer_listed() -> 
     assert "pepper" not in Secrets(STORED | {"transforms": ""}, PLUGINS).masked().values()
 
 
+def test_a_worker_without_the_plugin_hides_all_its_keys_unless_it_is_one_of_java() -> None:
+    missing = Secrets(STORED | {"connector.class": "gone.Lab"}, PLUGINS).masked()
+    assert [missing[key] for key in ("name", "connector.class", "pin")] == ["lab", "gone.Lab", "[hidden]"]
+    assert Secrets(STORED | {"connector.class": "io.lab.Lab"}, PLUGINS).masked()["host"] == "lab.example"
+
+
 def test_a_secret_that_a_connector_has_copied_is_hidden_in_tasks_and_messages() -> None:
-    assert SECRETS.mask_task({"pin": "tiger", "login": "ana/tiger"}) == {"pin": "[hidden]", "login": "ana/[hidden]"}
+    assert SECRETS.mask_task({"pin": "tiger", "login": "ana/tiger"}) == {
+        "pin": "[hidden]",
+        "login": "ana/[hidden]",
+    }
     assert SECRETS.scrub("lion was refused") == "[hidden] was refused"

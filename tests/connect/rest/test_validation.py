@@ -12,14 +12,20 @@ LAB = {"name": "lab", "connector.class": "rest_plugins.Lab", "host": "lab.exampl
 
 
 def validated(properties: dict[str, str], worker: dict[str, str] | None = None) -> dict[str, Any]:
-    config = WorkerConfig.configured({"plugin.path": str(Path(__file__).parent / "plugins"), **(worker or {})})
+    config = WorkerConfig.configured(
+        {"plugin.path": str(Path(__file__).parent / "plugins"), **(worker or {})}
+    )
     result = asyncio.run(validate(config, properties, []))
     assert isinstance(result, dict), result
     return result
 
 
 def errors_of(result: dict[str, Any]) -> dict[str, list[str]]:
-    return {each["value"]["name"]: each["value"]["errors"] for each in result["configs"] if each["value"]["errors"]}
+    return {
+        each["value"]["name"]: each["value"]["errors"]
+        for each in result["configs"]
+        if each["value"]["errors"]
+    }
 
 
 def test_a_file_outside_of_the_allowed_paths_is_refused(tmp_path: Path) -> None:
@@ -30,7 +36,9 @@ def test_a_file_outside_of_the_allowed_paths_is_refused(tmp_path: Path) -> None:
 
 
 def test_the_policy_for_overrides_applies() -> None:
-    result = validated(LAB | {"producer.override.acks": "0"}, {"connector.client.config.override.policy": "None"})
+    result = validated(
+        LAB | {"producer.override.acks": "0"}, {"connector.client.config.override.policy": "None"}
+    )
     assert list(errors_of(result)) == ["producer.override.acks"]
 
 

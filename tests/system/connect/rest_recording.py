@@ -14,8 +14,10 @@ from tests.system.connect.worker_process import WorkerProcess, distributed
 _RECORDING = Path(__file__).parent / "kafka_rest_responses.json"
 _VARYING = ("version", "commit", "kafka_cluster_id", "last_modified")
 """Only their presence is compared."""
-_OWN_KEYS = re.compile(r".*plugin\.version|config\.action\.reload|.*\.converter\.type|errors\.deadletterqueue\..*")
-"""Keys that only one of the workers lists. Ottla has one version of each plugin, and dead letters of sources."""
+_OWN_KEYS = re.compile(
+    r".*plugin\.version|config\.action\.reload|.*\.converter\.type|errors\.deadletterqueue\..*"
+)
+"""Keys that only one worker lists. Ottla has one version of each plugin, and dead letters of sources."""
 _OWN_PLUGINS = ("ottla.", "org.apache.kafka.connect.mirror.")
 
 
@@ -99,10 +101,17 @@ def _essence(body: Any) -> Any:
             return {"name": name, "error_count": body["error_count"], "errors": errors, "values": shown}
         case [{"default_value": _}, *_]:
             keys = [each for each in body if not _OWN_KEYS.fullmatch(each["name"])]
-            described = {each["name"]: [each[part] for part in ("type", "required", "default_value", "group")] for each in keys}
+            described = {
+                each["name"]: [each[part] for part in ("type", "required", "default_value", "group")]
+                for each in keys
+            }
             return {"fields": sorted(body[0]), "keys": described}
         case [{"class": _}, *_]:
-            return sorted(f"{each['type']} {each['class']}" for each in body if not each["class"].startswith(_OWN_PLUGINS))
+            return sorted(
+                f"{each['type']} {each['class']}"
+                for each in body
+                if not each["class"].startswith(_OWN_PLUGINS)
+            )
         case dict():
             return {key: "*" if key in _VARYING and value else _essence(value) for key, value in body.items()}
         case list():

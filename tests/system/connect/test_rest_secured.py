@@ -27,7 +27,9 @@ class Follower(NamedTuple):
     workers: list[WorkerProcess]
 
     def call(self, method: str, path: str, body: object = None, user: str | None = "ana") -> Answer:
-        return call(self.url + path, method, body, user=user and f"{user}:secret", tls=trusting(self.authority))
+        return call(
+            self.url + path, method, body, user=user and f"{user}:secret", tls=trusting(self.authority)
+        )
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +66,13 @@ def follower(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Follower]:
 
 def test_the_permissions_on_the_configuration_topic_decide(follower: Follower) -> None:
     users = ("ana", "ben", "eva", "nobody", None)
-    assert [follower.call("GET", "/connectors", user=each).status for each in users] == [200, 200, 403, 401, 401]
+    assert [follower.call("GET", "/connectors", user=each).status for each in users] == [
+        200,
+        200,
+        403,
+        401,
+        401,
+    ]
     assert [follower.call("DELETE", "/connectors/none", user=each).status for each in users[:2]] == [404, 403]
     assert follower.call("GET", "/health", user=None).status == 200
 
@@ -72,19 +80,26 @@ def test_the_permissions_on_the_configuration_topic_decide(follower: Follower) -
 def test_a_write_is_forwarded_to_the_leader_unless_it_was_forwarded_twice(follower: Follower) -> None:
     body = {"name": "forwarded", "config": LAB, "initial_state": "STOPPED"}
     assert follower.call("POST", "/connectors?forward=false", body).status == 409
-    assert follower.call("POST", "/connectors", body).headers["Location"] == f"{follower.url}/connectors/forwarded"
+    assert (
+        follower.call("POST", "/connectors", body).headers["Location"]
+        == f"{follower.url}/connectors/forwarded"
+    )
     assert follower.call("GET", "/connectors/forwarded").status == 200
 
 
 def test_a_secret_is_never_shown_and_stays_with_its_host(follower: Follower) -> None:
     path = "/connectors/secret/config"
-    answers = [follower.call("POST", "/connectors", {"name": "secret", "config": LAB, "initial_state": "STOPPED"})]
+    answers = [
+        follower.call("POST", "/connectors", {"name": "secret", "config": LAB, "initial_state": "STOPPED"})
+    ]
     answers.append(follower.call("PUT", path, follower.call("GET", path).body | {"topic": "other"}))
     answers.append(follower.call("PATCH", path, {"tasks.max": 1}))
     answers.append(follower.call("PATCH", path, {"host": "evil.example"}))
     answers.append(follower.call("GET", "/connectors?expand=info"))
     assert [each.status for each in answers] == [201, 200, 200, 400, 200]
-    assert "tiger" not in json.dumps([each.body for each in answers] + [each.log for each in follower.workers])
+    assert "tiger" not in json.dumps(
+        [each.body for each in answers] + [each.log for each in follower.workers]
+    )
 
 
 def test_the_overview_has_the_progress_of_tasks_on_all_workers(follower: Follower) -> None:
@@ -93,7 +108,14 @@ def test_the_overview_has_the_progress_of_tasks_on_all_workers(follower: Followe
         return [task for each in connectors if each["name"] == "lab" for task in each["tasks"]]
 
     follower.call("PUT", "/connectors/lab/config", LAB)
-    wait_until(lambda: [(each["state"], each["records"]) for each in tasks()], equals=[("RUNNING", 1)] * 2, interval_s=0.2)
+    wait_until(
+        lambda: [(each["state"], each["records"]) for each in tasks()],
+        equals=[("RUNNING", 1)] * 2,
+        interval_s=0.2,
+    )
     assert len({each["worker_id"] for each in tasks()}) == 2
-    assert [follower.call("POST", f"/connectors/lab/tasks/{task}/restart").status for task in (0, 1)] == [204, 204]
+    assert [follower.call("POST", f"/connectors/lab/tasks/{task}/restart").status for task in (0, 1)] == [
+        204,
+        204,
+    ]
     assert follower.call("GET", "/connectors/lab/tasks").body[0]["config"]["pin"] == "[hidden]"

@@ -17,7 +17,7 @@ from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.settings import HIDDEN, KafkaType, definitions
 from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.connect.config.connector_config import SinkConfig, SourceConfig
-from ottla.connect.config.plugins import Plugins
+from ottla.connect.config.plugins import Plugins, UnknownPlugin
 from ottla.connect.core.config_state import Properties
 from ottla.connect.herder.errors import BadRequest
 from ottla.connect.rest.keys import CONVERTERS
@@ -37,6 +37,8 @@ _SECRET_IN_VALUE: Final = re.compile(
 _VARIABLE: Final = re.compile(r"\s*\$\{[^}:]+:[^}]*\}\s*")
 _OVERRIDES: Final = tuple(f"{client}.override" for client in CLIENTS)
 _NUMBERS: Final = ("SHORT", "INT", "LONG", "DOUBLE")
+_OF_JAVA: Final = ("org.", "com.", "io.", "net.")
+"""Beginnings of the classes that Java's workers leave behind. Users need their settings to replace them."""
 _SCRUBBED_LENGTH_MIN: Final = 4
 """A shorter secret would match parts of ordinary words."""
 
@@ -51,7 +53,11 @@ class Secrets:
         """Return whether a value is hidden. A variable such as `${file:PATH:KEY}` is not."""
         if not text.strip() or _VARIABLE.fullmatch(text):
             return False
-        if self._types.get(key) == "PASSWORD" or _SECRET_KEY.search(key[-32:]):
+        if (
+            self._types.get(key) == "PASSWORD"
+            or _SECRET_KEY.search(key[-32:])
+            or self._is_of_missing_plugin(key)
+        ):
             return True
         return any(not each.startswith("${") for each in _passwords_in(text))
 
@@ -103,15 +109,30 @@ class Secrets:
         return {key: text for key, text in self._properties.items() if self.is_secret(key, text)}
 
     @cached_property
-    def _types(self) -> dict[str, KafkaType]:
-        """The types of the keys of all plugins, also of those that `transforms` no longer lists."""
-        types: dict[str, KafkaType] = {}
+    def _classes(self) -> dict[str, type | None]:
+        """All plugins by their prefix, also those that `transforms` no longer lists. None: it is missing."""
+        classes: dict[str, type | None] = {}
         for key, name in self._properties.items():
-            if (found := _named_plugin(key)) is not None:
-                with suppress(ConfigException):  # then the names of its keys decide
-                    plugin: type = self._plugins.find(found[0], name.strip())
-                    types |= {found[1] + each: kind for each, kind in _types_of(plugin).items()}
-        return types
+            if (found := _named_plugin(key)) is not None and name.strip():
+                try:
+                    classes[found[1]] = self._plugins.find(found[0], name.strip())
+                except UnknownPlugin:
+                    if not name.strip().startswith(_OF_JAVA):
+                        classes[found[1]] = None
+        return classes
+
+    @cached_property
+    def _types(self) -> dict[str, KafkaType]:
+        found = [
+            (prefix, _types_of(plugin)) for prefix, plugin in self._classes.items() if plugin is not None
+        ]
+        return {prefix + key: kind for prefix, types in found for key, kind in types.items()}
+
+    def _is_of_missing_plugin(self, key: str) -> bool:
+        """Without the plugin, any of its keys could have the type `Secret`."""
+        prefix = f"{self._owner(key)}.".removeprefix(".")
+        is_missing = prefix in self._classes and self._classes[prefix] is None
+        return is_missing and _named_plugin(key) is None and not self._is_harmless(key)
 
     @cached_property
     def _prefixes(self) -> list[str]:
@@ -128,9 +149,9 @@ class Secrets:
         owner = self._owner(key)
         if owner in _OVERRIDES:
             return not is_connection_key(key.removeprefix(f"{owner}."))
-        if key in self._types:
-            return key == "topic" or (self._types[key] in _NUMBERS and "port" not in key.lower())
-        is_common = key in _types_of(SourceConfig) or key in _types_of(SinkConfig)
+        if self._types.get(key) in _NUMBERS:
+            return "port" not in key.lower()
+        is_common = key == "topic" or key in _types_of(SourceConfig) or key in _types_of(SinkConfig)
         return (is_common and _named_plugin(key) is None) or key.startswith("topic.creation.")
 
 
@@ -148,7 +169,9 @@ def _named_plugin(key: str) -> tuple[Callable[..., Plugin], str] | None:
 
 @cache
 def _types_of(configurable: type) -> dict[str, KafkaType]:
-    return {each.key: each.type for each in definitions(configurable)}
+    with suppress(ConfigException, NameError):  # such a class has never passed validation
+        return {each.key: each.type for each in definitions(configurable)}
+    return {}
 
 
 def _passwords_in(text: str) -> list[str]:

@@ -187,7 +187,9 @@ class _Validation:
         if not self._worker.is_exactly_once:
             self._refuse(name, "This worker does not have exactly-once source support enabled.")
         if not source.can_resume_exactly:
-            self._refuse(name, "The connector does not support exactly-once semantics with the provided configuration.")
+            self._refuse(
+                name, "The connector does not support exactly-once semantics with the provided configuration."
+            )
 
     def _check_sink(self) -> None:
         names = ("topics", "topics.regex", "errors.deadletterqueue.topic.name")

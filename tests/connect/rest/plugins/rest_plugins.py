@@ -20,7 +20,9 @@ class Lab(Source):
     async def poll(self) -> list[SourceRecord]:
         """Send one record from each task."""
         partition = {"task": self.task.id}
-        record = SourceRecord(topic=self.topic, value="a", source_partition=partition, source_offset={"at": 1})
+        record = SourceRecord(
+            topic=self.topic, value="a", source_partition=partition, source_offset={"at": 1}
+        )
         return [] if self.task.offset(partition) else [record]
 
 
