@@ -35,6 +35,11 @@ def test_a_file_outside_of_the_allowed_paths_is_refused(tmp_path: Path) -> None:
     assert "allowed.paths" in errors_of(validated(source | {"file": f"{tmp_path}/../a"}, worker))["file"][0]
 
 
+def test_a_path_that_can_not_exist_is_refused(tmp_path: Path) -> None:
+    source = {"name": "a", "connector.class": "FileStreamSource", "topic": "a", "file": f"{tmp_path}/a\0b"}
+    assert list(errors_of(validated(source, {"allowed.paths": str(tmp_path)}))) == ["file"]
+
+
 def test_the_policy_for_overrides_applies() -> None:
     result = validated(
         LAB | {"producer.override.acks": "0"}, {"connector.client.config.override.policy": "None"}

@@ -112,6 +112,8 @@ def _essence(body: Any) -> Any:
                 for each in body
                 if not each["class"].startswith(_OWN_PLUGINS)
             )
+        case {"error_code": 500, "message": message}:
+            return body | {"message": message.partition("\n")[0]}  # Java adds the column of the body
         case dict():
             return {key: "*" if key in _VARYING and value else _essence(value) for key, value in body.items()}
         case list():

@@ -104,7 +104,10 @@ class WorkerConfig(Configurable):
 
     def allows(self, path: Path) -> bool:
         """Return whether a path is in `allowed.paths`, also after following links."""
-        resolved = path.resolve()
+        try:
+            resolved = path.resolve()
+        except (ValueError, RuntimeError):  # a null character, or a loop of links
+            return False
         return any(resolved.is_relative_to(Path(each).resolve()) for each in self.allowed_paths)
 
     def check_paths(self, plugin: Configurable) -> None:
