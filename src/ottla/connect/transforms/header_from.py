@@ -8,7 +8,7 @@ from ottla.connect.api.schema import Schema
 from ottla.connect.api.settings import setting
 from ottla.connect.converters.values.hash_map import changed_copy
 from ottla.connect.converters.values.schema_cache import SchemaCache
-from ottla.connect.transforms.shared.checks import has_names
+from ottla.connect.transforms.shared.checks import has_entries
 from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 from ottla.connect.transforms.shared.structs import ReadsFields, require_map, struct_like
 from ottla.protocol.config_exception import ConfigException
@@ -17,9 +17,9 @@ from ottla.protocol.config_exception import ConfigException
 class HeaderFrom(KeyOrValue, ReadsFields):
     """Copies or moves fields into headers."""
 
-    fields: list[str] = setting(check=has_names, importance="HIGH")
+    fields: list[str] = setting(check=has_entries, importance="HIGH")
     """The names of the fields."""
-    headers: list[str] = setting(check=has_names, importance="HIGH")
+    headers: list[str] = setting(check=has_entries, importance="HIGH")
     """The names of the headers, one for each field."""
     operation: Literal["move", "copy"] = setting(importance="HIGH")
     """Whether the fields are removed from the key or value."""

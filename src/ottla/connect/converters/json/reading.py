@@ -18,6 +18,7 @@ Reader = Callable[[Any], Any]
 _CHANGED: Final = frozenset({dict, list, Decimal})
 _NODE_TYPES: Final = {str: "STRING", bool: "BOOLEAN", list: "ARRAY", dict: "OBJECT", type(None): "NULL"}
 _NOT_FINITE: Final = ("NaN", "Infinity", "-Infinity")
+_SCHEMA_SIZE: Final = 32
 ALLOWANCE: Final = 16 * 1024 * 1024
 
 
@@ -59,7 +60,8 @@ def reader_of(schema: Schema | None, rules: Rules) -> Reader:
     read = _logical_reader(schema) or _plain_reader(schema, rules)
     default = schema.default if rules.replaces_null else None
     is_mutable = default.__class__ in (list, dict)
-    size = len(repr(default)) * (8 if is_mutable else 1)
+    size = 0 if schema.default is None else _default_size(schema)  # a later writer may insert the default
+    rules.spend(_SCHEMA_SIZE + size)
 
     def read_nullable(node: Any) -> Any:
         if node is not None:
@@ -70,6 +72,13 @@ def reader_of(schema: Schema | None, rules: Rules) -> Reader:
         return deepcopy(default) if is_mutable else default
 
     return read_nullable
+
+
+def _default_size(schema: Schema) -> int:
+    """Return an upper bound. Each null in a default can become the default of a part."""
+    own = len(repr(schema.default)) * (8 if schema.default.__class__ in (list, dict) else 1)
+    parts = filter(None, (*schema.fields.values(), schema.key_schema, schema.value_schema))
+    return (1 if schema.default is None else own) * max(map(_default_size, parts), default=1)
 
 
 def _logical_reader(schema: Schema) -> Reader | None:

@@ -9,9 +9,13 @@ def has_no_empty_names(names: list[str]) -> None:
         raise ValueError("values must not be empty")
 
 
-def has_names(names: list[str]) -> None:
-    if not names:
+def has_entries(entries: list[str]) -> None:
+    if not entries:
         raise ValueError("Empty list")
+
+
+def has_names(names: list[str]) -> None:
+    has_entries(names)
     has_no_empty_names(names)
 
 

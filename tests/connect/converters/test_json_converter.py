@@ -1,0 +1,129 @@
+import json
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from enum import Enum
+from typing import Any
+from uuid import UUID
+
+import pytest
+
+from ottla.connect import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, ConfigException, DataError, Schema, Type, decimal_schema
+from ottla.connect.converters.json.converter import JsonConverter
+
+PLAIN = JsonConverter(schemas_enable=False)
+PULSE = Schema(Type.STRUCT, fields={"bed": Schema(Type.STRING), "bpm": Schema(Type.INT8)})
+
+
+@dataclass
+class Pulse:
+    bed: str
+    bpm: int
+
+
+class Ward(Enum):
+    ICU = "icu"
+
+
+def envelope(schema: Any, payload: Any) -> bytes:
+    return json.dumps({"schema": schema, "payload": payload}).encode()
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        ({"z": 1, "a": (1e10, None)}, '{"z":1,"a":[1.0E10,null]}'),
+        (Pulse("7", 61), '{"bed":"7","bpm":61}'),
+        (datetime(2026, 3, 1, 8, 30, tzinfo=UTC), '"2026-03-01T08:30:00Z"'),
+        ([date(2026, 3, 1), time(8, 30)], '["2026-03-01","08:30:00"]'),
+        (Decimal("0.10"), "0.10"),
+        ({UUID(int=1): Ward.ICU}, '{"00000000-0000-0000-0000-000000000001":"icu"}'),
+        ({1: b"ab", 2: {"y", "x"}}, '[[1,"YWI="],[2,["x","y"]]]'),
+        (float("nan"), '"NaN"'),
+        (2**70, "1180591620717411303424"),
+    ],
+)
+def test_python_values_without_a_schema_have_a_json_form(value: Any, text: str) -> None:
+    assert PLAIN.serialize("t", None, value) == text.encode()
+
+
+@pytest.mark.parametrize(
+    ("schema", "value"),
+    [
+        (decimal_schema(2), Decimal("-1.5")),
+        (DATE_SCHEMA, date(1931, 3, 1)),
+        (TIME_SCHEMA, time(8, 30, 1, 5000)),
+        (TIMESTAMP_SCHEMA, datetime(2026, 3, 1, tzinfo=timezone(timedelta(hours=2)))),
+        (TIMESTAMP_SCHEMA.as_optional(), None),
+        (Schema(Type.FLOAT32), 36.6),
+        (Schema(Type.FLOAT64), float("-inf")),
+        (PULSE, {"bed": "7", "bpm": 61}),
+    ],
+)
+def test_values_with_a_schema_are_read_as_they_were_written(schema: Schema, value: Any) -> None:
+    converter = JsonConverter()
+    assert converter.deserialize("t", converter.serialize("t", schema, value)) == (schema, value)
+
+
+@pytest.mark.parametrize(
+    ("schema", "value", "text"),
+    [
+        (None, {"vitals": [{"age": timedelta(1)}]}, "Field vitals.age: The type timedelta"),
+        (None, {"Ana Ruiz": object()}, r"Field \*: The type object"),
+        (PULSE, {"bed": 7, "bpm": 61}, "Field bed: Invalid type for STRING: int"),
+        (PULSE, Pulse("7", 200), "Field bpm: The number is too large for INT8"),
+        (PULSE, {"bed": "7"}, "Field bpm: Conversion error: null value"),
+        (PULSE, {"bed": "7", "bpm": 61, "spo2": 97}, "Field spo2: The schema does not have this field"),
+        (decimal_schema(1), Decimal("0.25"), "mismatching scale"),
+    ],
+)
+def test_an_error_names_the_field_and_the_type(schema: Schema | None, value: Any, text: str) -> None:
+    with pytest.raises(DataError, match=text):
+        PLAIN.serialize("t", schema, value)
+
+
+def test_plain_json_with_schemas_enabled_names_the_keys_to_set() -> None:
+    with pytest.raises(DataError, match=r"key\.converter=org\S+ and key\.converter\.schemas\.enable=false"):
+        JsonConverter(converter_type="key").deserialize("t", b'{"bed": 7}')
+
+
+def test_data_of_a_schema_registry_is_recognized() -> None:
+    with pytest.raises(DataError, match="schema registry"):
+        PLAIN.deserialize("t", b"\x00\x00\x00\x00\x07\x02a")
+
+
+def test_text_after_the_json_is_not_dropped() -> None:
+    with pytest.raises(DataError, match="not JSON"):
+        PLAIN.deserialize("t", b'{"bed": 7}{"bed": 8}')
+
+
+@pytest.mark.parametrize("payload", ["61", 300, 1.5, True])
+def test_a_payload_that_does_not_fit_its_schema_does_not_become_another_number(payload: Any) -> None:
+    with pytest.raises(DataError, match="INT8"):
+        JsonConverter().deserialize("t", envelope({"type": "int8"}, payload))
+
+
+def test_an_invalid_schema_content_is_refused_at_once() -> None:
+    with pytest.raises(ConfigException, match=r"schema\.content"):
+        JsonConverter(schema_content='{"type": "text"}')
+
+
+def test_records_do_not_share_a_default_that_can_be_changed() -> None:
+    converter, data = JsonConverter(), envelope({"type": "array", "items": {"type": "int8"}, "default": []}, None)
+    converter.deserialize("t", data)[1].append(1)
+    assert converter.deserialize("t", data)[1] == []
+
+
+@pytest.mark.parametrize("replaces", [True, False])
+def test_nested_defaults_cannot_fill_the_memory(replaces: bool) -> None:
+    schema: dict[str, Any] = {"type": "string", "optional": True, "default": "x" * 1000}
+    for _ in range(8):
+        schema = {"type": "array", "optional": True, "items": schema, "default": [None] * 100}
+    with pytest.raises(DataError, match="too large"):
+        JsonConverter(replace_null_with_default=replaces).deserialize("t", envelope(schema, None))
+
+
+def test_missing_fields_cannot_fill_the_memory() -> None:
+    struct = {"type": "struct", "fields": [{"type": "int8", "optional": True, "field": "x" * 100_000}]}
+    with pytest.raises(DataError, match="too large"):
+        JsonConverter().deserialize("t", envelope({"type": "array", "items": struct}, [{}] * 10_000))

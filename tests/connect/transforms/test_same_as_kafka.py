@@ -1,0 +1,154 @@
+"""Converters and transformations give the same bytes as those of Apache Kafka 4.3.1, or both fail."""
+
+import json
+import re
+from collections import Counter
+from typing import Any
+
+import pytest
+
+from ottla.connect import ConfigException, DataError, Header, Predicate, SinkRecord, converters, transforms
+from ottla.connect.api.settings import definitions
+from ottla.connect.converters.values import hash_map
+from ottla.protocol.java_double import exact_float32
+from tests.support.oracle.apache_kafka import PREVIOUS, ROOT, run_tool
+from tests.support.oracle.connect_cases import HEADER, Cases, Json
+
+pytestmark = pytest.mark.needs("kafka")
+PLUGINS: dict[str, Any] = {each.class_name: each for each in [*converters.PLUGINS, *transforms.PLUGINS]}
+ONLY_JAVA_FAILS = re.compile(
+    r"does not have corresponding schema type|not supported by Connect's data API|mismatching scale"
+    r"|\[mask fields\], found: null|Cannot list fields on non-struct type|is not a valid field name"
+    r"|No schema defined for|Schema.keySchema\(\). is null"
+)
+"""The differences in docs/compatibility.md, by their errors."""
+ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999")
+ADDRESS_OF_BYTES = b"[B@"
+DAY_BEFORE_1970 = re.compile(rb"19[0-6]\d-\d\d-\d\dT")
+LARGE_FLOAT = re.compile(rb"(\d\.\d+E\d+)")
+
+
+def ask_java(questions: list[Any]) -> list[Any]:
+    source = str(ROOT / "tests/support/java/ConnectPlugins.java")
+    done = run_tool(source, stdin="\n".join(map(json.dumps, questions)), timeout_s=300, version=PREVIOUS)
+    assert done.returncode == 0, done.stderr
+    return [json.loads(line) for line in done.stdout.split("\n")[:-1]]
+
+
+def create(settings: Json) -> Any:
+    return PLUGINS[settings["type"]].configured(settings)
+
+
+def run(case: Json) -> Any:
+    """Do what `ConnectPlugins.java` does."""
+    reader, writer, simple = create(case["reader"]), create(case["writer"]), create({"type": HEADER})
+
+    def read(converter: Any, data: str | None) -> Any:
+        return converter.deserialize("", None if data is None else bytes.fromhex(data))
+
+    def write(converter: Any, schema: Any, value: Any) -> str | None:
+        data = converter.serialize("", schema, value)
+        return None if data is None else data.hex()
+
+    (key_schema, key), (value_schema, value) = read(reader, case["key"]), read(reader, case["value"])
+    record = SinkRecord(
+        topic=case["topic"], key_schema=key_schema, key=key, value_schema=value_schema, value=value, partition=3,
+        timestamp_ms=case["timestamp"], original_topic="", original_partition=3, offset=42,
+        headers=tuple(Header(name, *reversed(read(simple, data))) for name, data in case["headers"]),
+    )
+    for plugin in map(create, case["steps"]):
+        if isinstance(plugin, Predicate):
+            return plugin.test(record)
+        given, before = record, repr((record.key, record.value, record.key_schema, record.value_schema))
+        record = plugin.apply(given)
+        assert repr((given.key, given.value, given.key_schema, given.value_schema)) == before
+        if record is None:
+            return None
+    headers = [part for each in record.headers for part in (each.key, write(simple, each.schema, each.value))]
+    return [record.topic, write(writer, record.key_schema, record.key), write(writer, record.value_schema, record.value), *headers]
+
+
+def ours(case: Json) -> Any:
+    try:
+        return run(case)
+    except (DataError, ConfigException) as error:
+        return {"error": str(error)}
+
+
+def verdict(our: Any, their: Any) -> str:
+    if isinstance(our, dict) and isinstance(their, dict):
+        return "both fail"
+    if isinstance(their, dict):
+        return "known" if ONLY_JAVA_FAILS.search(their["error"]) else "different"
+    if isinstance(our, dict):
+        return "known" if ONLY_WE_FAIL.search(our["error"]) else "different"
+    if our == their:
+        return "same"
+    is_comparable = isinstance(our, list) and isinstance(their, list) and len(our) == len(their)
+    return "known" if is_comparable and all(map(is_known_difference, our, their)) else "different"
+
+
+def is_known_difference(our: str | None, their: str | None) -> bool:
+    """Java prints the address of bytes, no day before 1970, and needless digits of some large floats."""
+    if our == their or not (our and their and re.fullmatch("[0-9a-f]+", our + their)):
+        return our == their
+    our_parts, their_parts = (
+        LARGE_FLOAT.split(DAY_BEFORE_1970.sub(b"", bytes.fromhex(each))) for each in (our, their)
+    )
+    if ADDRESS_OF_BYTES in bytes.fromhex(their).replace(b"\x00", b""):
+        return True
+    return our_parts[::2] == their_parts[::2] and all(
+        short == long or (len(short) < len(long) and exact_float32(float(short)) == exact_float32(float(long)))
+        for short, long in zip(our_parts[1::2], their_parts[1::2], strict=True)
+    )
+
+
+def judged(seed: int, count: int) -> tuple[dict[str, Any], list[tuple[Json, Any]]]:
+    """Return Java's keys of each plugin, and generated cases with Java's results."""
+    generator = Cases(seed)
+    cases = [generator.case() for _ in range(count)]
+    answers = ask_java([*cases, *PLUGINS])
+    return dict(zip(PLUGINS, answers[count:], strict=True)), list(zip(cases, answers[:count], strict=True))
+
+
+def differences(results: list[tuple[Json, Any]]) -> list[Any]:
+    verdicts = [verdict(ours(case), their) for case, their in results]
+    assert Counter(verdicts)["same"] > len(results) / 2
+    return [(ours(case), their, case) for (case, their), each in zip(results, verdicts, strict=True) if each == "different"]
+
+
+@pytest.fixture(scope="module")
+def java() -> tuple[dict[str, Any], list[tuple[Json, Any]]]:
+    return judged(seed=1, count=3000)
+
+
+def test_generated_records_give_the_same_bytes_as_in_kafka(java: Any) -> None:
+    assert differences(java[1])[:3] == []
+
+
+def test_each_transformation_and_predicate_succeeds_in_some_case(java: Any) -> None:
+    used = {step["type"] for case, their in java[1] if not isinstance(their, dict) for step in case["steps"]}
+    assert used == {each.class_name for each in transforms.PLUGINS}
+
+
+def test_the_comparison_notices_a_map_in_the_wrong_order(java: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hash_map, "copy_capacity", lambda _: 16)
+    assert differences(java[1])
+
+
+def test_plugins_have_the_keys_types_defaults_and_importances_of_kafka(java: Any) -> None:
+    def default(key: Any) -> str | None:
+        if key.is_required or key.default is None:
+            return "required" if key.is_required else None
+        return ",".join(key.default) if key.type == "LIST" else json.dumps(key.default).strip('"')
+
+    for name, plugin in PLUGINS.items():
+        our = [[each.key, each.type, default(each), each.importance] for each in definitions(plugin)]
+        their = [each[:4] for each in java[0][name]]
+        our, their = (sorted(each for each in keys if each[0] != "converter.type") for keys in (our, their))
+        assert our == their, name
+
+
+@pytest.mark.proof
+def test_very_many_generated_records_give_the_same_bytes_as_in_kafka() -> None:
+    assert differences(judged(seed=2, count=60_000)[1])[:3] == []
