@@ -8,7 +8,16 @@ from uuid import UUID
 
 import pytest
 
-from ottla.connect import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, ConfigException, DataError, Schema, Type, decimal_schema
+from ottla.connect import (
+    DATE_SCHEMA,
+    TIME_SCHEMA,
+    TIMESTAMP_SCHEMA,
+    ConfigException,
+    DataError,
+    Schema,
+    Type,
+    decimal_schema,
+)
 from ottla.connect.converters.json.converter import JsonConverter
 
 PLAIN = JsonConverter(schemas_enable=False)
@@ -109,7 +118,10 @@ def test_an_invalid_schema_content_is_refused_at_once() -> None:
 
 
 def test_records_do_not_share_a_default_that_can_be_changed() -> None:
-    converter, data = JsonConverter(), envelope({"type": "array", "items": {"type": "int8"}, "default": []}, None)
+    converter, data = (
+        JsonConverter(),
+        envelope({"type": "array", "items": {"type": "int8"}, "default": []}, None),
+    )
     converter.deserialize("t", data)[1].append(1)
     assert converter.deserialize("t", data)[1] == []
 

@@ -11,7 +11,8 @@ from ottla.connect import ConfigException, DataError, Header, Predicate, SinkRec
 from ottla.connect.api.settings import definitions
 from ottla.connect.converters.values import hash_map
 from ottla.protocol.java_double import exact_float32
-from tests.support.oracle.apache_kafka import PREVIOUS, ROOT, run_tool
+from tests.support.oracle.apache_kafka import PREVIOUS, run_tool
+from tests.support.paths import ROOT
 from tests.support.oracle.connect_cases import HEADER, Cases, Json
 
 pytestmark = pytest.mark.needs("kafka")
@@ -52,8 +53,16 @@ def run(case: Json) -> Any:
 
     (key_schema, key), (value_schema, value) = read(reader, case["key"]), read(reader, case["value"])
     record = SinkRecord(
-        topic=case["topic"], key_schema=key_schema, key=key, value_schema=value_schema, value=value, partition=3,
-        timestamp_ms=case["timestamp"], original_topic="", original_partition=3, offset=42,
+        topic=case["topic"],
+        key_schema=key_schema,
+        key=key,
+        value_schema=value_schema,
+        value=value,
+        partition=3,
+        timestamp_ms=case["timestamp"],
+        original_topic="",
+        original_partition=3,
+        offset=42,
         headers=tuple(Header(name, *reversed(read(simple, data))) for name, data in case["headers"]),
     )
     for plugin in map(create, case["steps"]):
@@ -65,7 +74,12 @@ def run(case: Json) -> Any:
         if record is None:
             return None
     headers = [part for each in record.headers for part in (each.key, write(simple, each.schema, each.value))]
-    return [record.topic, write(writer, record.key_schema, record.key), write(writer, record.value_schema, record.value), *headers]
+    return [
+        record.topic,
+        write(writer, record.key_schema, record.key),
+        write(writer, record.value_schema, record.value),
+        *headers,
+    ]
 
 
 def ours(case: Json) -> Any:
@@ -98,7 +112,8 @@ def is_known_difference(our: str | None, their: str | None) -> bool:
     if ADDRESS_OF_BYTES in bytes.fromhex(their).replace(b"\x00", b""):
         return True
     return our_parts[::2] == their_parts[::2] and all(
-        short == long or (len(short) < len(long) and exact_float32(float(short)) == exact_float32(float(long)))
+        short == long
+        or (len(short) < len(long) and exact_float32(float(short)) == exact_float32(float(long)))
         for short, long in zip(our_parts[1::2], their_parts[1::2], strict=True)
     )
 
@@ -114,7 +129,11 @@ def judged(seed: int, count: int) -> tuple[dict[str, Any], list[tuple[Json, Any]
 def differences(results: list[tuple[Json, Any]]) -> list[Any]:
     verdicts = [verdict(ours(case), their) for case, their in results]
     assert Counter(verdicts)["same"] > len(results) / 2
-    return [(ours(case), their, case) for (case, their), each in zip(results, verdicts, strict=True) if each == "different"]
+    return [
+        (ours(case), their, case)
+        for (case, their), each in zip(results, verdicts, strict=True)
+        if each == "different"
+    ]
 
 
 @pytest.fixture(scope="module")

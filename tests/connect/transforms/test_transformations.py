@@ -29,7 +29,12 @@ def changed(name: str, settings: str, value: Any) -> Any:
 @pytest.mark.parametrize(
     ("name", "settings", "value", "expected"),
     [
-        ("Flatten$Value", "", Visit({"born": date(1931, 3, 1)}), {"patient.born": date(1931, 3, 1), "bed": 7}),
+        (
+            "Flatten$Value",
+            "",
+            Visit({"born": date(1931, 3, 1)}),
+            {"patient.born": date(1931, 3, 1), "bed": 7},
+        ),
         ("MaskField$Value", "fields=patient", Visit(UUID(int=1)), {"patient": "", "bed": 7}),
         ("MaskField$Value", "fields=patient", None, None),
         ("Cast$Value", "spec=float64", Decimal("1.5"), 1.5),
@@ -38,14 +43,21 @@ def changed(name: str, settings: str, value: Any) -> Any:
         ("TimestampConverter$Value", "target.type=Date format=ddMMMyyyy", "01mar1931", date(1931, 3, 1)),
     ],
 )
-def test_transformations_accept_the_values_of_python_sources(name: str, settings: str, value: Any, expected: Any) -> None:
+def test_transformations_accept_the_values_of_python_sources(
+    name: str, settings: str, value: Any, expected: Any
+) -> None:
     assert changed(name, settings, value) == expected
 
 
 @pytest.mark.parametrize(
     ("name", "settings", "value", "text"),
     [
-        ("ReplaceField$Value", "exclude=a", "a line", "found: str. Use a converter .* or wrap the value with HoistField"),
+        (
+            "ReplaceField$Value",
+            "exclude=a",
+            "a line",
+            "found: str. Use a converter .* or wrap the value with HoistField",
+        ),
         ("ValueToKey", "fields=a", None, "RecordIsTombstone"),
         ("Cast$Value", "spec=bpm:int8", {"bpm": "high"}, "Field bpm: .* INT8"),
         ("InsertField$Value", "offset.field=at", {}, r"Remove offset\.field"),

@@ -14,33 +14,113 @@ CONNECT = "org.apache.kafka.connect."
 JSON = CONNECT + "json.JsonConverter"
 STRING = CONNECT + "storage.StringConverter"
 HEADER = CONNECT + "storage.SimpleHeaderConverter"
-BINARY = [f"{CONNECT}converters.{name}Converter" for name in "Boolean ByteArray Short Integer Long Float Double".split()]
+BINARY = [
+    f"{CONNECT}converters.{name}Converter"
+    for name in ["Boolean", "ByteArray", "Short", "Integer", "Long", "Float", "Double"]
+]
 NAMES = ["a", "b", "id", "bed", "bpm", "time", "patient", "x.y", "é", "Aa", "BB", "unit", "ward", "q", "name"]
 TEXTS = [
-    *("", " ", "7", "-12", "+5", "007", "300", "1.5", "1e3", " 2.5 ", "0x1p3", "1f", "NaN", "true", "TRUE", "no"),
+    *(
+        "",
+        " ",
+        "7",
+        "-12",
+        "+5",
+        "007",
+        "300",
+        "1.5",
+        "1e3",
+        " 2.5 ",
+        "0x1p3",
+        "1f",
+        "NaN",
+        "true",
+        "TRUE",
+        "no",
+    ),
     *("José", "日本", "😀", 'a"b', "a\\u001f", "\x00\x1f\x7f\n\t\b", "\u2028/", "99999999999", "2024-02-29"),
 ]
 HEADER_TEXTS = [
     *(text for text in TEXTS if '"' not in text),
-    *("null", " true ", "-0", "1.0", "1.10", "40000", "3.14159265", "1e40", "1e400", "1e-60", "9" * 19, "-", "+x"),
-    *("12:30:15.250Z", "2024-02-29T12:30:15.250Z", "12\\:30\\:15.250Z", "a:b", "a, b", "[", "{", "[a]", "[1,,2]"),
-    *("[]", "{}", "[1, 2,]", "[1,300,2.5]", '[1,"a"]', "[1,null]", "[null]", "[[1],[2]]", "[0.1,1e40]", "[true]"),
-    *('{"a":1,"b":70000}', '{"a":1,"b":"x"}', '{1:"a"}', '{"a":null}', '{"a":[1],"b":[]}', '{"a" 1}', '["a\\"b"]'),
+    *(
+        "null",
+        " true ",
+        "-0",
+        "1.0",
+        "1.10",
+        "40000",
+        "3.14159265",
+        "1e40",
+        "1e400",
+        "1e-60",
+        "9" * 19,
+        "-",
+        "+x",
+    ),
+    *(
+        "12:30:15.250Z",
+        "2024-02-29T12:30:15.250Z",
+        "12\\:30\\:15.250Z",
+        "a:b",
+        "a, b",
+        "[",
+        "{",
+        "[a]",
+        "[1,,2]",
+    ),
+    *(
+        "[]",
+        "{}",
+        "[1, 2,]",
+        "[1,300,2.5]",
+        '[1,"a"]',
+        "[1,null]",
+        "[null]",
+        "[[1],[2]]",
+        "[0.1,1e40]",
+        "[true]",
+    ),
+    *(
+        '{"a":1,"b":70000}',
+        '{"a":1,"b":"x"}',
+        '{1:"a"}',
+        '{"a":null}',
+        '{"a":[1],"b":[]}',
+        '{"a" 1}',
+        '["a\\"b"]',
+    ),
     *('["2024-02-29"]', "[12:30:15.250Z]", '["a, b"]', '{1:1,"a":2.5}', '"quoted"'),
 ]
 FORMATS = [
-    *("yyyy-MM-dd", "yyyyMMdd", "yyyyMMddHHmmssSSS", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX", "dd/MM/yy hh:mm a", "HH:mm"),
-    *("EEE, d MMM yyyy HH:mm:ss Z", "EEEE MMMM d yyyy G z", "YYYY-MM-dd", "YYYY-'W'ww-u", "yyyy D k K ''x'' X"),
+    *(
+        "yyyy-MM-dd",
+        "yyyyMMdd",
+        "yyyyMMddHHmmssSSS",
+        "yyyy-MM-dd'T'HH:mm:ss.SSSXXX",
+        "dd/MM/yy hh:mm a",
+        "HH:mm",
+    ),
+    *(
+        "EEE, d MMM yyyy HH:mm:ss Z",
+        "EEEE MMMM d yyyy G z",
+        "YYYY-MM-dd",
+        "YYYY-'W'ww-u",
+        "yyyy D k K ''x'' X",
+    ),
     *("yyyy MM W E", "yyyy LLL F EEE zzzz", "yyyy-MM-dd HH:mm:ss.SSSSSS", "y-M-d H:m:s XX", "'o''clock' h"),
 ]
 DATE_TEXTS = {
     "yyyy-MM-dd": ["%Y-%m-%d", "%Y-%m-%dT%H", "%Y-13-45", " %Y- %m-%d", "%Y/%m/%d", "%Y-%m"],
     "yyyyMMdd": ["%Y%m%d", "%Y%m", "%Y%m1"],
     "yyyyMMddHHmmssSSS": ["%Y%m%d%H%M%S123", "%Y%m%d%H%M%S%f"],
-    "yyyy-MM-dd'T'HH:mm:ss.SSSXXX": [f"%Y-%m-%dT%H:%M:%S.25{zone}" for zone in ("Z", "+05:30", "-0800", "", "+24:00")],
+    "yyyy-MM-dd'T'HH:mm:ss.SSSXXX": [
+        f"%Y-%m-%dT%H:%M:%S.25{zone}" for zone in ("Z", "+05:30", "-0800", "", "+24:00")
+    ],
     "dd/MM/yy hh:mm a": ["%d/%m/%y %I:%M %p", "%d/%m/%Y 12:00 am"],
     "HH:mm": ["%H:%M", "25:61"],
-    "EEE, d MMM yyyy HH:mm:ss Z": [f"%a, %d %B %Y %X {zone}" for zone in ("-0700", "GMT", "PDT", "GMT+1:00", "CET")],
+    "EEE, d MMM yyyy HH:mm:ss Z": [
+        f"%a, %d %B %Y %X {zone}" for zone in ("-0700", "GMT", "PDT", "GMT+1:00", "CET")
+    ],
     "EEEE MMMM d yyyy G z": ["%A %b %d %Y AD UTC", "monday MAY 1 %Y AD EST"],
     "YYYY-MM-dd": ["%Y-%m-%d"],
     "YYYY-'W'ww-u": ["%Y-W%V-%u"],
@@ -67,7 +147,9 @@ class Cases:
         """Return a record as hexadecimal bytes, with a converter to read it, steps, and one to write it."""
         kinds = [self._of_json] * 12 + [self._of_header, self._of_binary, self._of_time, self._of_time]
         reader, key, value, steps = self.pick(kinds)()
-        writer = self.pick([reader, self._json(), self._json(), self._json(), {"type": STRING}, {"type": HEADER}])
+        writer = self.pick(
+            [reader, self._json(), self._json(), self._json(), {"type": STRING}, {"type": HEADER}]
+        )
         return {
             "reader": reader,
             "writer": writer,
@@ -76,7 +158,9 @@ class Cases:
             "timestamp": self.pick([None, *[self._wall_ms()] * 5]),
             "key": key and key.hex(),
             "value": value and value.hex(),
-            "headers": [[name, self.pick(HEADER_TEXTS).encode().hex()] for name in self._names(0, 2, NAMES[:4])],
+            "headers": [
+                [name, self.pick(HEADER_TEXTS).encode().hex()] for name in self._names(0, 2, NAMES[:4])
+            ],
         } | {name: "" for name, data in (("key", key), ("value", value)) if data == b""}
 
     def _of_json(self) -> tuple[Json, bytes | None, bytes | None, list[Json]]:
@@ -98,7 +182,9 @@ class Cases:
 
     def _of_header(self) -> tuple[Json, bytes | None, bytes | None, list[Json]]:
         reader = self.pick([{"type": HEADER}, {"type": STRING, "converter.encoding": self._encoding()}])
-        texts = [self.pick(HEADER_TEXTS).encode(reader.get("converter.encoding", "utf-8"), "replace") for _ in "kv"]
+        texts = [
+            self.pick(HEADER_TEXTS).encode(reader.get("converter.encoding", "utf-8"), "replace") for _ in "kv"
+        ]
         return reader, texts[0], texts[1], [self._step(NAMES) for _ in range(self.pick([0, 0, 1]))]
 
     def _of_binary(self) -> tuple[Json, bytes | None, bytes | None, list[Json]]:
@@ -124,29 +210,72 @@ class Cases:
             value = self._wall_ms() // 1000 * {"s": 1, "n": 10**9}.get(step["unix.precision"][0], 1001)
         if step["field"]:
             schema, value = {"type": "struct", "fields": [schema | {"field": "time"}]}, {"time": value}
-        return {"type": JSON}, None, self._dump({"schema": self.pick([schema, schema, None]), "payload": value}), [step]
+        return (
+            {"type": JSON},
+            None,
+            self._dump({"schema": self.pick([schema, schema, None]), "payload": value}),
+            [step],
+        )
 
     def _step(self, present: list[str]) -> Json:
         names = self._names(1, 3, [*present, *present, *present, "other"])
         listed, name, pick = ",".join(names), names[0], self.pick
         side = pick(["$Key", "$Value"])
-        inserted = {f"{kind}.field": f"{pick([kind, kind, kind, name])}{pick(['', '?', '!'])}" for kind in self._names(0, 3, ["topic", "partition", "offset", "timestamp", "static"])}
+        inserted = {
+            f"{kind}.field": f"{pick([kind, kind, kind, name])}{pick(['', '?', '!'])}"
+            for kind in self._names(0, 3, ["topic", "partition", "offset", "timestamp", "static"])
+        }
         choices: dict[str, Json] = {
-            f"Cast{side}": {"spec": pick([*[",".join(f"{n}:{pick(_CAST_TYPES)}" for n in names)] * 8, pick(_CAST_TYPES), pick(["", "a:b:c", "a:bytes", "int8,a:int8"])])},
+            f"Cast{side}": {
+                "spec": pick(
+                    [
+                        *[",".join(f"{n}:{pick(_CAST_TYPES)}" for n in names)] * 8,
+                        pick(_CAST_TYPES),
+                        pick(["", "a:b:c", "a:bytes", "int8,a:int8"]),
+                    ]
+                )
+            },
             "DropHeaders": {"headers": pick(["a", "a,b", "a,a", "", "a,,b"])},
-            f"ExtractField{side}": {"field": pick([name, name, f"`{name}`", f"{name}.{pick(NAMES)}", f"`{name}`.a", "`a", "a."]), "field.syntax.version": pick(["V1", "v2"])},
+            f"ExtractField{side}": {
+                "field": pick([name, name, f"`{name}`", f"{name}.{pick(NAMES)}", f"`{name}`.a", "`a", "a."]),
+                "field.syntax.version": pick(["V1", "v2"]),
+            },
             "Filter": {},
             f"Flatten{side}": pick([{}, {"delimiter": "_"}]),
-            f"HeaderFrom{side}": {"fields": listed, "headers": pick([listed] * 5 + ["h", ",".join("h" for _ in names), ",".join("" for _ in names)]), "operation": pick(["move", "copy"])},
+            f"HeaderFrom{side}": {
+                "fields": listed,
+                "headers": pick(
+                    [listed] * 5 + ["h", ",".join("h" for _ in names), ",".join("" for _ in names)]
+                ),
+                "operation": pick(["move", "copy"]),
+            },
             f"HoistField{side}": {"field": name},
             f"InsertField{side}": inserted | pick([{}, {"static.value": "icu"}, {"static.value": "7"}]),
-            "InsertHeader": {"header": name, "value.literal": pick([text for text in HEADER_TEXTS if text.isprintable()])},
-            f"MaskField{side}": {"fields": listed} | pick([{}, {}, {"replacement": pick(["***", "300", "1.50", " "])}]),
-            "RegexRouter": {"regex": pick([".*", r"(\w+)\.(?<bed>.*)", "(.)(.*?)", "v|(vitals)", "("]), "replacement": pick(["x", "$1-$0", "$10", r"\$\\$0"])},
-            f"ReplaceField{side}": pick([{"exclude": listed}, {"include": listed}, {"renames": f"{name}:{pick(NAMES)}"}, {"include": listed, "exclude": name}, {"renames": "a"}]),
+            "InsertHeader": {
+                "header": name,
+                "value.literal": pick([text for text in HEADER_TEXTS if text.isprintable()]),
+            },
+            f"MaskField{side}": {"fields": listed}
+            | pick([{}, {}, {"replacement": pick(["***", "300", "1.50", " "])}]),
+            "RegexRouter": {
+                "regex": pick([".*", r"(\w+)\.(?<bed>.*)", "(.)(.*?)", "v|(vitals)", "("]),
+                "replacement": pick(["x", "$1-$0", "$10", r"\$\\$0"]),
+            },
+            f"ReplaceField{side}": pick(
+                [
+                    {"exclude": listed},
+                    {"include": listed},
+                    {"renames": f"{name}:{pick(NAMES)}"},
+                    {"include": listed, "exclude": name},
+                    {"renames": "a"},
+                ]
+            ),
             f"SetSchemaMetadata{side}": pick([{}, {"schema.name": "Pulse"}, {"schema.version": "2"}]),
-            f"TimestampConverter{side}": {"field": name, "target.type": pick(["unix", "string", "Timestamp"])} | pick([{}, {"format": pick(["yyyy-MM-dd", "b", "'"])}]),
-            "TimestampRouter": pick([{}, {"timestamp.format": pick(FORMATS), "topic.format": "${timestamp}$1${topic}"}]),
+            f"TimestampConverter{side}": {"field": name, "target.type": pick(["unix", "string", "Timestamp"])}
+            | pick([{}, {"format": pick(["yyyy-MM-dd", "b", "'"])}]),
+            "TimestampRouter": pick(
+                [{}, {"timestamp.format": pick(FORMATS), "topic.format": "${timestamp}$1${topic}"}]
+            ),
             "ValueToKey": {"fields": pick([listed, listed, f"{listed},{name}"])},
             "predicates.HasHeaderKey": {"name": pick(["a", "b", ""])},
             "predicates.RecordIsTombstone": {},
@@ -197,7 +326,10 @@ class Cases:
             case "array":
                 return [self._value(schema["items"]) for _ in range(self.random.randrange(3))]
             case "map":
-                pairs = [[self._value(schema[part]) for part in ("keys", "values")] for _ in range(self.pick([0, 1, 4]))]
+                pairs = [
+                    [self._value(schema[part]) for part in ("keys", "values")]
+                    for _ in range(self.pick([0, 1, 4]))
+                ]
                 return dict(pairs) if schema["keys"]["type"] == "string" else pairs
             case kind:
                 return self._primitive(kind)
@@ -220,7 +352,11 @@ class Cases:
 
     def _integer(self, bits: int) -> int:
         limit = 2 ** (bits - 1)
-        return int(self.pick([0, -1, limit - 1, -limit, self.random.randrange(-limit, limit), self.random.randrange(100)]))
+        return int(
+            self.pick(
+                [0, -1, limit - 1, -limit, self.random.randrange(-limit, limit), self.random.randrange(100)]
+            )
+        )
 
     def _float(self) -> float:
         return float(self.pick([0, 0.1, 36.6, -2.5e-4, 1e7, 130, round(self.random.uniform(-999, 999), 5)]))
@@ -231,11 +367,21 @@ class Cases:
 
     def _dump(self, value: Any) -> bytes | None:
         data = json.dumps(value, ensure_ascii=self._chance(0.5), indent=self.pick([None, None, 1])).encode()
-        odd = [None, None, None, b"", data[:-1] + b"\\" * data.endswith((b"}", b'"')), b"\xef\xbb\xbf" + data, data.replace(b": 1", b": 001")]
-        return self.pick(odd) if self._chance(0.05) else data  # type: ignore[no-any-return]
+        odd = [
+            None,
+            None,
+            None,
+            b"",
+            data[:-1] + b"\\" * data.endswith((b"}", b'"')),
+            b"\xef\xbb\xbf" + data,
+            data.replace(b": 1", b": 001"),
+        ]
+        return self.pick(odd) if self._chance(0.05) else data
 
     def _encoding(self) -> str:
-        return str(self.pick(["UTF-8", "UTF-16", "UTF-16LE", "UTF-32", "ISO-8859-1", "US-ASCII", "windows-1252"]))
+        return str(
+            self.pick(["UTF-8", "UTF-16", "UTF-16LE", "UTF-32", "ISO-8859-1", "US-ASCII", "windows-1252"])
+        )
 
     def _names(self, least: int, most: int, names: list[str]) -> list[str]:
         return list(dict.fromkeys(self.pick(names) for _ in range(self.random.randint(least, most))))
