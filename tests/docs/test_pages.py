@@ -19,6 +19,7 @@ RUN_PAGES = [
     "docs/streams-tutorial.md",
     "docs/connect-tutorial.md",
     "docs/connect-connectors.md",
+    "docs/connect-transformations.md",
     "docs/groups.md",
     "README.md",
     "docs/index.md",

@@ -12,8 +12,8 @@ from ottla.connect.api.settings import definitions
 from ottla.connect.converters.values import hash_map
 from ottla.protocol.java_double import exact_float32
 from tests.support.oracle.apache_kafka import PREVIOUS, run_tool
-from tests.support.paths import ROOT
 from tests.support.oracle.connect_cases import HEADER, Cases, Json
+from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.needs("kafka")
 PLUGINS: dict[str, Any] = {each.class_name: each for each in [*converters.PLUGINS, *transforms.PLUGINS]}
