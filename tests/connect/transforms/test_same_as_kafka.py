@@ -25,7 +25,7 @@ ONLY_JAVA_FAILS = re.compile(
 """The differences in docs/compatibility.md, by their errors."""
 ONLY_WE_FAIL = re.compile(r"can't write a value of type bytes|outside the years 1 to 9999")
 ADDRESS_OF_BYTES = b"[B@"
-DAY_BEFORE_1970 = re.compile(rb"19[0-6]\d-\d\d-\d\dT")
+DAY_BEFORE_1970 = re.compile(rb"19[0-6]\d-\d\d-\d\d(?:T([\d:.]+Z))?")
 LARGE_FLOAT = re.compile(rb"(\d\.\d+E\d+)")
 
 
@@ -107,7 +107,10 @@ def is_known_difference(our: str | None, their: str | None) -> bool:
     if our == their or not (our and their and re.fullmatch("[0-9a-f]+", our + their)):
         return our == their
     our_parts, their_parts = (
-        LARGE_FLOAT.split(DAY_BEFORE_1970.sub(b"", bytes.fromhex(each))) for each in (our, their)
+        LARGE_FLOAT.split(
+            DAY_BEFORE_1970.sub(lambda found: found[1] or b"00:00:00.000Z", bytes.fromhex(each))
+        )
+        for each in (our, their)
     )
     if ADDRESS_OF_BYTES in bytes.fromhex(their).replace(b"\x00", b""):
         return True
