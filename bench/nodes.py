@@ -74,13 +74,7 @@ class Nodes:
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in self._pids())
 
     def memory_mb(self, kind: str = "Rss") -> float:
-        """Return the resident memory. `Pss` divides shared pages among the processes that share them."""
-        lines = [
-            line
-            for pid in self._pids()
-            for line in Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines()
-        ]
-        return sum(int(line.split()[1]) for line in lines if line.startswith(f"{kind}:")) * 1024 / 1e6
+        return memory_mb(self._pids(), kind)
 
     def create(
         self, names: Sequence[str], partitions: int = 1, configs: Mapping[str, str] = _NO_CONFIGS
@@ -146,6 +140,12 @@ class Nodes:
 
     def _pids(self) -> list[int]:
         return [node.process.pid for node in self.each if node.process is not None]
+
+
+def memory_mb(pids: Sequence[int], kind: str) -> float:
+    """Return the resident memory. `Pss` divides shared pages among the processes that share them."""
+    lines = [line for pid in pids for line in Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines()]
+    return sum(int(line.split()[1]) for line in lines if line.startswith(f"{kind}:")) * 1024 / 1e6
 
 
 def _ended(node: OttlaNode) -> bool:

@@ -1,8 +1,11 @@
 """All benchmark cases by section, in the order of execution."""
 
+import re
+
 from bench.cases import (
     clients,
     cluster,
+    connect,
     groups,
     growth,
     latency,
@@ -23,6 +26,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Applications": clients.CASES,
     "Python clients": python_clients.CASES,
     "Streams": streams.CASES,
+    "Connect": connect.CASES,
     "Latency": latency.CASES,
     "Transactions": transactions.CASES,
     "Groups": groups.CASES,
@@ -47,4 +51,4 @@ def chosen(words: list[str]) -> dict[str, list[Case]]:
 
 
 def _has(title: str, words: list[str]) -> bool:
-    return any(word.lower() in title.lower() for word in words)
+    return any(re.search(rf"(?<!\w){re.escape(word)}(?!\w)", title, re.IGNORECASE) for word in words)

@@ -37,7 +37,7 @@ class WorkerProcess:
     ) -> None:
         (port,) = free_ports(1)
         self.id, self.url = f"127.0.0.1:{port}", f"http://127.0.0.1:{port}"
-        self._directory, self._is_java = directory, is_java
+        self.directory, self.is_java = directory, is_java
         self._file, self._output = directory / f"worker-{port}.properties", directory / f"worker-{port}.out"
         self._mode = "distributed" if "group.id" in properties else "standalone"
         keys = {
@@ -56,17 +56,17 @@ class WorkerProcess:
         }
         self._file.write_text("".join(f"{key}={value}\n" for key, value in keys.items()))
 
+    def command(self, files: list[str]) -> list[str]:
+        if self.is_java:
+            return java(f"org.apache.kafka.connect.cli.Connect{self._mode.title()}", *files, version=PREVIOUS)
+        return [sys.executable, "-m", "ottla", f"connect-{self._mode}", *files]
+
     def launch(self, connectors: Sequence[Path] = ()) -> Self:
-        files = [str(each) for each in (self._file, *connectors)]
-        command = [sys.executable, "-m", "ottla", f"connect-{self._mode}", *files]
-        if self._is_java:
-            command = java(
-                f"org.apache.kafka.connect.cli.Connect{self._mode.title()}", *files, version=PREVIOUS
-            )
+        command = self.command([str(each) for each in (self._file, *connectors)])
         with self._output.open("ab") as output:
             environment = {**os.environ, "PYTHONPATH": str(ROOT / "src")}
             self.process = subprocess.Popen(
-                command, stdout=output, stderr=output, env=environment, cwd=self._directory
+                command, stdout=output, stderr=output, env=environment, cwd=self.directory
             )
         return self
 

@@ -1,0 +1,158 @@
+"""Compares workers of Kafka Connect in distributed mode. Both use a node of Ottla as their broker."""
+
+import os
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tests.support.oracle.apache_kafka import LOG4J, PREVIOUS, jars
+from tests.support.waiting import wait_until
+from tests.system.connect.worker_process import STRINGS, WorkerProcess, distributed
+
+from bench.cases.case import Case, case
+from bench.contenders import SERVER_FLAGS, Contender
+from bench.figures import CPU_PER_RECORD, CPU_SHARE, CPU_TIME, PROPORTIONAL, RECORDS, TIME, Figures
+from bench.nodes import TIMEOUT_S, memory_mb
+
+_JVM_FLAGS = (*SERVER_FLAGS.split(), "-Xms256M", "-Xmx2G", "-XX:MaxInlineLevel=15")
+"""Those of connect-distributed.sh. The later sizes of the heap replace the earlier ones."""
+_JSON = "org.apache.kafka.connect.json.JsonConverter"
+_PROPERTIES = {
+    **distributed("bench"),
+    "key.converter": _JSON,
+    "value.converter": _JSON,
+    "offset.flush.interval.ms": "10000",
+}
+"""The converters and the interval are those of Kafka's connect-distributed.properties."""
+_TRANSFORMS = "org.apache.kafka.connect.transforms"
+_HOIST = {"transforms": "t", "transforms.t.type": f"{_TRANSFORMS}.HoistField$Value", "transforms.t.field": "line"}
+_ROUTE = {
+    "transforms": "t",
+    "transforms.t.type": f"{_TRANSFORMS}.RegexRouter",
+    "transforms.t.regex": "(.*)",
+    "transforms.t.replacement": "$1",
+}
+_LINES = 1_000_000
+_CALM_S, _IDLE_S = 5, 10
+
+
+class _Worker(WorkerProcess):
+    """A worker with the resources of all its processes."""
+
+    def command(self, files: list[str]) -> list[str]:
+        if not self.is_java:
+            return super().command(files)
+        log4j = self.directory / "log4j2.yaml"
+        log4j.write_text(LOG4J)
+        flags = [*_JVM_FLAGS, f"-Dlog4j2.configurationFile={log4j}", "-cp", f"{jars(PREVIOUS)}/*"]
+        return ["java", *flags, "org.apache.kafka.connect.cli.ConnectDistributed", *files]
+
+    @property
+    def pids(self) -> list[int]:
+        return [self.process.pid, *self.descendants()]
+
+    @property
+    def cpu_s(self) -> float:
+        """User and system time so far, including that of processes that have ended."""
+        total_s = 0.0
+        for pid in self.pids:
+            with suppress(OSError):  # it has just ended, and its parent has its time
+                of_children = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[13:15]
+                total_s += time.clock_gettime(~pid << 3 | 2)
+                total_s += sum(map(int, of_children)) / os.sysconf("SC_CLK_TCK")
+        return total_s
+
+
+class _Copy:
+    """A source and a sink that copy lines of 100 bytes from one file to another."""
+
+    def __init__(self, worker: _Worker, name: str, converter: str, transform: Mapping[str, str]) -> None:
+        self._input, self._output = worker.directory / f"{name}.in", worker.directory / f"{name}.out"
+        self._input.touch()
+        self._output.touch()
+        keys = {"key_converter": converter, "value_converter": converter}
+        worker.put(f"{name}-source", "FileStreamSource", file=self._input, topic=name, **keys, **transform)
+        worker.put(f"{name}-sink", "FileStreamSink", file=self._output, topics=name, **keys)
+        self._appended = 0
+        self.append(1)
+        worker.expect(lambda: self._output.read_bytes().endswith(b"\n"))
+        self._line_bytes = self._output.stat().st_size
+
+    def append(self, count: int) -> None:
+        lines = b"".join(b"%099d\n" % number for number in range(count))
+        with self._input.open("ab") as file:
+            file.write(lines)
+        self._appended += count
+
+    def run(self, count: int) -> float:
+        """Copy lines, and return the seconds from the first to the last one that arrives."""
+        self.append(count)
+        self._wait_for(self._appended - count + 1)
+        began_s = time.perf_counter()
+        self._wait_for(self._appended)
+        return time.perf_counter() - began_s
+
+    def _wait_for(self, lines: int) -> None:
+        size = lines * self._line_bytes
+        wait_until(lambda: self._output.stat().st_size >= size, timeout_s=TIMEOUT_S, interval_s=0.01)
+
+
+@contextmanager
+def _worker(contender: Contender, topics: int = 0) -> Iterator[_Worker]:
+    """Yield a worker that is not started yet. Its own topics exist, and `lines-0`, `lines-1` and so on."""
+    with TemporaryDirectory() as name:
+        directory = Path(name)
+        broker = Contender(directory, contender.scale).new(settings={"group.initial.rebalance.delay.ms": "0"})
+        with broker, _Worker(directory, broker.bootstrap, _PROPERTIES, is_java=contender.apache) as worker:
+            broker.start()
+            own = [topic for key, topic in _PROPERTIES.items() if key.endswith(".topic")]
+            broker.create(own, configs={"cleanup.policy": "compact"})
+            broker.create([f"lines-{number}" for number in range(topics)])
+            broker.commit(own[0])  # creates the topic of the group coordinator
+            yield worker
+
+
+@case("start of a worker")
+def start(contender: Contender) -> Figures:
+    """Measure the time until the worker has joined its group, and `GET /health` says so."""
+    with _worker(contender) as worker:
+        began_s = time.perf_counter()
+        worker.start()
+        return {TIME: time.perf_counter() - began_s, CPU_TIME: worker.cpu_s}
+
+
+def _rest(contender: Contender, copies: int) -> Figures:
+    """Measure an idle worker whose connectors have copied one line each."""
+    with _worker(contender, copies) as worker:
+        worker.start()
+        for number in range(copies):
+            _Copy(worker, f"lines-{number}", _JSON, _HOIST)
+        time.sleep(_CALM_S)
+        before_s = worker.cpu_s
+        time.sleep(_IDLE_S)
+        share = (worker.cpu_s - before_s) / _IDLE_S * 100
+        return {PROPORTIONAL: memory_mb(worker.pids, "Pss"), CPU_SHARE: share}
+
+
+def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, str]) -> Figures:
+    """Measure a warm worker. A record costs the CPU time of the source and the sink together."""
+    with _worker(contender, 1) as worker:
+        copy, count = _Copy(worker.start(), "lines-0", converter, transform), int(_LINES * contender.scale)
+        warm_s = worker.cpu_s + contender.warm_up_cpu_s
+        while worker.cpu_s < warm_s:
+            copy.run(count // 3)
+        before_s = worker.cpu_s
+        time_s = copy.run(count)
+        return {CPU_PER_RECORD: (worker.cpu_s - before_s) / count * 1e6, RECORDS: count / time_s}
+
+
+CASES = [
+    start,
+    Case("a worker at rest", partial(_rest, copies=0)),
+    Case("ten idle connectors", partial(_rest, copies=5)),
+    Case("file to file, HoistField, JSON", partial(_file_to_file, converter=_JSON, transform=_HOIST)),
+    Case("file to file, RegexRouter, text", partial(_file_to_file, converter=STRINGS, transform=_ROUTE)),
+]
