@@ -15,7 +15,7 @@ from tests.system.connect.worker_process import STRINGS, WorkerProcess, distribu
 from bench.cases.case import Case, case
 from bench.contenders import SERVER_FLAGS, Contender
 from bench.figures import CPU_PER_RECORD, CPU_SHARE, CPU_TIME, PROPORTIONAL, RECORDS, TIME, Figures
-from bench.nodes import TIMEOUT_S, memory_mb
+from bench.nodes import memory_mb
 
 _JVM_FLAGS = (*SERVER_FLAGS.split(), "-Xms256M", "-Xmx2G", "-XX:MaxInlineLevel=15")
 """Those of connect-distributed.sh. The later sizes of the heap replace the earlier ones."""
@@ -35,8 +35,8 @@ _ROUTE = {
     "transforms.t.regex": "(.*)",
     "transforms.t.replacement": "$1",
 }
-_LINES = 1_000_000
-_CALM_S, _IDLE_S = 5, 10
+_LINES = 300_000
+_CALM_S, _IDLE_S, _COPY_S = 5, 10, 600
 
 
 class _Worker(WorkerProcess):
@@ -97,7 +97,7 @@ class _Copy:
 
     def _wait_for(self, lines: int) -> None:
         size = lines * self._line_bytes
-        wait_until(lambda: self._output.stat().st_size >= size, timeout_s=TIMEOUT_S, interval_s=0.01)
+        wait_until(lambda: self._output.stat().st_size >= size, timeout_s=_COPY_S, interval_s=0.01)
 
 
 @contextmanager

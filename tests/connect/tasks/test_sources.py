@@ -325,6 +325,18 @@ def test_a_source_needs_poll_or_run() -> None:
         runner("localhost:1", Source())
 
 
+@pytest.mark.parametrize(
+    ("keys", "worker"),
+    [({"producer.override.enable_tracing": "True"}, {}), ({}, {"producer.enable.tracing": "true"})],
+)
+def test_a_source_refuses_tracing(keys: dict[str, str], worker: dict[str, str]) -> None:
+    class Silent(Source):
+        async def run(self) -> None: ...
+
+    with pytest.raises(ConfigException, match=r"do not support producer\.enable\.tracing"):
+        runner("localhost:1", Silent(), keys, worker)
+
+
 @in_loop
 async def test_an_exception_aborts_the_block_of_a_transaction_and_its_offset(
     kafka: Kafka, kafka_topic: str, exact: Delivery

@@ -53,6 +53,11 @@ class SourceRunner(BaseRunner):
             producer_settings(configured, worker, f"connector-producer-{spec.id}", defaults) | own
         )
         check_settings("producer", Producer, self._settings)
+        if self._settings["properties"].get("enable.tracing", "").strip().lower() == "true":
+            raise ConfigException(
+                "Sources do not support producer.enable.tracing. Remove the key, or set "
+                "producer.override.enable.tracing=false. A source can set the header traceparent itself."
+            )
         self._writer: SourceWriter
         self._writing: asyncio.Task[None] | None = None
         self._unstored: dict[Hashable, SourceOffset] = {}
