@@ -141,7 +141,7 @@ def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, 
     """Measure a warm worker. A record costs the CPU time of the source and the sink together."""
     with _worker(contender, 1) as worker:
         copy, count = _Copy(worker.start(), "lines-0", converter, transform), int(_LINES * contender.scale)
-        warm_s = worker.cpu_s + contender.warm_up_cpu_s
+        warm_s = worker.cpu_s + 2 * contender.warm_up_cpu_s  # Java's worker needs longer than its broker
         while worker.cpu_s < warm_s:
             copy.run(count // 3)
         before_s = worker.cpu_s

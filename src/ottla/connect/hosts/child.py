@@ -4,6 +4,7 @@ import asyncio
 import logging
 import os
 import resource
+import select
 import signal
 import socket
 import sys
@@ -24,7 +25,7 @@ from ottla.connect.hosts.pipe import Pipe
 
 TOO_MUCH_MEMORY: Final = 97
 """The exit code of a process that has exceeded `task.memory.max.bytes`."""
-_WATCH_S: Final = 0.25
+_WATCH_MS: Final = 250
 _log = logging.getLogger("ottla.connect")
 
 
@@ -106,10 +107,11 @@ def _watch(memory_max_bytes: int) -> None:
     """End the process if it uses too much memory or the worker has died, also while its event loop blocks."""
     worker = parent_process()
     assert worker is not None, "the worker has started this process"
-    while worker.is_alive():
+    end_of_worker = select.poll()
+    end_of_worker.register(worker.sentinel, select.POLLIN)
+    while not end_of_worker.poll(_WATCH_MS):
         if resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024 > memory_max_bytes:
             os._exit(TOO_MUCH_MEMORY)
-        worker.join(_WATCH_S)
     _end_process_group()
 
 
