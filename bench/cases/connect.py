@@ -28,7 +28,11 @@ _PROPERTIES = {
 }
 """The converters and the interval are those of Kafka's connect-distributed.properties."""
 _TRANSFORMS = "org.apache.kafka.connect.transforms"
-_HOIST = {"transforms": "t", "transforms.t.type": f"{_TRANSFORMS}.HoistField$Value", "transforms.t.field": "line"}
+_HOIST = {
+    "transforms": "t",
+    "transforms.t.type": f"{_TRANSFORMS}.HoistField$Value",
+    "transforms.t.field": "line",
+}
 _ROUTE = {
     "transforms": "t",
     "transforms.t.type": f"{_TRANSFORMS}.RegexRouter",

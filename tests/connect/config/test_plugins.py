@@ -1,5 +1,6 @@
 """A configuration can name the code in `plugin.path`, and no other."""
 
+import pickle
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -39,6 +40,12 @@ def test_kafkas_connectors_have_its_names_and_aliases(name: str, plugins: Plugin
 def test_a_plain_function_is_a_transformation(plugins: Plugins) -> None:
     changed = plugins.find(Transformation, "ward_steps.loud")().apply(SourceRecord(topic="t", value="a"))
     assert changed == SourceRecord(topic="t", value="A")
+
+
+def test_a_child_process_can_get_the_plugins_after_a_function_was_used(plugins: Plugins) -> None:
+    plugins.find(Transformation, "ward_steps.loud")
+    received = pickle.loads(pickle.dumps(plugins))
+    assert received.find(Transformation, "ward_steps.loud").class_name == "ward_steps.loud"
 
 
 @pytest.mark.parametrize(

@@ -41,6 +41,10 @@ class Plugins:
         self._imported: dict[str, type[Plugin]] = {}
         self._known = list(known)
 
+    def __reduce__(self) -> tuple[type["Plugins"], tuple[object, ...]]:
+        """A child process imports only the modules of its own connector."""
+        return Plugins, (self._path, self._known)
+
     def all(self, kind: Callable[..., Kind]) -> list[type[Kind]]:
         """Return the plugins of a kind, such as `Source`. Of `plugin.path`, only those that are in use."""
         found = [*self._known, *_built_in(), *_installed(), *self._imported.values()]

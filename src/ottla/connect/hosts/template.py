@@ -1,8 +1,6 @@
 """Imported by the process from which all children are forked. They start quickly, and share its memory."""
 
-import encodings.idna  # for the name of a broker
 import gc
-import importlib.metadata  # to find a plugin that is not built in
 import multiprocessing.popen_forkserver  # noqa: F401  # to receive the pipe
 
 import ottla.client.admin
