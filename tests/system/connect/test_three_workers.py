@@ -49,6 +49,7 @@ class Deployment:
         self.limit_file.write_text("1000000")
         self.put_source(4)
         workers[0].put("out", "FileStreamSink", file=self.sink, topics="numbers", tasks_max=2)
+        self.wait_for_progress()
 
     def put_source(self, tasks: int) -> None:
         worker = self.random.choice(self.workers)
@@ -61,8 +62,9 @@ class Deployment:
         )
         match fault:
             case "kill a task":
+                processes = max((each.descendants() for each in self.workers), key=len)
                 with suppress(ProcessLookupError):
-                    os.kill(worker.descendants()[-1], signal.SIGKILL)
+                    os.kill(processes[-1], signal.SIGKILL)
             case "kill a worker" | "stop a worker":
                 worker.stop(signal.SIGKILL if fault == "kill a worker" else signal.SIGTERM)
                 self.wait_until_without(worker)
