@@ -10,6 +10,9 @@ def run(arguments: list[str]) -> int:
     if len(arguments) != 1 or "--help" in arguments:
         sys.stdout.write(USAGE)
         return 1
-    from ottla.cli.shared.connect.process import distributed, run_until_signal
+    from ottla.server.node.collector import frozen_objects
+
+    with frozen_objects():
+        from ottla.cli.shared.connect.process import distributed, run_until_signal
 
     return run_until_signal(lambda: distributed(arguments[0]))

@@ -13,6 +13,9 @@ def run(arguments: list[str]) -> int:
     if not arguments or "--help" in arguments:
         sys.stdout.write(USAGE)
         return 1
-    from ottla.cli.shared.connect.process import run_until_signal, standalone
+    from ottla.server.node.collector import frozen_objects
+
+    with frozen_objects():
+        from ottla.cli.shared.connect.process import run_until_signal, standalone
 
     return run_until_signal(lambda: standalone(arguments[0], arguments[1:]))
