@@ -4,11 +4,14 @@ import asyncio
 import logging
 from collections.abc import Callable, Mapping, Sequence
 
+from ottla.connect.api.converter import Converter
+from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.config_state import Target
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.process_host import ProcessHost
 from ottla.connect.rest.server import serving
+from ottla.protocol.config_exception import invalid
 
 Connectors = Sequence[tuple[Mapping[str, str], Target | None]]
 """The properties of connectors, each with its initial state."""
@@ -35,6 +38,7 @@ async def run_worker(
 
 
 async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callable[[str], None]) -> None:
+    _check_converters(config)
     herder = Herder(config, ProcessHost(config))
     async with serving(herder) as url, herder.running(url):
         for properties, target in connectors:
@@ -44,3 +48,12 @@ async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callabl
             _log.info("Kafka Connect started")
             on_ready(url)
         raise await asyncio.shield(herder.failure)
+
+
+def _check_converters(config: WorkerConfig) -> None:
+    for kind in ("key", "value", "header"):
+        name = getattr(config, f"{kind}_converter")
+        try:
+            config.plugins.find(Converter, name)
+        except UnknownPlugin as error:
+            raise invalid(f"{kind}.converter", name, str(error)) from None

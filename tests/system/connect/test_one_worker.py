@@ -56,6 +56,7 @@ def test_lines_travel_from_file_to_file(worker: WorkerProcess, files: Path, kafk
         ("raises", "ValueError (ill.py, line"),
         ("exits", "SystemExit"),
         ("vanishes", "exit code 3"),
+        ("forks", "exit code 4"),
         ("crashes", "signal 11"),
         ("leaks", "more memory than task.memory.max.bytes"),
     ],

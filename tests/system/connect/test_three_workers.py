@@ -69,7 +69,7 @@ class Deployment:
                 worker.stop(signal.SIGKILL if fault == "kill a worker" else signal.SIGTERM)
                 self.wait_until_without(worker)
                 worker.start()
-            case "freeze a worker":  # its tasks go on, as zombies
+            case "freeze a worker":  # its tasks go on for a while, as zombies
                 worker.process.send_signal(signal.SIGSTOP)
                 self.wait_until_without(worker)
                 worker.process.send_signal(signal.SIGCONT)

@@ -1,6 +1,10 @@
 """The errors of plugins. Their class decides what a task does next."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 from ottla.client.invalid_data import describe_error
+from ottla.net.tls.settings import TlsError
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import KafkaError
 
@@ -28,9 +32,20 @@ class TaskStopped(ConnectError):
         super().__init__("The task is stopping.")
 
 
+@contextmanager
+def as_connect_error() -> Iterator[None]:
+    """For work of the worker with the settings or the data of one connector, which must fail only that."""
+    try:
+        yield
+    except (ConnectError, KafkaError, AssertionError):
+        raise
+    except Exception as error:
+        raise ConnectError(explain(error)) from error
+
+
 def explain(error: BaseException) -> str:
     """Return a text about an error that is safe for logs and statuses."""
-    if isinstance(error, ConnectError | ConfigException | KafkaError):
+    if isinstance(error, ConnectError | ConfigException | KafkaError | TlsError):
         return str(error)
     if isinstance(error, OSError) and error.strerror:
         return error.strerror if error.filename is None else f"{error.strerror}: {error.filename}"

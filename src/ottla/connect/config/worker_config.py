@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Literal, Self
 
 from ottla.client.properties import client_properties
-from ottla.connect.api.settings import Configurable, definitions, setting
+from ottla.connect.api.settings import Configurable, definitions, not_empty, setting
 from ottla.connect.config.plugins import Plugins
 from ottla.net.config_providers import PROVIDERS, resolve_variables
 from ottla.protocol.config_exception import ConfigException, invalid
@@ -89,6 +89,11 @@ class WorkerConfig(Configurable):
         return config
 
     @property
+    def fences_sources(self) -> bool:
+        """Whether this worker, as the leader, fences earlier tasks for workers with exactly-once sources."""
+        return False
+
+    @property
     def is_exactly_once(self) -> bool:
         """Whether sources write records and offsets in transactions (KIP-618)."""
         return False
@@ -129,13 +134,13 @@ class WorkerConfig(Configurable):
 class DistributedConfig(WorkerConfig):
     """The keys of workers that share connectors."""
 
-    group_id: str
+    group_id: str = setting(check=not_empty)
     """The name of the group of workers. It must differ from those of consumer groups."""
-    config_storage_topic: str
+    config_storage_topic: str = setting(check=not_empty)
     """The topic with the configurations of connectors and tasks."""
-    offset_storage_topic: str
+    offset_storage_topic: str = setting(check=not_empty)
     """The topic with the offsets of sources."""
-    status_storage_topic: str
+    status_storage_topic: str = setting(check=not_empty)
     """The topic with the statuses of connectors and tasks."""
     config_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
     """-1: the default of the brokers."""
@@ -157,6 +162,18 @@ class DistributedConfig(WorkerConfig):
     """How long the tasks of a crashed worker wait for its return. Those of a stopped worker move at once."""
     exactly_once_source_support: Literal["disabled", "preparing", "enabled"] = "disabled"
     """`enabled`: sources write records and offsets in transactions. Set `preparing` on all workers first."""
+
+    @classmethod
+    def configured(cls, properties: Mapping[str, str]) -> Self:
+        config = super().configured(properties)
+        if config.heartbeat_interval_ms >= config.session_timeout_ms:
+            reason = "Heartbeat must be set lower than the session timeout"
+            raise invalid("heartbeat.interval.ms", config.heartbeat_interval_ms, reason)
+        return config
+
+    @property
+    def fences_sources(self) -> bool:
+        return self.exactly_once_source_support != "disabled"
 
     @property
     def is_exactly_once(self) -> bool:

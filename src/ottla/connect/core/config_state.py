@@ -95,6 +95,16 @@ class ConfigState:
             return None
         return TaskSpec(task, len(found.tasks), {**found.connector, **found.tasks[task.task]}, found.revision)
 
+    def has_tasks(self, connector: str, tasks: tuple[Properties, ...]) -> bool:
+        """Return whether these tasks are stored, also for a worker that reads the topic after a compaction.
+
+        That worker misses them if a later record has the key of the connector, or of one of the tasks.
+        """
+        found = self.task_sets.get(connector)
+        if found is None or connector in self._uncommitted:
+            return False
+        return found.tasks == tasks and found.revision > self.connectors[connector].revision
+
     def is_fenced(self, connector: str) -> bool:
         """Return whether no task of an earlier `TaskSet` can commit a transaction."""
         found = self.task_sets.get(connector)

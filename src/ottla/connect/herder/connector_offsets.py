@@ -5,6 +5,7 @@ from contextlib import suppress
 from typing import Final
 
 from ottla.client import Admin
+from ottla.connect.api.errors import as_connect_error
 from ottla.connect.core.config_state import Properties, Target
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.herder import jobs
@@ -29,10 +30,11 @@ class ConnectorOffsets:
 
     async def read(self, name: str, properties: Properties) -> list[SourceOffset]:
         clients = await self._worker.host.call(jobs.find_clients, properties)
-        if clients.group is None:
-            return await self._sources.load(name, properties)
-        async with Admin(**clients.settings) as admin:
-            committed = await admin.fetch_group_offsets(clients.group)
+        with as_connect_error():
+            if clients.group is None:
+                return await self._sources.load(name, properties)
+            async with Admin(**clients.settings) as admin:
+                committed = await admin.fetch_group_offsets(clients.group)
         return [
             SourceOffset({_PARTITION: each.partition, _TOPIC: each.topic}, {_OFFSET: committed[each].offset})
             for each in sorted(committed)
@@ -43,12 +45,15 @@ class ConnectorOffsets:
         await self._wait_until_stopped(name)
         clients = await self._worker.host.call(jobs.find_clients, properties)
         if clients.group is not None:
-            async with Admin(**clients.settings) as admin:
-                return await _change_in_group(admin, clients.group, offsets)
-        if offsets is None:
-            offsets = [each._replace(offset=None) for each in await self._sources.load(name, properties)]
-        await self._worker.host.call(jobs.check_offsets, properties, offsets)
-        return await self._sources.store(name, properties, offsets)
+            parsed = None if offsets is None else dict(map(_sink_offset, offsets))
+            with as_connect_error():
+                async with Admin(**clients.settings) as admin:
+                    return await _change_in_group(admin, clients.group, parsed)
+        with as_connect_error():
+            if offsets is None:
+                offsets = [each._replace(offset=None) for each in await self._sources.load(name, properties)]
+            await self._worker.host.call(jobs.check_offsets, properties, offsets)
+            return await self._sources.store(name, properties, offsets)
 
     async def _wait_until_stopped(self, name: str) -> None:
         """Wait until no task can commit any more, which would undo the change."""
@@ -68,12 +73,11 @@ class ConnectorOffsets:
             raise Unavailable(f"The tasks of connector {name} have not stopped yet. Try again.")
 
 
-async def _change_in_group(admin: Admin, group: str, offsets: Sequence[SourceOffset] | None) -> None:
-    if offsets is None:
+async def _change_in_group(admin: Admin, group: str, parsed: dict[TopicPartition, int | None] | None) -> None:
+    if parsed is None:
         with suppress(GroupNotFound):
             await admin.delete_group(group)
         return
-    parsed = dict(map(_sink_offset, offsets))
     if numbers := {partition: offset for partition, offset in parsed.items() if offset is not None}:
         await admin.alter_group_offsets(group, numbers)
     if deleted := [partition for partition in parsed if partition not in numbers]:

@@ -27,7 +27,7 @@ from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, Jo
 from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
 
-_PROTOCOL_TYPE, _PROTOCOL = "connect", "ottla-1"
+_PROTOCOL_TYPE: Final = "connect"
 _JOIN_EXTRA_MS: Final = 5_000
 _RETRY_S: Final = 0.2
 _REJOIN: Final = (ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID)
@@ -42,6 +42,9 @@ class GroupMember:
     ) -> None:
         self._config, self._cluster, self._worker, self._rebalancing = config, cluster, worker, rebalancing
         self._coordinator = Coordinator(config.group_id)
+        topics = (config.config_storage_topic, config.offset_storage_topic, config.status_storage_topic)
+        self._protocol = " ".join(("ottla-1", *topics))
+        """With the topics, because a worker with other ones would get tasks that it does not know."""
         self._member_id, self._generation = "", -1
         self._must_rejoin = False
         self._session_ends_ms = 0
@@ -101,7 +104,7 @@ class GroupMember:
             generation_id=joined.generation_id,
             member_id=joined.member_id,
             protocol_type=_PROTOCOL_TYPE,
-            protocol_name=_PROTOCOL,
+            protocol_name=self._protocol,
             assignments=[
                 SyncGroupRequestAssignment(member_id=each.member_id, assignment=plan)
                 for each in joined.members
@@ -126,7 +129,7 @@ class GroupMember:
             rebalance_timeout_ms=self._config.rebalance_timeout_ms,
             member_id=self._member_id,
             protocol_type=_PROTOCOL_TYPE,
-            protocols=[JoinGroupRequestProtocol(name=_PROTOCOL, metadata=share)],
+            protocols=[JoinGroupRequestProtocol(name=self._protocol, metadata=share)],
         )
 
     def _check_accepted(self, error: Exception) -> None:
@@ -135,7 +138,9 @@ class GroupMember:
             return
         text = f"The worker can't join the group {self._config.group_id}: {error}"
         if error.code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL:
-            text += " It has consumers or Java's workers. Stop them, or choose another group.id."
+            text += (
+                " It has consumers, Java's workers, or workers with other topics. Choose another group.id."
+            )
         if self._generation < 0:
             raise ConnectError(text) from None
         _log.warning("%s", text)

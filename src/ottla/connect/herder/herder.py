@@ -6,6 +6,7 @@ remove the difference: `leader.py` for the configurations of tasks, `rebalancing
 """
 
 import asyncio
+import logging
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from functools import partial
@@ -20,6 +21,7 @@ from ottla.connect.core.config_state import LoggerLevel, Properties, Restart, Ta
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.status_state import State, Status, Subject, topic_removal_entry
 from ottla.connect.core.task_spec import TaskId
+from ottla.connect.herder.changes import now_ms
 from ottla.connect.herder.connector_offsets import ConnectorOffsets
 from ottla.connect.herder.errors import AlreadyExists, NotFound, OtherWorker, Unavailable
 from ottla.connect.herder.group_member import GroupMember
@@ -32,11 +34,13 @@ from ottla.connect.herder.supervisor import Supervisor
 from ottla.connect.herder.worker_state import WorkerState
 from ottla.connect.hosts.host import Host
 from ottla.connect.storage.logs import logs_of
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 
 _REBALANCE_S: Final = 15
 """How long a request waits for the worker to become a member."""
 _FAREWELL_S: Final = 5
+_BROKERS_MS, _RETRY_S = 60_000, 1
+_log = logging.getLogger("ottla.connect")
 
 
 class Herder:
@@ -69,7 +73,7 @@ class Herder:
         state = self.state
         state.url = url
         async with AsyncExitStack() as stack:
-            admin = await stack.enter_async_context(Admin(**state.config.client))
+            admin = await self._connect(stack)
             self.cluster_id = admin.cluster.view.cluster_id
             await stack.enter_async_context(self._sources.reading())
             await stack.enter_async_context(state.logs.statuses.reading(self._apply_status))
@@ -78,6 +82,18 @@ class Herder:
             await stack.enter_async_context(self._member(admin))
             self.is_started = True
             yield
+
+    async def _connect(self, stack: AsyncExitStack) -> Admin:
+        """Wait for brokers that start at the same time as this worker."""
+        deadline_ms = now_ms() + _BROKERS_MS
+        while True:
+            try:
+                return await stack.enter_async_context(Admin(**self.state.config.client))
+            except ApiError as error:
+                if error.code is not ErrorCode.NETWORK_EXCEPTION or now_ms() >= deadline_ms:
+                    raise
+                _log.warning("%s Trying again.", error)
+            await asyncio.sleep(_RETRY_S)
 
     @asynccontextmanager
     async def _member(self, admin: Admin) -> AsyncIterator[None]:
@@ -163,7 +179,11 @@ class Herder:
                 raise AlreadyExists(f"Connector {name} already exists")
             # The target comes first, so that a paused connector never runs.
             entries = [config_state.target_entry(name, target)] if target is not None else []
-            await self.state.logs.configs.append([*entries, config_state.connector_entry(name, properties)])
+            if is_new or self.properties_of(name) != properties:
+                entries.append(config_state.connector_entry(name, properties))
+            else:  # as in Kafka, its tasks keep running
+                entries.append(config_state.request_entry(Restart(name)))
+            await self.state.logs.configs.append(entries)
             return is_new
 
     async def delete_connector(self, name: str) -> None:

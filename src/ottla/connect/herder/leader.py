@@ -5,7 +5,7 @@ import logging
 
 from ottla.client import Admin
 from ottla.client.background import Background
-from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.errors import ConnectError, as_connect_error
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.connect.core.config_state import Fencing, Properties, Target, fencing_entry, task_entries
 from ottla.connect.core.status_state import State, Status
@@ -44,13 +44,14 @@ class LedConnector:
                 await self._worker.changes.until(lambda: work.done() or self._inputs() != inputs)  # noqa: B023
                 if not work.done():
                     continue
-                pause_s, failures = work.result(), 0
+                with as_connect_error():
+                    pause_s, failures = work.result(), 0
                 self._set(_STATES[self._worker.configs.target(self._name)])
             except (ConnectError, KafkaError) as error:
                 failures += 1
-                pause_s = (
-                    _KAFKA_RETRY_S if isinstance(error, KafkaError) else self._worker.backoff_s(failures)
-                )
+                pause_s = self._worker.backoff_s(failures)
+                if pause_s is None and isinstance(error, KafkaError):
+                    pause_s = _KAFKA_RETRY_S
                 _log.error("Connector %s has failed: %s", self._name, error)
                 self._set(State.FAILED, str(error))
                 self._tasks_revision = self._stored_revision()
@@ -77,11 +78,11 @@ class LedConnector:
         configs, name = self._worker.configs, self._name
         properties, target = configs.connectors[name].properties, configs.target(name)
         split = await self._split(properties) if target is Target.STARTED else jobs.Split((), None)
-        stored = configs.task_sets.get(name)
-        is_current = stored is not None and (stored.tasks, stored.connector) == (split.tasks, properties)
-        if target is not Target.PAUSED and not is_current:
+        if target is not Target.PAUSED and not configs.has_tasks(name, split.tasks):
             _log.info("Connector %s has %d tasks", name, len(split.tasks))
-            await self._worker.logs.configs.append(task_entries(name, split.tasks))
+            *tasks, commit = task_entries(name, split.tasks)
+            await self._worker.logs.configs.append(tasks)
+            await self._worker.logs.configs.append([commit])
             if (stored := configs.task_sets.get(name)) is None or stored.tasks != split.tasks:
                 return 0  # a former leader has written too
         self._tasks_revision = self._stored_revision()

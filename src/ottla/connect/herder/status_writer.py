@@ -26,6 +26,8 @@ from ottla.protocol.errors import KafkaError
 _PAUSE_S = 0.02
 """Between two writes, so that two workers that disagree for a moment write little."""
 _RETRY_S = 1.0
+_REPEATS_MAX = 50
+"""If a status must be written so often, another group writes it too."""
 _log = logging.getLogger("ottla.connect")
 
 
@@ -34,6 +36,8 @@ class StatusWriter:
 
     def __init__(self, worker: WorkerState, supervisor: Supervisor, leader: Leader) -> None:
         self._worker, self._supervisor, self._leader = worker, supervisor, leader
+        self._repeats: dict[bytes, tuple[bytes, int]] = {}
+        """The last value that this worker has written for a key, and how often."""
 
     async def run(self) -> None:
         while True:
@@ -52,9 +56,25 @@ class StatusWriter:
         await self._worker.logs.statuses.append(entries)
 
     async def _write(self) -> None:
-        await self._worker.logs.statuses.append(self._entries())
+        entries = self._entries()
+        await self._worker.logs.statuses.append(entries)
         for task, supervised in self._supervisor.tasks.items():
             supervised.new_topics -= self._worker.statuses.topics.get(task.connector, set())
+        if (repeats := max(map(self._count, entries), default=0)) >= _REPEATS_MAX:
+            if repeats % _REPEATS_MAX == 0:
+                _log.error(
+                    "Workers with another group.id seem to use the same topics, so connectors run twice. "
+                    "Give each group its own three topics."
+                )
+            await asyncio.sleep(_RETRY_S)
+
+    def _count(self, entry: Entry) -> int:
+        key, value = entry
+        last, count = self._repeats.pop(key, (None, 0))
+        if value is None:
+            return 0
+        self._repeats[key] = value, count + 1 if value == last else 1
+        return self._repeats[key][1]
 
     def _entries(self) -> list[Entry]:
         worker, stored = self._worker, self._worker.statuses

@@ -63,7 +63,9 @@ class SupervisedTask:
 
     def _wanted(self) -> TaskSpec | None:
         worker = self._worker
-        if self._id not in worker.assigned or self._is_paused() or worker.needs_fencing(self._id.connector):
+        if self._id not in worker.assigned or self._is_paused():
+            return None
+        if worker.config.is_exactly_once and worker.needs_fencing(self._id.connector):
             return None
         return worker.configs.spec(self._id)
 

@@ -54,8 +54,8 @@ class WorkerState:
         return self._classes[class_name]
 
     def needs_fencing(self, name: str) -> bool:
-        """Return whether earlier tasks of a source can still commit, so that its new ones must wait."""
-        if not self.config.is_exactly_once or self.configs.is_fenced(name):
+        """Return whether earlier tasks of a source can still commit, and this group fences them."""
+        if not self.config.fences_sources or self.configs.is_fenced(name):
             return False
         found = self.connector_class(name)
         return found is not None and issubclass(found, Source)

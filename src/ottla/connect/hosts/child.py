@@ -12,14 +12,15 @@ import threading
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from itertools import count
+from math import inf
 from multiprocessing import parent_process
 from traceback import format_tb
 from typing import Any, Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, explain
-from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
-from ottla.connect.hosts.host import Job, Supervision, run_task
+from ottla.connect.hosts.host import Job, Report, Supervision, run_task
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.hosts.pipe import Pipe
 
@@ -41,6 +42,8 @@ class Order(NamedTuple):
 
 def main(end: socket.socket, order: Order) -> None:
     """Run the job, send its outcome, and wait until the worker kills this process and all its children."""
+    end.set_inheritable(False)  # if another process kept it, the worker would not notice the end of this one
+    os.register_at_fork(after_in_child=end.close)
     os.setpgid(0, 0)  # so Ctrl-C reaches only the worker, which then stops its tasks in order
     log_to_stdout(order.log_context)
     for logger, level in order.log_levels.items():
@@ -50,10 +53,10 @@ def main(end: socket.socket, order: Order) -> None:
 
 
 async def _serve(end: socket.socket, order: Order) -> None:
-    worker = _Worker(await Pipe.open(end))
+    worker = _Worker(await Pipe.open(end), order.config)
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, worker.stop.set)
     listening = asyncio.create_task(worker.listen())
-    supervision = Supervision(worker, lambda report: worker.pipe.send("report", report), worker.stop)
+    supervision = Supervision(worker, worker.report, worker.stop)
     try:
         more = [supervision] if order.job is run_task else []
         outcome = ("result", await order.job(order.config, *order.arguments, *more))
@@ -69,10 +72,21 @@ async def _serve(end: socket.socket, order: Order) -> None:
 class _Worker:
     """The worker, as its child sees it. Implements `OffsetStorage`."""
 
-    def __init__(self, pipe: Pipe) -> None:
+    def __init__(self, pipe: Pipe, config: WorkerConfig) -> None:
         self.pipe, self.stop = pipe, asyncio.Event()
+        self._unseen = 0
+        """Reports without an answer. There is one each second."""
+        self._unseen_max = config.session_timeout_ms / 1000 if isinstance(config, DistributedConfig) else inf
         self._numbers = count()
         self._waiting: dict[int, asyncio.Future[tuple[Any, str | None]]] = {}
+
+    def report(self, report: Report) -> None:
+        """Send a report. End if the worker is frozen, because its group then starts this task elsewhere."""
+        self.pipe.send("report", report)
+        self._unseen += report.progress.is_started
+        if self._unseen > self._unseen_max:
+            _log.error("The worker does not respond, so its task ends.")
+            _end_process_group()
 
     async def load(self) -> list[SourceOffset]:
         return list(await self._ask("load"))
@@ -83,6 +97,8 @@ class _Worker:
     async def listen(self) -> None:
         while (message := await self.pipe.receive()) is not None:
             match message:
+                case ("seen",):
+                    self._unseen = 0
                 case ("stop",):
                     self.stop.set()
                 case ("level", logger, level):

@@ -11,13 +11,12 @@ from multiprocessing.process import BaseProcess
 from typing import Any, Final, NamedTuple
 
 from ottla.client.background import Background
-from ottla.connect.api.errors import ConnectError, explain
+from ottla.connect.api.errors import ConnectError, as_connect_error, explain
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.hosts.child import TOO_MUCH_MEMORY, Order, main
 from ottla.connect.hosts.host import Job, Result, Supervision, run_task
 from ottla.connect.hosts.pipe import Pipe
-from ottla.protocol.errors import KafkaError
 
 _EXIT_S: Final = 1.0
 """How long it may take to learn the exit code of a process that has closed its pipe."""
@@ -47,6 +46,7 @@ class ProcessHost:
                 while True:
                     match await self._receive(child):
                         case ("report", report):
+                            child.pipe.send("seen")
                             supervision.on_report(report)
                         case ("offsets", number, method, arguments):
                             call = getattr(supervision.offsets, method)(*arguments)
@@ -95,7 +95,8 @@ class ProcessHost:
 
     async def _receive(self, child: _Child) -> tuple[Any, ...]:
         """Return the next message. Raises ConnectError if it is a failure, or if the process has ended."""
-        message = await child.pipe.receive()
+        with as_connect_error():  # it may hold an object of a module that only the child has
+            message = await child.pipe.receive()
         if message is not None and message[0] != "failure":
             return message
         raise ConnectError(self._cause_of(await _exit_code(child.process)) if message is None else message[1])
@@ -121,8 +122,8 @@ async def _forward_stop(stop: asyncio.Event, pipe: Pipe) -> None:
 async def _respond(pipe: Pipe, number: int, call: Any) -> None:
     try:
         pipe.send("response", number, await call, None)
-    except (ConnectError, KafkaError) as error:
-        pipe.send("response", number, None, str(error))
+    except Exception as error:  # noqa: BLE001  # it depends on the offsets and the settings of the connector
+        pipe.send("response", number, None, explain(error))
 
 
 async def _kill(process: BaseProcess) -> None:

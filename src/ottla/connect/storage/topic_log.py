@@ -17,6 +17,8 @@ from ottla.protocol.ids import TopicPartition
 
 _RETRY_S: Final = 0.05
 _ERROR_PAUSE_S: Final = 1
+_CLOSE_S: Final = 1
+_AFTER_DELETION: Final = "Save the connectors with GET /connectors?expand=info, and restart all workers."
 _log = logging.getLogger("ottla.connect")
 
 
@@ -41,6 +43,7 @@ class TopicLog:
         """`client` has the arguments of the clients."""
         self._topic, self._client = topic, client
         self._applied = asyncio.Event()
+        self._topic_id = b""
 
     @asynccontextmanager
     async def reading(self, apply: Apply) -> AsyncIterator[None]:
@@ -57,7 +60,7 @@ class TopicLog:
             )
             self._producer = Producer(**self._client, acks="all", enable_idempotence=True, linger_ms=0)
             self._producer.cluster.never_created = frozenset({self._topic.name})  # it would not be compacted
-            async with self._consumer, self._producer:
+            async with self._consumer, self._producing():
                 reader = asyncio.create_task(self._read(apply))
                 try:
                     await self.read_to_end()
@@ -65,6 +68,17 @@ class TopicLog:
                 finally:
                     reader.cancel()
                     await asyncio.wait([reader])
+
+    @asynccontextmanager
+    async def _producing(self) -> AsyncIterator[None]:
+        """At the end, do not wait for absent brokers. No caller of `append` waits for these records."""
+        await self._producer.start()
+        try:
+            yield
+        finally:
+            with suppress(TimeoutError, KafkaError):
+                async with asyncio.timeout(_CLOSE_S):
+                    await self._producer.close()
 
     async def append(self, entries: Sequence[Entry]) -> None:
         sent = [self._producer.send(self._topic.name, value, key=key) for key, value in entries]
@@ -75,14 +89,25 @@ class TopicLog:
 
     async def read_to_end(self) -> None:
         """Wait for the high watermarks, so that open transactions end first (KIP-618)."""
-        [described] = await self._admin.describe_topics([self._topic.name])
-        partitions = [TopicPartition(self._topic.name, index) for index in range(len(described.partitions))]
+        partitions = await self._partitions()
         ends = (await self._admin.find_offsets(dict.fromkeys(partitions, LATEST))).complete()
         while any((self._consumer.position(each) or 0) < end.offset for each, end in ends.items()):
             self._applied.clear()
             with suppress(TimeoutError):  # the position also moves over markers, without any record
                 async with asyncio.timeout(_RETRY_S):
                     await self._applied.wait()
+
+    async def _partitions(self) -> list[TopicPartition]:
+        """Raises KafkaError if the order of the records is lost, because the topic was replaced."""
+        name = self._topic.name
+        try:
+            [described] = await self._admin.describe_topics([name])
+        except UnknownTopicOrPartition:
+            raise KafkaError(f"The topic {name} does not exist. {_AFTER_DELETION}") from None
+        self._topic_id = self._topic_id or described.id
+        if self._topic.needs_one_partition and described.id != self._topic_id:
+            raise KafkaError(f"The topic {name} was deleted, and created again. {_AFTER_DELETION}")
+        return [TopicPartition(name, index) for index in range(len(described.partitions))]
 
     async def _read(self, apply: Apply) -> None:
         while True:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
+from ottla.net.open_files import raise_open_files_limit
 from ottla.net.system_entropy import SystemEntropy
 from ottla.ottla_command import ottla_command
 from ottla.protocol.uuid import uuid_text
@@ -25,7 +26,7 @@ from ottla.server.node.stop_signals import on_stop_signal
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.runtime.disk.local_disk import LocalDisk
-from ottla.server.runtime.disk.open_files import divide_open_files, raise_open_files_limit
+from ottla.server.runtime.disk.open_files import divide_open_files
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.peers.broker_lifecycle import RegistrationFailed
 

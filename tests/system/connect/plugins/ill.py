@@ -8,9 +8,10 @@ import subprocess
 import sys
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
-from ottla.connect import Source, SourceRecord
+from ottla.connect import Record, Source, SourceRecord
 
 
 class Ill(Source):
@@ -30,6 +31,9 @@ class Ill(Source):
                 sys.exit(3)
             case "vanishes":
                 os._exit(3)
+            case "forks":
+                time.sleep(0 if os.fork() else 600)
+                os._exit(4)
             case "crashes":
                 ctypes.string_at(0)
             case "leaks":
@@ -70,3 +74,17 @@ class Numbers(Source):
                 for number in range(first, min(limit, first + 10))
             ]
         return records
+
+
+class Verbose(Source):
+    """Wants a task whose configuration is too large for a record."""
+
+    def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
+        return [{}, {"tables": "t" * 2_000_000}]
+
+    async def poll(self) -> list[SourceRecord]:
+        return []
+
+
+def shout(record: Record) -> Record:
+    return replace(record, value=str(record.value).upper())

@@ -14,6 +14,7 @@ from ottla.connect.config.connector_config import ConnectorConfig, configure_con
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.worker import Connectors, run_worker
+from ottla.net.open_files import raise_open_files_limit
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import KafkaError
 
@@ -23,6 +24,7 @@ Setup = tuple[WorkerConfig, Connectors]
 def run_until_signal(set_up: Callable[[], Setup], on_ready: Callable[[str], None] = lambda url: None) -> int:
     """Run the worker that `set_up` describes. Return 0 after SIGINT or SIGTERM, and 1 if it can't start."""
     log_to_stdout()
+    raise_open_files_limit()  # the worker has three for each task
     try:
         asyncio.run(_run(*set_up(), on_ready))
     except (ConfigException, ConnectError, KafkaError, OSError) as error:

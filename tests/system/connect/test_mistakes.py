@@ -1,0 +1,169 @@
+"""Real workers with unusual plugins, wrong settings and damaged topics."""
+
+import signal
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+
+from ottla.client.blocking import Admin
+from ottla.testing import Kafka
+from tests.system.connect.worker_process import WorkerProcess, distributed
+from tests.system.e2e.our_cluster import our_cluster
+
+Create = Callable[..., WorkerProcess]
+IDLE = {"topic": "idle", "records_max": 0}
+
+
+@pytest.fixture
+def group() -> str:
+    return uuid4().hex
+
+
+@pytest.fixture
+def create(tmp_path: Path, kafka: Kafka, group: str) -> Iterator[Create]:
+    """Makes workers of one group. Underscores in keys stand for dots."""
+
+    def worker(**keys: str) -> WorkerProcess:
+        more = {key.replace("_", "."): text for key, text in keys.items()}
+        return stack.enter_context(WorkerProcess(tmp_path, kafka.bootstrap, distributed(group) | more))
+
+    with ExitStack() as stack:
+        yield worker
+
+
+def expect_running(worker: WorkerProcess, name: str, count: int = 1) -> None:
+    worker.expect(lambda: [task["state"] for task in worker.tasks(name)], equals=["RUNNING"] * count)
+
+
+def status_text(worker: WorkerProcess, name: str) -> str:
+    return str(worker.request("GET", f"/connectors/{name}/status")[1])
+
+
+def test_a_function_is_a_transformation(create: Create, tmp_path: Path, kafka: Kafka) -> None:
+    worker, topic = create().start(), kafka.topic()
+    (file := tmp_path / "in").write_text("one\n")
+    worker.put(
+        "in", "FileStreamSource", file=file, topic=topic, transforms="f", transforms_f_type="ill.shout"
+    )
+    assert [record.value for record in kafka.read(topic, 1, timeout_ms=60_000)] == [b"ONE"]
+
+
+def test_a_removed_module_harms_no_other_connector(create: Create, tmp_path: Path) -> None:
+    (module := tmp_path / "old.py").write_text(
+        "from ottla.connect import Source\nclass Old(Source):\n    def poll(self):\n        return []\n"
+    )
+    worker = create(plugin_path=str(tmp_path)).start()
+    worker.put("old", "old.Old")
+    expect_running(worker, "old")
+    module.unlink()
+    worker.put("other", "GeneratorSource", **IDLE)
+    expect_running(worker, "other")
+
+
+def test_a_client_that_can_not_fence_fails_only_its_connector(create: Create, tmp_path: Path) -> None:
+    worker = create(exactly_once_source_support="enabled").start()
+    worker.put("in", "GeneratorSource", **IDLE)
+    expect_running(worker, "in")
+    tls = {
+        "admin_override_security_protocol": "SSL",
+        "admin_override_ssl_truststore_location": tmp_path / "no",
+    }
+    worker.put("in", "GeneratorSource", **IDLE, **tls)
+    worker.expect(lambda: "Failed to load SSL truststore" in status_text(worker, "in"))
+    assert "Traceback" not in worker.log
+
+
+def test_a_preparing_leader_lets_exactly_once_tasks_start(create: Create, tmp_path: Path) -> None:
+    leader = create(exactly_once_source_support="preparing").start()
+    create(exactly_once_source_support="enabled").start()
+    (tmp_path / "limit").touch()
+    leader.put("in", "ill.Numbers", topic="idle", limit_file=tmp_path / "limit", tasks_max=2)
+    expect_running(leader, "in", 2)
+
+
+def test_tasks_that_are_stored_in_part_are_not_committed(create: Create, kafka: Kafka, group: str) -> None:
+    worker = create().start()
+    worker.put("in", "ill.Verbose", tasks_max=2)
+    worker.expect(lambda: "FAILED" in status_text(worker, "in"))
+    keys = [record.key for record in kafka.read(f"{group}-config", 3, timeout_ms=60_000)]
+    assert keys[:3] == [b"connector-in", b"task-in-0", b"task-in-0"]
+
+
+def test_compaction_keeps_the_tasks_of_a_connector_that_was_put_twice(
+    create: Create, kafka: Kafka, group: str
+) -> None:
+    worker = create().start()
+    for _ in range(2):
+        worker.put("in", "GeneratorSource", **IDLE)
+        expect_running(worker, "in")
+    keys = [record.key for record in kafka.read(f"{group}-config", 4, timeout_ms=60_000)]
+    assert keys == [b"connector-in", b"task-in-0", b"commit-in", b"restart-connector-in"]
+
+
+def test_the_tasks_of_a_frozen_worker_end(create: Create, kafka: Kafka) -> None:
+    worker = create(session_timeout_ms="6000").start()
+    worker.put("in", "GeneratorSource", **IDLE)
+    expect_running(worker, "in")
+    worker.process.send_signal(signal.SIGSTOP)
+    worker.expect(lambda: "The worker does not respond" in worker.log)
+    worker.process.send_signal(signal.SIGCONT)
+    worker.expect(lambda: worker.log.count("Starting task in-0") > 1)
+
+
+def test_a_worker_with_other_topics_can_not_join(create: Create, group: str) -> None:
+    create().start()
+    stranger = create(config_storage_topic=f"{group}-other").launch()
+    assert stranger.process.wait(60) == 1
+    assert "workers with other topics" in stranger.log
+
+
+def test_a_worker_warns_of_another_group_with_its_topics(create: Create, group: str) -> None:
+    worker = create().start()
+    worker.put("in", "GeneratorSource", **IDLE)
+    other = create(group_id=f"{group}-other").start()
+    worker.expect(lambda: "another group.id" in worker.log + other.log)
+
+
+def test_no_change_is_accepted_after_the_configurations_were_deleted(
+    create: Create, kafka: Kafka, group: str
+) -> None:
+    worker, topic = create().start(), f"{group}-config"
+    worker.put("in", "GeneratorSource", **IDLE)
+    expect_running(worker, "in")
+    with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        admin.delete_topics([topic])
+        admin.create_topic(topic, 1, 1, configs={"cleanup.policy": "compact"})
+    status, text = worker.request("PUT", "/connectors/in/pause")
+    assert (status, f"The topic {topic} was deleted" in text) == (500, True)
+    assert worker.request("GET", "/connectors/in/config")[0] == 200
+
+
+@pytest.mark.parametrize(
+    ("key", "text"),
+    [
+        ("heartbeat.interval.ms", "10000"),
+        ("config.storage.topic", ""),
+        ("value.converter", "io.AvroConverter"),
+    ],
+)
+def test_a_worker_names_the_key_with_which_it_can_not_work(create: Create, key: str, text: str) -> None:
+    worker = create(**{key: text}).launch()
+    assert (worker.process.wait(60), key in worker.log) == (1, True)
+
+
+def test_a_worker_waits_for_its_brokers(create: Create) -> None:
+    worker = create(bootstrap_servers="127.0.0.1:1", socket_connection_setup_timeout_ms="100").launch()
+    worker.expect(lambda: worker.log.count("Trying again") > 1)
+    assert worker.stop() == 0
+
+
+def test_a_worker_stops_without_its_brokers(tmp_path: Path, group: str) -> None:
+    with our_cluster(tmp_path, combined=1) as cluster:
+        with WorkerProcess(tmp_path, cluster.bootstrap, distributed(group)).start() as worker:
+            worker.put("in", "GeneratorSource", **IDLE)
+            expect_running(worker, "in")
+            next(iter(cluster.nodes.values())).kill()
+            assert worker.stop() == 0
