@@ -5,9 +5,11 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 
 from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.config_state import Target
+from ottla.connect.herder.catalog import Catalog
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.process_host import ProcessHost
 from ottla.connect.rest.server import serving
@@ -38,8 +40,8 @@ async def run_worker(
 
 
 async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callable[[str], None]) -> None:
-    _check_converters(config)
     herder = Herder(config, ProcessHost(config))
+    await _check_converters(config, herder.state.plugins)
     async with serving(herder) as url, herder.running(url):
         for properties, target in connectors:
             await herder.put_connector(properties["name"], properties, may_replace=True, target=target)
@@ -50,10 +52,11 @@ async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callabl
         raise await asyncio.shield(herder.failure)
 
 
-def _check_converters(config: WorkerConfig) -> None:
+async def _check_converters(config: WorkerConfig, plugins: Catalog) -> None:
     for kind in ("key", "value", "header"):
         name = getattr(config, f"{kind}_converter")
         try:
-            config.plugins.find(Converter, name)
-        except UnknownPlugin as error:
+            await plugins.learn(name)
+            plugins.find(Converter, name)
+        except (ConnectError, UnknownPlugin) as error:
             raise invalid(f"{kind}.converter", name, str(error)) from None

@@ -14,6 +14,20 @@ from tests.system.connect.worker_process import WorkerProcess, distributed
 from tests.system.e2e.our_cluster import our_cluster
 
 Create = Callable[..., WorkerProcess]
+HEAVY = """
+import os
+from ottla.connect import Secret, Source
+
+with open("importers", "a") as file:
+    print(os.getpid(), file=file)
+
+class Heavy(Source):
+    pin: Secret
+    "Opens it."
+
+    def poll(self):
+        return []
+"""
 IDLE = {"topic": "idle", "records_max": 0}
 
 
@@ -160,10 +174,38 @@ def test_a_worker_waits_for_its_brokers(create: Create) -> None:
     assert worker.stop() == 0
 
 
-def test_a_worker_stops_without_its_brokers(tmp_path: Path, group: str) -> None:
-    with our_cluster(tmp_path, combined=1) as cluster:
-        with WorkerProcess(tmp_path, cluster.bootstrap, distributed(group)).start() as worker:
-            worker.put("in", "GeneratorSource", **IDLE)
-            expect_running(worker, "in")
-            next(iter(cluster.nodes.values())).kill()
-            assert worker.stop() == 0
+def test_a_worker_without_brokers_shows_its_tasks_as_unassigned_and_can_stop(
+    tmp_path: Path, group: str
+) -> None:
+    with (
+        our_cluster(tmp_path, combined=1) as cluster,
+        WorkerProcess(tmp_path, cluster.bootstrap, distributed(group)).start() as worker,
+    ):
+        worker.put("in", "GeneratorSource", **IDLE)
+        expect_running(worker, "in")
+        next(iter(cluster.nodes.values())).kill()
+        worker.expect(lambda: [task["state"] for task in worker.tasks("in")], equals=["UNASSIGNED"])
+        assert worker.stop() == 0
+
+
+def test_the_worker_describes_a_plugin_without_importing_it(create: Create, tmp_path: Path) -> None:
+    (tmp_path / "heavy.py").write_text(HEAVY)
+    worker = create(plugin_path=str(tmp_path)).start()
+    worker.put("in", "heavy.Heavy", pin="1234")
+    worker.stop()
+    expect_running(worker.start(), "in")
+    info = worker.request("GET", "/connectors/in")[1]
+    key = worker.request("GET", "/connector-plugins/heavy.Heavy/config")[1][0]
+    assert (info["type"], info["config"]["pin"], key["documentation"]) == ("source", "[hidden]", "Opens it.")
+    assert (tmp_path / "importers").read_text().split().count(str(worker.process.pid)) == 0
+
+
+def test_a_connector_gets_its_own_offsets_topic_again_after_a_deletion(
+    create: Create, kafka: Kafka, group: str
+) -> None:
+    worker = create().start()
+    worker.put("in", "GeneratorSource", **IDLE, offsets_storage_topic=f"{group}-own")
+    expect_running(worker, "in")
+    with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        admin.delete_topics([f"{group}-own"])
+    worker.expect(lambda: worker.request("GET", "/connectors/in/offsets")[0], equals=200)

@@ -169,7 +169,7 @@ def definitions(configurable: Any) -> tuple[Definition, ...]:
 
 def documentation(configurable: Any) -> dict[str, str]:
     """Return the text below each attribute of a class, by the name of the attribute."""
-    texts = {}
+    texts: dict[str, str] = dict(vars(configurable).get("__documentation__", {}))  # a stand-in has no source
     for class_ in reversed(configurable.__mro__[:-1]):
         try:
             body = getattr(ast.parse(dedent(inspect.getsource(class_))).body[0], "body", [])

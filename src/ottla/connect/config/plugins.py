@@ -47,8 +47,11 @@ class Plugins:
 
     def all(self, kind: Callable[..., Kind]) -> list[type[Kind]]:
         """Return the plugins of a kind, such as `Source`. Of `plugin.path`, only those that are in use."""
-        found = [*self._known, *_built_in(), *_installed(), *self._imported.values()]
-        return sorted(set(_of_kind(found, kind)), key=lambda each: each.class_name)
+        return sorted(set(_of_kind(self._loaded(), kind)), key=lambda each: each.class_name)
+
+    @staticmethod
+    def is_built_in(name: str) -> bool:
+        return any(name in _names(each) for each in built_in())
 
     def find(self, kind: Callable[..., Kind], name: str) -> type[Kind]:
         """Return a plugin by its full name, or by a short one such as `FileStreamSource`.
@@ -61,9 +64,12 @@ class Plugins:
                     return plugin
         raise UnknownPlugin(f"Class {name} could not be found.")
 
+    def _loaded(self) -> list[type[Plugin]]:
+        return [*self._known, *built_in(), *_installed(), *self._imported.values()]
+
     def _candidates(self, name: str) -> Iterator[list[type[Plugin]]]:
         """Yield the classes that may have this name. Each list costs more time than the one before."""
-        yield [*self._known, *_built_in()]
+        yield [*self._known, *built_in()]
         yield _installed()
         yield self._import(name)
 
@@ -93,7 +99,7 @@ class Plugins:
         return PathFinder.find_spec(package, self._path) is not None and not is_elsewhere
 
 
-def _built_in() -> list[type[Plugin]]:
+def built_in() -> list[type[Plugin]]:
     return [*connectors.PLUGINS, *converters.PLUGINS, *transforms.PLUGINS]
 
 
@@ -120,10 +126,14 @@ def _of_kind(candidates: Sequence[Any], kind: Callable[..., Kind]) -> list[type[
 
 def _names(plugin: type[Plugin]) -> set[str]:
     """Return the full names of a plugin, and Kafka's aliases: the simple name, with and without its kind."""
-    simple = plugin.class_name.rpartition(".")[2]
-    python_name = f"{plugin.__module__}.{plugin.__qualname__}"
+    return _aliases(plugin.class_name, f"{plugin.__module__}.{plugin.__qualname__}")
+
+
+@cache
+def _aliases(class_name: str, python_name: str) -> set[str]:
+    simple = class_name.rpartition(".")[2]
     short = re.sub("(Connector|Converter|Transformation|Predicate)$", "", simple)
-    return {plugin.class_name, python_name, simple, short}
+    return {class_name, python_name, simple, short}
 
 
 def _as_transformation(name: str, function: Callable[[Record], Record | None]) -> type[Transformation]:

@@ -78,6 +78,7 @@ class Herder:
             await stack.enter_async_context(self._sources.reading())
             await stack.enter_async_context(state.logs.statuses.reading(self._apply_status))
             await stack.enter_async_context(state.logs.configs.reading(self._apply_config))
+            stack.push_async_callback(state.plugins.close)
             stack.push_async_callback(self._background.stop)
             await stack.enter_async_context(self._member(admin))
             self.is_started = True

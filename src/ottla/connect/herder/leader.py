@@ -78,6 +78,10 @@ class LedConnector:
         configs, name = self._worker.configs, self._name
         properties, target = configs.connectors[name].properties, configs.target(name)
         split = await self._split(properties) if target is Target.STARTED else jobs.Split((), None)
+        if target is not Target.STARTED:
+            await self._worker.changes.until(lambda: self._worker.has_searched([name]))
+        elif self._worker.connector_class(name) is None:
+            await self._worker.plugins.learn(self._worker.class_name(name))
         if target is not Target.PAUSED and not configs.has_tasks(name, split.tasks):
             _log.info("Connector %s has %d tasks", name, len(split.tasks))
             *tasks, commit = task_entries(name, split.tasks)

@@ -20,14 +20,23 @@ from ottla.protocol.errors import KafkaError
 _KEY = "offsets.storage.topic"
 
 
+class _OwnTopic:
+    """The topic of one connector."""
+
+    def __init__(self) -> None:
+        self.lock, self.stack = asyncio.Lock(), AsyncExitStack()
+        self.store: OffsetStore | None = None
+        self.keys: Properties | None = None
+        """Those with which `store` was opened."""
+
+
 class SourceOffsets:
     """Reads and writes the offsets of all sources. Those in a connector's own topic have priority."""
 
     def __init__(self, worker: WorkerState) -> None:
         self._worker, self.shared = worker, OffsetStore(worker.logs.offsets)
-        self._own: dict[tuple[str, str], OffsetStore | None] = {}
-        """By connector and topic."""
-        self._opening, self._stack = asyncio.Lock(), AsyncExitStack()
+        self._own: dict[str, _OwnTopic] = {}
+        self._stack = AsyncExitStack()
 
     @asynccontextmanager
     async def reading(self) -> AsyncIterator[None]:
@@ -36,29 +45,44 @@ class SourceOffsets:
 
     async def load(self, name: str, properties: Properties) -> list[SourceOffset]:
         offsets = await self.shared.load(name)
-        if (own := await self._own_store(name, properties)) is not None:
-            offsets |= await own.load(name)
+        async with self._own_store(name, properties) as own:
+            if own is not None:
+                offsets |= await own.load(name)
         return list(offsets.values())
 
     async def store(self, name: str, properties: Properties, offsets: Sequence[SourceOffset]) -> None:
         """Write the shared log first, or an offset that is deleted in the other could return from there."""
         await self.shared.store(name, offsets)
-        if (own := await self._own_store(name, properties)) is not None:
-            await own.store(name, offsets)
+        async with self._own_store(name, properties) as own:
+            if own is not None:
+                await own.store(name, offsets)
 
-    async def _own_store(self, name: str, properties: Properties) -> OffsetStore | None:
+    @asynccontextmanager
+    async def _own_store(self, name: str, properties: Properties) -> AsyncIterator[OffsetStore | None]:
+        """The store is opened again after an error, and after a change of its topic or client."""
         config = self._worker.config
         if _KEY not in properties or not isinstance(config, DistributedConfig):
-            return None
-        async with self._opening:
-            if (key := (name, properties[_KEY])) not in self._own:
-                clients, store = await self._worker.host.call(jobs.find_clients, properties), None
+            yield None
+            return
+        if (own := self._own.get(name)) is None:
+            own = self._own[name] = _OwnTopic()
+            self._stack.push_async_exit(own.stack)
+        async with own.lock:
+            keys = {key: text for key, text in properties.items() if key.startswith((_KEY, "admin."))}
+            if own.keys != keys:
+                own.keys, own.store = None, None
+                await own.stack.aclose()
+                clients = await self._worker.host.call(jobs.find_clients, properties)
                 if clients.offsets_topic:
                     topic = replace(log_topic(config, "offset"), name=clients.offsets_topic, key=_KEY)
-                    store = OffsetStore(TopicLog(topic, clients.settings))
-                    await self._stack.enter_async_context(store.reading())
-                self._own[key] = store
-            return self._own[key]
+                    own.store = OffsetStore(TopicLog(topic, clients.settings))
+                    await own.stack.enter_async_context(own.store.reading())
+                own.keys = keys
+            try:
+                yield own.store
+            except KafkaError:
+                own.keys = None
+                raise
 
 
 class TaskOffsets:
@@ -73,6 +97,8 @@ class TaskOffsets:
             await worker.logs.configs.read_to_end()
             if worker.configs.spec(spec.id) != spec or spec.id not in worker.assigned:
                 raise ConnectError("The task was replaced while it started.")
+            if worker.config.is_exactly_once and not worker.configs.is_fenced(spec.id.connector):
+                raise ConnectError("The leader has not fenced the earlier tasks yet.")
             return await self._offsets.load(spec.id.connector, spec.properties)
         except KafkaError as error:
             raise ConnectError(f"The offsets can't be read: {error}") from None

@@ -44,11 +44,16 @@ class SupervisedTask:
     async def supervise(self) -> None:
         """Run the task whenever it should run. Return when it is no longer assigned, and has stopped."""
         while self._id in self._worker.assigned:
-            if (spec := self._wanted()) is not None:
+            if not self._is_ready():
+                await self._worker.changes.until(self._is_ready)
+            elif (spec := self._wanted()) is not None:
                 await self._run_until_changed(spec)
             else:
                 self._set(State.PAUSED if self._is_paused() else State.UNASSIGNED)
                 await self._worker.changes.until(self._is_no_longer_idle(self._is_paused()))
+
+    def _is_ready(self) -> bool:
+        return self._id not in self._worker.assigned or self._worker.has_searched([self._id.connector])
 
     def _is_paused(self) -> bool:
         return self._worker.configs.target(self._id.connector) is not Target.STARTED

@@ -1,15 +1,18 @@
 """What the parts of one worker share."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
 from ottla.client.ports import current_ports
 from ottla.connect.api.connector import Connector, Source
+from ottla.connect.config.outlines import plugin_names
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.assignment import Plan
 from ottla.connect.core.config_state import ConfigState
 from ottla.connect.core.status_state import State, Status, StatusState
 from ottla.connect.core.task_spec import TaskId
+from ottla.connect.herder.catalog import Catalog
 from ottla.connect.herder.changes import Changes
 from ottla.connect.hosts.host import Host
 from ottla.connect.storage.logs import Logs
@@ -36,22 +39,32 @@ class WorkerState:
     assigned: tuple[TaskId, ...] = ()
     is_leader: bool = False
     generation: int = 0
-    _classes: dict[str, type[Connector] | None] = field(default_factory=dict)
+    plugins: Catalog = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.plugins = Catalog(self.host, self.changes, self.config.task_stuck_timeout_ms)
 
     @property
     def worker_id(self) -> str:
         return urlsplit(self.url).netloc
 
     def connector_class(self, name: str) -> type[Connector] | None:
-        """Return the class of a connector, or None if this worker does not have it."""
+        """Return the class of a connector, or None if this worker does not know it."""
+        try:
+            return self.plugins.find(Connector, self.class_name(name))
+        except ConfigException:
+            return None
+
+    def class_name(self, name: str) -> str:
         stored = self.configs.connectors.get(name)
-        class_name = "" if stored is None else stored.properties.get("connector.class", "").strip()
-        if class_name not in self._classes:
-            try:
-                self._classes[class_name] = self.config.plugins.find(Connector, class_name)
-            except ConfigException:
-                return None
-        return self._classes[class_name]
+        return "" if stored is None else stored.properties.get("connector.class", "").strip()
+
+    def has_searched(self, names: Iterable[str]) -> bool:
+        """Return whether the plugins of these connectors are known, or known to be missing."""
+        stored = [self.configs.connectors[name] for name in names if name in self.configs.connectors]
+        return self.plugins.has_searched(
+            sorted({n for each in stored for n in plugin_names(each.properties)})
+        )
 
     def needs_fencing(self, name: str) -> bool:
         """Return whether earlier tasks of a source can still commit, and this group fences them."""

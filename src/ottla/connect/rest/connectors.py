@@ -47,7 +47,7 @@ async def list_tasks(context: Context, request: Request) -> Response:
     context.herder.properties_of(name)
     if (found := context.state.configs.task_sets.get(name)) is None:
         return json_response([])
-    secrets = Secrets(found.connector, context.state.config.plugins)
+    secrets = Secrets(found.connector, context.state.plugins)
     tasks = enumerate(map(secrets.mask_task, found.tasks))
     return json_response([{"id": {"connector": name, "task": at}, "config": each} for at, each in tasks])
 

@@ -6,6 +6,8 @@ from typing import Any, Final
 from weakref import WeakValueDictionary
 
 from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.config.outlines import plugin_names
 from ottla.connect.core.config_state import Properties
 from ottla.connect.herder.herder import Herder
 from ottla.connect.rest import validation
@@ -32,6 +34,22 @@ class Context:
         with suppress(TimeoutError, KafkaError):
             async with asyncio.timeout(_REFRESH_S):
                 await self.herder.refresh()
+        await self.wait_for_plugins()
+
+    async def wait_for_plugins(self) -> None:
+        """Give the worker a moment to learn the plugins of its connectors. Until then, keys are hidden."""
+        state = self.state
+        await state.changes.until(lambda: state.has_searched(state.configs.connectors), _REFRESH_S)
+
+    async def learn(self, name: str) -> None:
+        """Read a plugin as it is now. Raises ConnectError."""
+        async with self._validating:
+            await self.state.plugins.learn(name)
+
+    async def learn_installed(self) -> None:
+        """Raises ConnectError."""
+        async with self._validating:
+            await self.state.plugins.learn_installed()
 
     def changing(self, name: str) -> asyncio.Lock:
         """Return the lock for requests that read the configuration of a connector, and then change it."""
@@ -43,7 +61,7 @@ class Context:
 
     def secrets_of(self, name: str) -> Secrets:
         stored = self.state.configs.connectors.get(name)
-        return Secrets({} if stored is None else stored.properties, self.state.config.plugins)
+        return Secrets({} if stored is None else stored.properties, self.state.plugins)
 
     def without_secrets(self, name: str, text: str) -> str:
         return self.secrets_of(name).scrub(text)
@@ -54,6 +72,9 @@ class Context:
             result = await self.state.host.call(validation.validate, dict(properties), nulls)
         if isinstance(result, Exception):
             raise result
+        for name in sorted(plugin_names(properties)) if not result["error_count"] else ():
+            with suppress(ConnectError):  # the configuration may name it without using it
+                await self.learn(name)
         return result
 
     async def ask(self, url: str, request: Request, raw_path: str, timeout_s: float) -> Response:

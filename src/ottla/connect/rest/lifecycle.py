@@ -16,6 +16,7 @@ from ottla.web.messages import Request, Response, json_response
 
 
 async def get_status(context: Context, request: Request) -> Response:
+    await context.wait_for_plugins()
     return json_response(describe_status(context, request.parts["name"]))
 
 
@@ -70,6 +71,8 @@ def describe_subject(context: Context, subject: Subject) -> dict[str, Any]:
     status = context.state.statuses.statuses.get(subject)
     if status is None or name not in context.state.configs.connectors:
         raise NotFound(f"No status found for {'connector' if subject == name else 'task'} {subject}")
+    if context.state.plan is None and status.worker_id == context.state.worker_id:
+        status = status._replace(state=State.UNASSIGNED, trace=None)  # it can't store that without brokers
     described = {"id": subject.task} if isinstance(subject, TaskId) else {}
     trace = {"trace": context.without_secrets(name, status.trace)} if status.trace else {}
     return {

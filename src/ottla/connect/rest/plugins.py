@@ -1,10 +1,12 @@
 """The paths that list plugins and their keys, and validate configurations."""
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Final
 
 from ottla.connect.api.connector import Connector, Sink, Source
 from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.transformation import Predicate, Transformation
 from ottla.connect.config.plugins import UnknownPlugin
@@ -25,17 +27,20 @@ _OTHERS: Final[dict[str, Callable[..., Plugin]]] = {
 
 async def list_plugins(context: Context, request: Request) -> Response:
     kinds = _CONNECTORS if read_flag(request, "connectorsOnly", "true") else _CONNECTORS | _OTHERS
+    await context.learn_installed()
     return json_response(
         [
             {"class": plugin.class_name, "type": name, "version": plugin.plugin_version}
             for name, kind in kinds.items()
-            for plugin in context.state.config.plugins.all(kind)
+            for plugin in context.state.plugins.all(kind)
             if not (name == "converter" and issubclass(plugin, Converter) and plugin.is_only_for_headers)
         ]
     )
 
 
 async def list_keys(context: Context, request: Request) -> Response:
+    with suppress(ConnectError):  # then it is unknown
+        await context.learn(request.parts["plugin"])
     plugin = _find(context, request.parts["plugin"])
     version = request.parameter("version", "latest")
     if version not in ("", "latest", plugin.plugin_version):
@@ -65,7 +70,7 @@ async def validate(context: Context, request: Request) -> Response:
 def _find(context: Context, name: str) -> type[Plugin]:
     for kind in (Connector, *_OTHERS.values()):
         try:
-            return context.state.config.plugins.find(kind, name)
+            return context.state.plugins.find(kind, name)
         except UnknownPlugin:
             continue
     raise NotFound(f"Unknown plugin {name}.")

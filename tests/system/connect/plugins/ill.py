@@ -8,7 +8,6 @@ import subprocess
 import sys
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 
 from ottla.connect import Record, Source, SourceRecord
@@ -87,4 +86,4 @@ class Verbose(Source):
 
 
 def shout(record: Record) -> Record:
-    return replace(record, value=str(record.value).upper())
+    return record.replace(value=str(record.value).upper())

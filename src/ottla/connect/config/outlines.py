@@ -1,0 +1,87 @@
+"""What a worker knows of a plugin whose module it never imports, because an import can block or crash."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import MISSING
+from typing import Any, Final, NamedTuple
+
+from ottla.connect.api.connector import Connector, Sink, Source
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.settings import Definition, Secret, definitions, documentation, setting
+from ottla.connect.api.transformation import Predicate, Transformation
+from ottla.connect.config.plugins import UnknownPlugin
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.protocol.config_exception import java_text
+
+KINDS: Final[tuple[Callable[..., Plugin], ...]] = (Connector, Converter, Transformation, Predicate)
+_BASES: Final = (Source, Sink, Converter, Transformation, Predicate)
+
+
+class Outline(NamedTuple):
+    """A plugin without its code, and without objects of its module."""
+
+    base: type
+    simple_name: str
+    attributes: dict[str, Any]
+    settings: dict[str, dict[str, Any]]
+    """The arguments of `setting`, by attribute."""
+
+    def stand_in(self) -> type[Plugin]:
+        """Return a class that has the names and the settings of the plugin."""
+        settings = {attribute: setting(**arguments) for attribute, arguments in self.settings.items()}
+        created: Any = type(self.simple_name, (self.base,), {**self.attributes, **settings})
+        created.__abstractmethods__ = frozenset()
+        return created  # type: ignore[no-any-return]
+
+
+def plugin_names(properties: Mapping[str, str]) -> set[str]:
+    """Return the names of all plugins in the configuration of a connector."""
+    return {
+        name.strip()
+        for key, name in properties.items()
+        if key in ("connector.class", "key.converter", "value.converter", "header.converter")
+        or (key.startswith(("transforms.", "predicates.")) and key.endswith(".type"))
+    }
+
+
+async def outline_named(worker: WorkerConfig, name: str) -> list[Outline]:
+    """A job that returns the plugins with this name. Raises UnknownPlugin."""
+    found, errors = [], []
+    for kind in KINDS:
+        try:
+            found.append(_outline(worker.plugins.find(kind, name)))
+        except UnknownPlugin as error:
+            errors.append(error)
+    if not found:
+        raise errors[0]
+    return found
+
+
+async def outline_installed(worker: WorkerConfig) -> list[Outline]:
+    """A job that returns the plugins of installed packages."""
+    found = [each for kind in KINDS for each in worker.plugins.all(kind)]
+    return [_outline(each) for each in found if not each.__module__.startswith("ottla.")]
+
+
+def _outline(plugin: type[Plugin]) -> Outline:
+    keys = definitions(plugin)
+    attributes: dict[str, Any] = {
+        "__module__": plugin.__module__,
+        "__qualname__": plugin.__qualname__,
+        "__annotations__": {each.attribute: each.annotation for each in keys},
+        "__documentation__": documentation(plugin),
+        "class_name": str(plugin.class_name),
+        "plugin_version": str(plugin.plugin_version),
+    }
+    if issubclass(plugin, Converter):
+        attributes["is_only_for_headers"] = bool(plugin.is_only_for_headers)
+    base = next(each for each in _BASES if issubclass(plugin, each))
+    return Outline(base, plugin.__name__, attributes, {each.attribute: _arguments(each) for each in keys})
+
+
+def _arguments(key: Definition) -> dict[str, Any]:
+    arguments: dict[str, Any] = {"key": key.key, "type": key.type, "importance": key.importance}
+    if key.default is not MISSING:
+        is_plain = type(key.default) in (type(None), bool, int, float, str, list, Secret)
+        arguments["default"] = key.default if is_plain else java_text(key.default)
+    return arguments

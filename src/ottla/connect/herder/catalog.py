@@ -1,0 +1,84 @@
+"""The plugins of a worker. It has its built-in ones, and learns the outlines of others from children."""
+
+import asyncio
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import Any, Final
+
+from ottla.connect.api.errors import ConnectError, as_connect_error
+from ottla.connect.api.plugin import Plugin
+from ottla.connect.config.outlines import KINDS, outline_installed, outline_named
+from ottla.connect.config.plugins import Plugins, UnknownPlugin, built_in
+from ottla.connect.herder.changes import Changes, now_ms
+from ottla.connect.hosts.host import Host, Job
+
+_AGAIN_MS: Final = 60_000
+"""After this time, a plugin that was missing is searched again."""
+
+
+class Catalog(Plugins):
+    """Finds stand-ins instead of the classes of `plugin.path` and of installed packages."""
+
+    def __init__(self, host: Host, changes: Changes, timeout_ms: int) -> None:
+        super().__init__()
+        self._host, self._changes, self._timeout_s = host, changes, timeout_ms / 1000
+        self._stand_ins: dict[tuple[type, str], type[Plugin]] = {}
+        self._searches: dict[str, tuple[int, asyncio.Task[None]]] = {}
+        """The last search for each name, with the time of its start."""
+        self._searched: set[str] = set()
+
+    def has(self, name: str) -> bool:
+        for kind in KINDS:
+            with suppress(UnknownPlugin):
+                return bool(self.find(kind, name))
+        return False
+
+    def has_searched(self, names: Iterable[str]) -> bool:
+        """Return whether each plugin is known or missing. Else search it, and notify `changes` later."""
+        unknown = [name for name in names if not self.has(name)]
+        for name in unknown:
+            started_ms, search = self._searches.get(name, (0, None))
+            if search is None or (search.done() and now_ms() - started_ms > _AGAIN_MS):
+                self._searches[name] = now_ms(), asyncio.create_task(self._search(name))
+        return self._searched.issuperset(unknown)
+
+    async def learn(self, name: str) -> None:
+        """Read a plugin as it is now. Raises ConnectError if it is missing or broken."""
+        if not Plugins.is_built_in(name):
+            await self._add(outline_named, name)
+
+    async def learn_installed(self) -> None:
+        """Raises ConnectError."""
+        await self._add(outline_installed)
+
+    async def close(self) -> None:
+        searches = [search for _, search in self._searches.values()]
+        for search in searches:
+            search.cancel()
+        await asyncio.gather(*searches, return_exceptions=True)
+
+    async def _search(self, name: str) -> None:
+        with suppress(ConnectError):  # the status of the connector or its task has the reason
+            await self.learn(name)
+        self._searched.add(name)
+        self._changes.notify()
+
+    async def _add(self, job: Job[Any], *arguments: str) -> None:
+        try:
+            async with asyncio.timeout(self._timeout_s):
+                outlines = await self._host.call(job, *arguments)
+        except TimeoutError:
+            raise ConnectError(
+                f"The import of a plugin has not ended within {self._timeout_s:g} s."
+            ) from None
+        with as_connect_error():
+            for each in outlines:
+                self._stand_ins[each.base, each.attributes["class_name"]] = each.stand_in()
+        self._changes.notify()
+
+    def _candidates(self, name: str) -> Iterator[list[type[Plugin]]]:
+        del name
+        yield self._loaded()
+
+    def _loaded(self) -> list[type[Plugin]]:
+        return [*built_in(), *self._stand_ins.values()]
