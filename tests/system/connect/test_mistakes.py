@@ -178,7 +178,7 @@ def test_a_worker_without_brokers_shows_its_tasks_as_unassigned_and_can_stop(
     tmp_path: Path, group: str
 ) -> None:
     with (
-        our_cluster(tmp_path, combined=1) as cluster,
+        our_cluster(tmp_path, combined=1, properties={"offsets.topic.replication.factor": "1"}) as cluster,
         WorkerProcess(tmp_path, cluster.bootstrap, distributed(group)).start() as worker,
     ):
         worker.put("in", "GeneratorSource", **IDLE)
@@ -209,3 +209,11 @@ def test_a_connector_gets_its_own_offsets_topic_again_after_a_deletion(
     with Admin(bootstrap_servers=kafka.bootstrap) as admin:
         admin.delete_topics([f"{group}-own"])
     worker.expect(lambda: worker.request("GET", "/connectors/in/offsets")[0], equals=200)
+
+
+def test_a_worker_says_why_its_group_may_have_no_coordinator(tmp_path: Path, group: str) -> None:
+    with (
+        our_cluster(tmp_path, combined=1) as cluster,
+        WorkerProcess(tmp_path, cluster.bootstrap, distributed(group)).launch() as worker,
+    ):
+        worker.expect(lambda: "offsets.topic.replication.factor" in worker.log)

@@ -30,6 +30,7 @@ from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, Sy
 _PROTOCOL_TYPE: Final = "connect"
 _JOIN_EXTRA_MS: Final = 5_000
 _RETRY_S: Final = 0.2
+_PATIENCE_S: Final = 15
 _REJOIN: Final = (ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID)
 _log = logging.getLogger("ottla.connect")
 
@@ -170,7 +171,12 @@ class GroupMember:
     async def _watch(self) -> None:
         """Stop the tasks when the session may have ended, because other workers then start them."""
         while True:
-            await self._worker.changes.until(lambda: self._worker.plan is not None)
+            while not await self._worker.changes.until(lambda: self._worker.plan is not None, _PATIENCE_S):
+                _log.warning(
+                    "The worker has not joined the group %s yet. If the brokers run, check that there are at "
+                    "least offsets.topic.replication.factor of them.",
+                    self._config.group_id,
+                )
             await asyncio.sleep((self._session_ends_ms + 1 - now_ms()) / 1000)
             if self._worker.plan is not None and self._session_ends_ms <= now_ms():
                 _log.warning("The group's coordinator can't be reached. The tasks stop until it is back.")
