@@ -6,10 +6,13 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import aclosing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from ottla.client.blocking import Admin
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.scram import alter_credentials, salted_credential
 from ottla.net.client_settings import ClientSettings
 from ottla.net.tls.settings import TlsSettings
 from ottla.protocol.authorization import Operation
@@ -146,3 +149,23 @@ def test_a_service_with_oauth_takes_tokens_and_passwords(implementation: str, tm
             assert [call(f"{url}/echo/a", headers=each).status for each in headers] == [200, 401]
             users = ("ana:secret", "ana:wrong", "a,=\n\u202e:\x07ñ")
             assert [call(f"{url}/echo/a", user=each).status for each in users] == [200, 401, 401]
+
+
+async def add_scram_user(settings: ClientSettings, name: str, password: str) -> None:
+    cluster = Cluster(settings.addresses, settings, lambda _: None)
+    try:
+        credential = salted_credential("SCRAM-SHA-512", password, b"1" * 32, 4096)
+        await cluster.call(alter_credentials(name, [credential], []))
+    finally:
+        await cluster.close()
+
+
+@pytest.mark.integration
+def test_a_user_of_scram_can_log_in_to_a_service_that_uses_plain(tmp_path: Path) -> None:
+    login: dict[str, Any] = {"security_protocol": "SASL_SSL", "sasl_mechanism": "PLAIN"}
+    login |= {"sasl_username": "ana", "sasl_password": "secret"}
+    with secured_node(tmp_path, "ottla") as node:
+        own = ClientSettings(bootstrap_servers=node.sasl, **login, **node.trust)
+        asyncio.run(add_scram_user(own, "new", "own"))
+        with service_at(login=ClusterLogin(own)) as url:
+            assert [call(f"{url}/echo/a", user=each).status for each in ("new:own", "new:a")] == [200, 401]

@@ -1,6 +1,6 @@
 """Keeps web pages from using a service through the browser of its user."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from http import HTTPStatus
 from ipaddress import ip_address
 from urllib.parse import urlsplit
@@ -9,6 +9,7 @@ from ottla.web.errors import HttpError
 
 HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff", "Server": "Ottla"}
 """Of all responses."""
+_FOREIGN = "This service does not take requests from pages of other sites."
 
 
 def check_host(host: str, names: Collection[str]) -> None:
@@ -22,14 +23,19 @@ def check_host(host: str, names: Collection[str]) -> None:
         raise HttpError(HTTPStatus.FORBIDDEN, text) from None
 
 
+def check_initiator(headers: Mapping[str, str]) -> None:
+    """Refuse an image or a frame of a foreign page, whose request has no `Origin`. Raises HttpError."""
+    is_foreign = headers.get("Sec-Fetch-Site") in ("cross-site", "same-site")
+    if is_foreign and "Origin" not in headers and headers.get("Sec-Fetch-User") != "?1":  # a click on a link
+        raise HttpError(HTTPStatus.FORBIDDEN, _FOREIGN)
+
+
 def check_origin(origin: str | None, host: str, allowed: Collection[str]) -> dict[str, str]:
     """Refuse requests of foreign pages. Return the headers that an allowed one needs. Raises HttpError."""
     if origin is None or origin.partition("://")[2].lower() == host.lower():
         return {}
     if not (origin.isascii() and origin.isprintable() and (origin in allowed or "*" in allowed)):
-        raise HttpError(
-            HTTPStatus.FORBIDDEN, "This service does not take requests from pages of other sites."
-        )
+        raise HttpError(HTTPStatus.FORBIDDEN, _FOREIGN)
     return {
         "Access-Control-Allow-Origin": origin,
         "Access-Control-Allow-Headers": "Authorization, Content-Type",

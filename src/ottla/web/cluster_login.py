@@ -12,7 +12,8 @@ from ottla.protocol.errors import AuthenticationFailed, KafkaError
 from ottla.web.errors import HttpError, unavailable
 from ottla.web.users import Credentials, User, not_logged_in
 
-_WITH_PASSWORD: Final[tuple[SaslMechanism, ...]] = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
+_SCRAM: Final[tuple[SaslMechanism, ...]] = ("SCRAM-SHA-512", "SCRAM-SHA-256")
+_WITH_PASSWORD: Final[tuple[SaslMechanism, ...]] = (*_SCRAM, "PLAIN")
 _TIMEOUT_MS: Final = 10_000
 _ADVICE: Final = "Log in with your name and password for the Kafka cluster, or with a Bearer token."
 
@@ -38,7 +39,8 @@ class ClusterLogin:
         self._shared: dict[str, Any] = {name: getattr(settings, name) for name in names}
         self._shared["security_protocol"] = settings.security_protocol
         own = settings.sasl_mechanism
-        self._mechanisms = (own,) if own in _WITH_PASSWORD else _WITH_PASSWORD
+        # PLAIN sends the password itself, so it is no fallback for a service that uses SCRAM.
+        self._mechanisms = tuple(dict.fromkeys((own, *_SCRAM))) if own in _WITH_PASSWORD else _WITH_PASSWORD
 
     async def verify(self, credentials: Credentials) -> User:
         for settings in self._attempts(credentials):

@@ -94,6 +94,7 @@ class _Stages:
         service, host = self._service, self._host(request)
         if self._listener.is_local and not service.is_behind_proxy:
             browsers.check_host(host, service.host_names)
+        browsers.check_initiator(request.headers)
         headers = browsers.check_origin(request.headers.get("Origin"), host, service.allowed_origins)
         if headers and request.method not in ("OPTIONS", *service.allowed_methods):
             raise HttpError(HTTPStatus.FORBIDDEN, f"Pages of other sites may not use {request.method}.")
