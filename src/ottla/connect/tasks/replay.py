@@ -14,6 +14,7 @@ from ottla.connect.core.task_spec import Progress, TaskId
 from ottla.connect.tasks.clients import check_settings, consumer_settings, producer_settings
 from ottla.connect.tasks.dead_letters import PREFIX, Formats
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
+from ottla.connect.tasks.sink_runner import subscription
 from ottla.connect.tasks.steps import Steps
 from ottla.connect.tasks.topic_creation import TopicCreation
 from ottla.protocol.errors import InvalidTopic, RecordRefused, RecordTooLarge, UnknownTopicOrPartition
@@ -21,6 +22,7 @@ from ottla.protocol.ids import TopicPartition
 
 _Outcome = Literal["sent", "still_wrong", "skipped", "of_others"]
 _STILL_WRONG: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopicOrPartition, ValueError)
+_REASONS_NOT_TO_SEND: Final = ("connector.name", "content.omitted")
 _POLL_MS: Final = 200
 _TIMEOUTS: Final = dict.fromkeys(("max.block.ms", "delivery.timeout.ms", "default.api.timeout.ms"), "60000")
 """Unlike a task, a replay has a user who waits."""
@@ -33,7 +35,7 @@ class Replayed(NamedTuple):
     still_wrong: int
     """They are at the end of the topic again, for the next replay."""
     skipped: int
-    """They have no content or no topic, or only their source can read them."""
+    """They have no content or no topic of the connector, or only their source can read them."""
 
 
 async def replay(configured: Configured, worker: WorkerConfig) -> Replayed:
@@ -82,18 +84,18 @@ class _Sender:
         self._pipeline, self._formats = Pipeline(configured, worker), Formats(worker)
         steps = Steps(TaskId(self._config.name, 0), self._config, Progress())
         self._topics, self._known_topics = TopicCreation(configured, worker, steps), set[str]()
+        keys = (f"{kind}.storage.topic" for kind in ("config", "offset", "status"))
+        self._internal_topics = {worker.properties.get(key, "").strip() for key in keys}
 
     async def send(self, letter: RawRecord) -> _Outcome:
-        context = {
-            name.removeprefix(PREFIX): (data or b"").decode(errors="replace")
-            for name, data in letter.headers
-            if name.startswith(PREFIX)
-        }
+        context = self._context_of(letter)
         if context.get("connector.name", self._config.name) != self._config.name:
             return "of_others"
         if isinstance(self._config, SinkConfig) and len(self._config.topics) == 1:
             context.setdefault("topic", self._config.topics[0])
         if "topic" not in context or "content.omitted" in context or context.get("stage") == Stage.TASK_POLL:
+            return "skipped"
+        if not self._is_own_topic(context["topic"]):
             return "skipped"
         try:
             if (record := self._restore(letter, context)) is not None:
@@ -104,6 +106,27 @@ class _Sender:
             await self._producer.send(letter.topic, letter.value, key=letter.key, headers=letter.headers)
             return "still_wrong"
         return "sent"
+
+    def _context_of(self, letter: RawRecord) -> dict[str, str]:
+        """Return the headers that the task has added. Those of the record come first, and can be forged."""
+        context: dict[str, str] = {}
+        for name, data in letter.headers:
+            if name == f"{PREFIX}topic":  # the task begins with it
+                context.clear()
+            if name.startswith(PREFIX):
+                context[name.removeprefix(PREFIX)] = (data or b"").decode(errors="replace")
+        if self._config.errors_deadletterqueue_context_headers_enable:
+            return context
+        return {name: text for name, text in context.items() if name in _REASONS_NOT_TO_SEND}
+
+    def _is_own_topic(self, topic: str) -> bool:
+        """A user who may write a dead letter must not get the permissions of the connector by a replay."""
+        if topic in self._internal_topics:
+            return False
+        if not isinstance(self._config, SinkConfig):
+            return True
+        topics = subscription(self._config)
+        return topic in topics if isinstance(topics, list) else topics.fullmatch(topic) is not None
 
     def _restore(self, letter: RawRecord, context: dict[str, str]) -> Encoded | None:
         topic, headers = context["topic"], [each for each in letter.headers if not each[0].startswith(PREFIX)]

@@ -23,7 +23,6 @@ async def _replay(name: str, client: RestClient) -> int:
     if counts["still_wrong"]:
         print(f"Still wrong, and kept for the next replay: {counts['still_wrong']}")
     if counts["skipped"]:
-        print(
-            f"Skipped, because they have no content or only their source can read them: {counts['skipped']}"
-        )
+        reasons = "they have no content or no topic of the connector, or only their source can read them"
+        print(f"Skipped, because {reasons}: {counts['skipped']}")
     return 0
