@@ -85,3 +85,16 @@ def test_providers_give_a_connector_only_what_the_worker_allows(tmp_path: Path) 
 def test_a_connector_can_not_define_providers(tmp_path: Path) -> None:
     with pytest.raises(ConfigException, match="Define them in the worker"):
         worker_with_providers(tmp_path).resolve({"config.providers": "file"})
+
+
+@pytest.mark.parametrize(
+    ("name", "is_allowed"),
+    [("a.txt", True), ("a.py", False), ("a/__init__.pyc", False), ("a.so", False), ("users", False)],
+)
+def test_connectors_can_not_reach_code_or_passwords_of_the_worker(
+    tmp_path: Path, name: str, *, is_allowed: bool
+) -> None:
+    files = tmp_path / "files"
+    keys = {"plugin.path": tmp_path, "allowed.paths": files, "rest.password.file": files / "users"}
+    worker = WorkerConfig.configured({key: str(path) for key, path in keys.items()})
+    assert worker.allows(files / name) == is_allowed

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from ottla.connect import ConfigException
 from ottla.connect.config.plugins import Plugins
-from ottla.connect.herder.errors import BadRequest
-from ottla.connect.rest.secrets import Secrets
+from ottla.connect.tasks.secrets import Secrets
 
 PLUGINS = Plugins([str(Path(__file__).parent / "plugins")])
 STORED = {
@@ -75,7 +75,7 @@ def test_a_harmless_change_keeps_the_secrets(changed: dict[str, str]) -> None:
     ],
 )
 def test_a_secret_can_not_be_sent_elsewhere(changed: dict[str, str]) -> None:
-    with pytest.raises(BadRequest):
+    with pytest.raises(ConfigException):
         SECRETS.restore(SECRETS.masked() | changed)
 
 

@@ -5,6 +5,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.rest.validation import validate
 
@@ -70,3 +72,8 @@ def test_the_value_of_a_variable_is_checked_but_not_shown(tmp_path: Path) -> Non
         result = validated(LAB | {"host": variable, key: variable}, worker)
         assert list(errors_of(result)) == [key]
         assert "walrus" not in json.dumps(result)
+
+
+@pytest.mark.parametrize("name", ["..", ".", " lab", "x" * 501], ids=lambda name: name[:5])
+def test_a_name_that_no_url_can_have_or_that_shares_offsets_is_refused(name: str) -> None:
+    assert list(errors_of(validated(LAB | {"name": name}))) == ["name"]

@@ -122,3 +122,29 @@ def test_dead_letters_arrive_after_their_cause_is_corrected(
 def test_without_a_worker_the_command_says_how_to_start_one(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["connect", "--url", "127.0.0.1:1"]) == 1
     assert "connect start" in capsys.readouterr().err
+
+
+def test_apply_compares_the_settings_of_a_connector_that_only_the_worker_has(
+    connect: Command, files: Path, tmp_path: Path
+) -> None:
+    text = f"\ufeffname=ill\nconnector.class=ill.Ill\nillness=raises\nsymptom={files}/none\n"
+    (tmp_path / "ill.properties").write_text(text)
+    assert "+ illness=raises" in connect("apply", tmp_path, "--yes")[1]
+    assert connect("apply", tmp_path) == (0, "The connectors are equal to the files.\n")
+
+
+def test_apply_prints_no_control_characters(connect: Command, tmp_path: Path) -> None:
+    save(tmp_path, "a", note="\x1b[2J\n- b")
+    assert "+ note=\\x1b[2J\\n- b\n" in connect("apply", tmp_path, "--dry-run")[1]
+
+
+@pytest.mark.parametrize("url", ["http://[x", "http://ana:tiger@localhost:1", "ftp://localhost"])
+def test_a_wrong_url_is_explained_and_not_repeated(url: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["connect", "--url", url]) == 1
+    assert capsys.readouterr().err.startswith("ottla connect: --url must")
+
+
+def test_thousands_of_transformations_are_refused(worker: WorkerProcess) -> None:
+    keys = {"connector.class": "GeneratorSource", "topic": "t"}
+    for many in ({"transforms": "a," * 2_000}, {f"transforms.{at}.type": "Filter" for at in range(2_000)}):
+        assert "at most 500" in worker.request("PUT", "/connectors/a/config", keys | many)[1]

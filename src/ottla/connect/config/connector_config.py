@@ -1,11 +1,13 @@
 """The keys that every connector has, besides its own (`ConnectorConfig`)."""
 
 from collections.abc import Mapping
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from ottla.connect.api.connector import Connector, Sink, Source
 from ottla.connect.api.settings import Configurable, setting
 from ottla.connect.config.worker_config import WorkerConfig
+
+CONVERTERS: Final = ("key.converter", "value.converter", "header.converter")
 
 
 class ConnectorConfig(Configurable):

@@ -1,5 +1,6 @@
 """The configuration of a worker, with the keys of Kafka's `connect-*.properties`."""
 
+import sys
 from collections.abc import Mapping
 from dataclasses import field
 from functools import cached_property
@@ -13,6 +14,7 @@ from ottla.net.config_providers import PROVIDERS, resolve_variables
 from ottla.protocol.config_exception import ConfigException, invalid
 
 _CONVERTERS = "org.apache.kafka.connect"
+_CODE_SUFFIXES = (".py", ".pyc", ".pth", ".so")
 
 
 class WorkerConfig(Configurable):
@@ -51,7 +53,7 @@ class WorkerConfig(Configurable):
     plugin_path: list[str] = setting(default=[])
     """Folders with Python modules that configurations may name, as in `lab.LabSource`."""
     allowed_paths: list[str] = setting(default=[])
-    """The folders and files that connectors and their config providers may read and write."""
+    """The folders and files that connectors and their config providers may use, except the worker's own."""
     offset_storage_file_filename: Path | None = None
     """The file in which a standalone worker stores the offsets of sources."""
     offset_flush_interval_ms: int = setting(default=60_000, at_least=1)
@@ -108,12 +110,22 @@ class WorkerConfig(Configurable):
         return {"bootstrap_servers": self.bootstrap_servers, "properties": client_properties(self.properties)}
 
     def allows(self, path: Path) -> bool:
-        """Return whether a path is in `allowed.paths`, also after following links."""
+        """Return whether a path is in `allowed.paths`, also after following links.
+
+        The worker's own files never are: a connector could write a module there, or read the passwords.
+        """
         try:
             resolved = path.resolve()
         except (ValueError, RuntimeError):  # a null character, or a loop of links
             return False
+        own = (self.rest_password_file, self.offset_storage_file_filename)
+        if resolved in [each.resolve() for each in own if each is not None] or self._is_code(resolved):
+            return False
         return any(resolved.is_relative_to(Path(each).resolve()) for each in self.allowed_paths)
+
+    def _is_code(self, path: Path) -> bool:
+        folders = (Path(each).resolve() for each in (*self.plugin_path, *sys.path))
+        return path.suffix.lower() in _CODE_SUFFIXES and any(map(path.is_relative_to, folders))
 
     def check_paths(self, plugin: Configurable) -> None:
         """Raise ConfigException if a setting of the type `Path` is outside of `allowed.paths`."""

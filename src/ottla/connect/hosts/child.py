@@ -9,8 +9,9 @@ import signal
 import socket
 import sys
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from itertools import count
 from math import inf
 from multiprocessing import parent_process
@@ -20,9 +21,11 @@ from typing import Any, Final, NamedTuple
 from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
+from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.hosts.host import Job, Report, Supervision, run_task
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.hosts.pipe import Pipe
+from ottla.connect.tasks.secrets import scrubber
 
 TOO_MUCH_MEMORY: Final = 97
 """The exit code of a process that has exceeded `task.memory.max.bytes`."""
@@ -58,11 +61,16 @@ async def _serve(end: socket.socket, order: Order) -> None:
     listening = asyncio.create_task(worker.listen())
     supervision = Supervision(worker, worker.report, worker.stop)
     try:
+        subject = order.arguments[0]
+        worker.scrub = scrubber(
+            subject.properties if isinstance(subject, TaskSpec) else subject, order.config
+        )
+        log_to_stdout(order.log_context, worker.scrub)
         more = [supervision] if order.job is run_task else []
         outcome = ("result", await order.job(order.config, *order.arguments, *more))
     except BaseException as error:  # noqa: BLE001  # also `sys.exit()` in a connector
         _log.debug("%s was raised at\n%s", type(error).__name__, "".join(format_tb(error.__traceback__)))
-        outcome = ("failure", explain(error))
+        outcome = ("failure", worker.scrub(explain(error)))
     with suppress(OSError, ValueError):
         sys.stdout.flush()
     worker.pipe.send(*outcome)
@@ -77,12 +85,16 @@ class _Worker:
         self._unseen = 0
         """Reports without an answer. There is one each second."""
         self._unseen_max = config.session_timeout_ms / 1000 if isinstance(config, DistributedConfig) else inf
+        self.scrub: Callable[[str], str] = str
+        """Hides the secrets of the connector. Only this process knows the values of its variables."""
         self._numbers = count()
         self._waiting: dict[int, asyncio.Future[tuple[Any, str | None]]] = {}
 
     def report(self, report: Report) -> None:
         """Send a report. End if the worker is frozen, because its group then starts this task elsewhere."""
-        self.pipe.send("report", report)
+        error = report.progress.last_error
+        progress = replace(report.progress, last_error=error and self.scrub(error))
+        self.pipe.send("report", report._replace(progress=progress))
         self._unseen += report.progress.is_started
         if self._unseen > self._unseen_max:
             _log.error("The worker does not respond, so its task ends.")

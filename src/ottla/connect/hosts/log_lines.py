@@ -2,10 +2,22 @@
 
 import logging
 import sys
+from collections.abc import Callable
 
 
-def log_to_stdout(context: str = "") -> None:
+class _Scrubbing(logging.Formatter):
+    def __init__(self, line: str, scrub: Callable[[str], str]) -> None:
+        super().__init__(line)
+        self._scrub = scrub
+
+    def format(self, record: logging.LogRecord) -> str:
+        return self._scrub(super().format(record))
+
+
+def log_to_stdout(context: str = "", scrub: Callable[[str], str] = str) -> None:
     """Write the log to the standard output. `context` names a task, as in `[lab|task-0] ` (KIP-449)."""
     logging.addLevelName(logging.WARNING, "WARN")
     line = f"[%(asctime)s] %(levelname)s {context.replace('%', '%%')}%(message)s (%(name)s)"
-    logging.basicConfig(level=logging.INFO, format=line, stream=sys.stdout, force=True)
+    handler = logging.StreamHandler(sys.stdout)
+    handler.setFormatter(_Scrubbing(line, scrub))
+    logging.basicConfig(level=logging.INFO, handlers=[handler], force=True)

@@ -1,9 +1,13 @@
 """Reads the parts of requests that several paths share."""
 
 import json
+from typing import Final
 
 from ottla.connect.herder.errors import BadRequest
 from ottla.web.messages import Request
+
+_CHAIN_LENGTH_MAX: Final = 500
+"""Each link costs the worker time in every request that shows the connector."""
 
 
 def read_properties(given: object) -> tuple[dict[str, str], list[str]]:
@@ -18,7 +22,15 @@ def read_properties(given: object) -> tuple[dict[str, str], list[str]]:
         for key, value in given.items()
         if value is not None
     }
+    _check_chains(texts)
     return texts, [key for key in given if key not in texts]
+
+
+def _check_chains(texts: dict[str, str]) -> None:
+    for name in ("transforms", "predicates"):
+        defined = sum(key.startswith(f"{name}.") and key.endswith(".type") for key in texts)
+        if max(defined, texts.get(name, "").count(",") + 1) > _CHAIN_LENGTH_MAX:
+            raise BadRequest(f"A connector can have at most {_CHAIN_LENGTH_MAX} {name}.")
 
 
 def read_flag(request: Request, name: str, default: str = "false") -> bool:

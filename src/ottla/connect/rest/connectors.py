@@ -9,7 +9,7 @@ from ottla.connect.herder.errors import BadRequest
 from ottla.connect.rest.bodies import read_properties
 from ottla.connect.rest.context import Context
 from ottla.connect.rest.lifecycle import describe_status
-from ottla.connect.rest.secrets import Secrets
+from ottla.connect.tasks.secrets import Secrets
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response, json_response
 
@@ -130,7 +130,7 @@ def _named(name: str, given: object) -> tuple[dict[str, str], list[str]]:
 async def _checked(context: Context, name: str, given: Properties, nulls: list[str]) -> dict[str, str]:
     """Return the properties to store, with the secrets that they keep. Raises BadRequest."""
     await context.herder.refresh()
-    properties = context.secrets_of(name).restore(given)
+    properties = context.with_secrets(name, given)
     result = await context.validate(properties, nulls)
     if errors := [error for each in result["configs"] for error in each["value"]["errors"]]:
         lines = [

@@ -9,9 +9,11 @@ from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.outlines import plugin_names
 from ottla.connect.core.config_state import Properties
+from ottla.connect.herder.errors import BadRequest
 from ottla.connect.herder.herder import Herder
 from ottla.connect.rest import validation
-from ottla.connect.rest.secrets import Secrets
+from ottla.connect.tasks.secrets import Secrets
+from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.errors import KafkaError
 from ottla.web.messages import Request, Response
 from ottla.web.peers import Peers
@@ -62,6 +64,13 @@ class Context:
     def secrets_of(self, name: str) -> Secrets:
         stored = self.state.configs.connectors.get(name)
         return Secrets({} if stored is None else stored.properties, self.state.plugins)
+
+    def with_secrets(self, name: str, given: Properties) -> dict[str, str]:
+        """Return new properties with the stored secrets instead of `[hidden]`. Raises BadRequest."""
+        try:
+            return self.secrets_of(name).restore(given)
+        except ConfigException as error:
+            raise BadRequest(str(error)) from None
 
     def without_secrets(self, name: str, text: str) -> str:
         return self.secrets_of(name).scrub(text)

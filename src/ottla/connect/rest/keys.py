@@ -10,7 +10,6 @@ from ottla.connect.api.settings import HIDDEN, Configurable, Definition, definit
 from ottla.connect.config.connector_config import SinkConfig, SourceConfig
 from ottla.protocol.config_exception import java_text
 
-CONVERTERS: Final = ("key.converter", "value.converter", "header.converter")
 _GROUPS: Final = {
     "transforms": "Transforms",
     "predicates": "Predicates",

@@ -63,7 +63,7 @@ async def validate(context: Context, request: Request) -> Response:
     ):
         raise BadRequest(f"Included connector type {included} does not match request type {wanted}")
     await context.catch_up()
-    properties = context.secrets_of(given.get("name", "")).restore(given)
+    properties = context.with_secrets(given.get("name", ""), given)
     return json_response(await context.validate(properties, nulls))
 
 

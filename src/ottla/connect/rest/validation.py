@@ -16,23 +16,25 @@ from ottla.connect.api.errors import explain
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.settings import HIDDEN, Definition
 from ottla.connect.api.transformation import Predicate, Transformation
-from ottla.connect.config.connector_config import SinkConfig
+from ottla.connect.config.connector_config import CONVERTERS, SinkConfig
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.config_state import Properties
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.task_spec import TaskId, TaskSpec
 from ottla.connect.herder.errors import BadRequest
-from ottla.connect.rest.keys import CONVERTERS, Key, common_keys, keys_of
-from ottla.connect.rest.secrets import Secrets
+from ottla.connect.rest.keys import Key, common_keys, keys_of
 from ottla.connect.tasks.clients import CLIENTS, override_errors
 from ottla.connect.tasks.pipeline import Condition
 from ottla.connect.tasks.runner import create_runner
+from ottla.connect.tasks.secrets import Secrets, scrubber
 from ottla.connect.tasks.sink_runner import subscription
 from ottla.protocol.config_exception import ConfigException, invalid
 
 _OVERRIDES: Final = tuple(f"{client}.override." for client in CLIENTS)
 _CLASS: Final = "connector.class"
+_NAME_LENGTH_MAX: Final = 500
+"""With percent escapes, a longer name may not fit into the request that deletes it."""
 _WORD: Final = re.compile(r"\w+(?:[.-]\w+)*")
 
 
@@ -61,9 +63,10 @@ async def validate(
         connector = worker.plugins.find(Connector, properties[_CLASS].strip())
     except UnknownPlugin as error:
         known = ", ".join(each.class_name for each in worker.plugins.all(Connector))
+        reason = str(error).replace(properties[_CLASS].strip() or given[_CLASS], given[_CLASS])
         return BadRequest(
             f"Failed to find any class that implements Connector and which name matches {given[_CLASS]}, "
-            f"available connectors are: {known}. {error} Your own connectors must be in plugin.path."
+            f"available connectors are: {known}. {reason} Your own connectors must be in plugin.path."
         )
     validation = _Validation(worker, given, properties)
     validation.check(connector, nulls)
@@ -143,9 +146,15 @@ class _Validation:
         name = self._entries["name"].value
         if name == "":
             self._refuse("name", str(invalid("name", name, "String may not be empty")))
+        elif len(name or "") > _NAME_LENGTH_MAX:
+            self._refuse("name", f"The name is longer than {_NAME_LENGTH_MAX} characters.")
         elif codes := [str(ord(each)) for each in name or "" if each < " " or "\x7f" <= each <= "\x9f"]:
             text = "String may not contain control sequences but had the following ASCII chars: "
             self._refuse("name", str(invalid("name", name, text + ", ".join(codes))))
+        elif name in (".", ".."):
+            self._refuse("name", str(invalid("name", name, "A URL can't have this name")))
+        elif name is not None and name != self._properties["name"]:  # it would use the offsets of `name`
+            self._refuse("name", "The name may not begin or end with a space.")
 
     def _check_chain(self, name: str, kind: Callable[..., Plugin]) -> None:
         """Check `transforms` or `predicates`, and the keys of each alias."""
@@ -213,7 +222,7 @@ class _Validation:
                 TaskSpec(TaskId(self._given["name"], 0), 1, self._given), self._worker, _NoOffsets()
             )
         except Exception as error:  # noqa: BLE001  # the code of a plugin can raise anything
-            reason = self._secrets.scrub(explain(error))
+            reason = scrubber(self._given, self._worker)(explain(error))
             for name, text in self._given.items():
                 if text != (resolved := self._properties[name].strip()) != text.strip() and resolved:
                     reason = reason.replace(resolved, text)

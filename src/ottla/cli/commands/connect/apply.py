@@ -8,13 +8,13 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
 
-from ottla.cli.commands.connect.rest_client import Refused, RestClient, parser_of, run_with_client
+from ottla.cli.commands.connect.rest_client import Refused, RestClient, parser_of, printable, run_with_client
 from ottla.cli.shared.connect.files import read_connector
 from ottla.cli.shared.overview.table import Colour, Paint
 from ottla.connect.api.settings import HIDDEN
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.core.config_state import Target
-from ottla.connect.rest.secrets import Secrets
+from ottla.connect.tasks.secrets import VARIABLE, Secrets
 
 _COLOURS = {"+": Colour.GREEN, "-": Colour.RED, "~": Colour.YELLOW}
 Properties = Mapping[str, str]
@@ -58,7 +58,7 @@ async def _apply(options: Namespace, client: RestClient) -> int:
         return 0
     paint = Paint(on=sys.stdout.isatty())
     for line in (line for lines in changes.values() for line in lines):
-        print(paint(line, _COLOURS.get(line.lstrip()[0], Colour.FAINT)))
+        print(paint(printable(line), _COLOURS.get(line.lstrip()[0], Colour.FAINT)))
     if options.dry_run or not (options.yes or _is_confirmed()):
         return 0
     for name in sorted(
@@ -109,13 +109,20 @@ async def _validated(client: RestClient, wanted: Wanted) -> Properties:
     values = [each["value"] for each in keys if each["value"]]
     if errors := [f"\n  {each['name']}: {text}" for each in values for text in each["errors"]]:
         raise Refused(f"{wanted.path} is invalid, so nothing is changed:{''.join(errors)}")
-    secrets = {
-        each["definition"]["name"] for each in keys if (each["definition"] or {}).get("type") == "PASSWORD"
-    }
-    masked = Secrets(wanted.properties, Plugins()).masked()
-    return {
-        key: HIDDEN if key in secrets and not text.startswith("${") else text for key, text in masked.items()
-    }
+    return _masked(
+        wanted.properties, {each["name"]: each["type"] for key in keys if (each := key["definition"])}
+    )
+
+
+def _masked(properties: Properties, types: Mapping[str, str]) -> Properties:
+    """Hide what the worker hides. It has sent the `types` of keys, because only it has the plugins."""
+    classes = {"connector.class", *(key for key, kind in types.items() if kind == "CLASS")}
+    others = {key: text for key, text in properties.items() if key not in classes}
+    shown = {**properties, **Secrets(others, Plugins()).masked()}
+    for key, text in properties.items():
+        if types.get(key) == "PASSWORD" and text.strip() and not VARIABLE.fullmatch(text.strip()):
+            shown[key] = HIDDEN
+    return shown
 
 
 def _is_confirmed() -> bool:

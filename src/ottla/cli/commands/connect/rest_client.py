@@ -6,10 +6,11 @@ import json
 import os
 import sys
 from collections.abc import Awaitable, Callable
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from getpass import getpass
 from http import HTTPStatus
 from typing import Any
+from urllib.parse import urlsplit
 
 from ottla.cli.shared.connect.files import read_properties
 from ottla.client import Admin
@@ -53,6 +54,11 @@ class RestClient:
             raise Refused(f"The program at {self._url} is not a Connect worker.") from None
 
 
+def printable(text: str) -> str:
+    """Return a text of another user without the characters that control a terminal."""
+    return "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text)
+
+
 def parser_of(command: str, description: str) -> argparse.ArgumentParser:
     """Return a parser with the options that name the worker and the user."""
     parser = argparse.ArgumentParser(prog=ottla_command("connect", *command.split()), description=description)
@@ -77,9 +83,17 @@ def run_with_client(options: argparse.Namespace, work: Callable[[RestClient], Aw
 async def _run(options: argparse.Namespace, work: Callable[[RestClient], Awaitable[int]]) -> int:
     properties = {} if options.command_config is None else read_properties(options.command_config)
     login = await _login(options.user, properties)
-    url = options.url if "://" in options.url else f"http://{options.url}"
+    url = _url(options.url)
     async with aclosing(Peers(peer_context(tls_settings(properties, "")), allows_plain=not login)) as peers:
         return await work(RestClient(url, peers, login))
+
+
+def _url(text: str) -> str:
+    with suppress(ValueError):
+        url = urlsplit(text if "://" in text else f"http://{text}")
+        if url.scheme in ("http", "https") and url.hostname and url.port != 0 and "@" not in url.netloc:
+            return url.geturl()
+    raise Refused("--url must have the form http://HOST:PORT or https://HOST:PORT. To log in, use --user.")
 
 
 async def _login(user: str | None, properties: dict[str, str]) -> dict[str, str]:

@@ -6,7 +6,7 @@ import sys
 from functools import partial
 from typing import Any, Final
 
-from ottla.cli.commands.connect.rest_client import RestClient, parser_of, run_with_client
+from ottla.cli.commands.connect.rest_client import RestClient, parser_of, printable, run_with_client
 from ottla.cli.shared.overview.table import Colour, Paint, number_text, table
 
 _SAMPLE_S: Final = 1.0
@@ -63,10 +63,10 @@ def screen(overview: Json, paint: Paint) -> list[str]:
     lines += table(_TITLES, (_row(each, paint) for each in connectors)) if connectors else ["No connectors."]
     notes = [f"{each['url']}: {each['error']}" for each in workers if each["error"]]
     for connector in connectors:
-        notes += [f"{connector['name']}: {connector['trace']}"] if connector["trace"] else []
+        notes += [f"{connector['name']}: {printable(connector['trace'])}"] if connector["trace"] else []
         for task in connector["tasks"]:
-            text = task["trace"] or (
-                task["last_error"] and f"{paint('last error:', Colour.FAINT)} {task['last_error']}"
+            text = printable(task["trace"] or "") or (
+                task["last_error"] and f"{paint('last error:', Colour.FAINT)} {printable(task['last_error'])}"
             )
             notes += [f"{connector['name']}, task {task['id']}: {text}"] if text else []
     return [*lines, *([""] if notes else []), *notes]

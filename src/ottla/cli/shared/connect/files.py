@@ -1,6 +1,7 @@
 """Reads the configuration of a worker or a connector from a file."""
 
 import json
+from codecs import BOM_UTF8
 from pathlib import Path
 
 from ottla.connect.core.config_state import Target
@@ -60,6 +61,6 @@ def _texts(keys: dict[str, object]) -> dict[str, str]:
 
 def _read(path: str) -> bytes:
     try:
-        return Path(path).read_bytes()
+        return Path(path).read_bytes().removeprefix(BOM_UTF8)
     except OSError as error:
         raise ConfigException(f"{path} can't be read: {error.strerror}.") from None

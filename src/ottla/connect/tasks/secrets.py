@@ -1,4 +1,4 @@
-"""Hides the secrets of a connector in responses, and keeps them when a client sends `[hidden]` back.
+"""Hides the secrets of a connector in responses and logs, and keeps them when a client sends `[hidden]` back.
 
 A user who may change a connector need not know its password. So that this user can't send the password to
 another host, a secret is kept only while the other settings of its plugin or client stay the same. Changes of
@@ -6,9 +6,10 @@ the keys that all connectors have, of `topic`, and of numbers other than ports a
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
+from itertools import groupby
 from typing import Final
 
 from ottla.connect.api.connector import Connector
@@ -16,11 +17,10 @@ from ottla.connect.api.converter import Converter
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.settings import HIDDEN, KafkaType, definitions
 from ottla.connect.api.transformation import Predicate, Transformation
-from ottla.connect.config.connector_config import SinkConfig, SourceConfig
+from ottla.connect.config.connector_config import CONVERTERS, SinkConfig, SourceConfig
 from ottla.connect.config.plugins import Plugins, UnknownPlugin
+from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.config_state import Properties
-from ottla.connect.herder.errors import BadRequest
-from ottla.connect.rest.keys import CONVERTERS
 from ottla.connect.tasks.clients import CLIENTS, is_connection_key
 from ottla.protocol.config_exception import ConfigException
 
@@ -34,7 +34,7 @@ _SECRET_IN_VALUE: Final = re.compile(
     re.IGNORECASE,
 )
 """The password in a URL, a connection string or a JAAS line."""
-_VARIABLE: Final = re.compile(r"\s*\$\{[^}:]+:[^}]*\}\s*")
+VARIABLE: Final = re.compile(r"\$\{[^{}:]+:[^{}]*\}")
 _OVERRIDES: Final = tuple(f"{client}.override" for client in CLIENTS)
 _NUMBERS: Final = ("SHORT", "INT", "LONG", "DOUBLE")
 _OF_JAVA: Final = ("org.", "com.", "io.", "net.")
@@ -51,7 +51,7 @@ class Secrets:
 
     def is_secret(self, key: str, text: str) -> bool:
         """Return whether a value is hidden. A variable such as `${file:PATH:KEY}` is not."""
-        if not text.strip() or _VARIABLE.fullmatch(text):
+        if not text.strip() or VARIABLE.fullmatch(text.strip()):
             return False
         if (
             self._types.get(key) == "PASSWORD"
@@ -60,6 +60,9 @@ class Secrets:
         ):
             return True
         return any(not each.startswith("${") for each in _passwords_in(text))
+
+    def values(self) -> Iterable[str]:
+        return self._secrets.values()
 
     def masked(self) -> dict[str, str]:
         return {key: HIDDEN if key in self._secrets else text for key, text in self._properties.items()}
@@ -78,27 +81,25 @@ class Secrets:
 
     def scrub(self, text: str) -> str:
         """Return a message without the secrets that it quotes."""
-        parts = {part for each in self._secrets.values() for part in (each.strip(), *_passwords_in(each))}
-        for part in sorted(parts, key=len, reverse=True):
-            if len(part) >= _SCRUBBED_LENGTH_MIN:
-                text = text.replace(part, HIDDEN)
-        return text
+        return _replace(_replacements(self.values()), text)
 
     def restore(self, given: Properties) -> dict[str, str]:
-        """Return new properties with the stored secrets instead of `[hidden]`. Raises BadRequest."""
+        """Return new properties with the stored secrets instead of `[hidden]`. Raises ConfigException."""
         kept = [key for key, text in given.items() if text.strip() == HIDDEN]
         for key in kept:
             if key not in self._secrets:
-                raise BadRequest(f"{key} is {HIDDEN}, but the connector has no such secret. Give its value.")
+                raise ConfigException(
+                    f"{key} is {HIDDEN}, but the connector has no such secret. Give its value."
+                )
         restored = {**given, **{key: self._secrets[key] for key in kept}}
-        changed = [
-            key
+        changed = {
+            self._owner(key): key
             for key in {**self._properties, **restored}
             if restored.get(key) != self._properties.get(key) and not self._is_harmless(key)
-        ]
+        }
         for key in kept:
-            for other in (each for each in changed if self._owner(each) == self._owner(key)):
-                raise BadRequest(
+            if (other := changed.get(self._owner(key))) is not None:
+                raise ConfigException(
                     f"{key} must be given again, because {other} changes. A hidden secret stays only while "
                     "the settings that it is used with stay the same."
                 )
@@ -135,13 +136,16 @@ class Secrets:
         return is_missing and _named_plugin(key) is None and not self._is_harmless(key)
 
     @cached_property
-    def _prefixes(self) -> list[str]:
+    def _prefixes(self) -> dict[int, set[str]]:
+        """By their length, the shortest first, so that a key is not compared with each of them."""
         found = [named[1].removesuffix(".") for key in self._properties if (named := _named_plugin(key))]
-        return sorted(filter(None, {*found, *CONVERTERS, *_OVERRIDES}), key=len)
+        prefixes = sorted(filter(None, {*found, *CONVERTERS, *_OVERRIDES}), key=len)
+        return {length: set(group) for length, group in groupby(prefixes, len)}
 
     def _owner(self, key: str) -> str:
         """Return the prefix of the plugin or client that gets a key, or "" for the connector."""
-        found = next((each for each in self._prefixes if f"{key}.".startswith(f"{each}.")), "")
+        ends = (at for at in self._prefixes if key[at : at + 1] in ("", "."))
+        found = next((key[:at] for at in ends if key[:at] in self._prefixes[at]), "")
         is_new_link = not found and key.startswith(("transforms.", "predicates."))
         return key.partition(".")[0] if is_new_link else found
 
@@ -153,6 +157,30 @@ class Secrets:
             return "port" not in key.lower()
         is_common = key == "topic" or key in _types_of(SourceConfig) or key in _types_of(SinkConfig)
         return (is_common and _named_plugin(key) is None) or key.startswith("topic.creation.")
+
+
+def scrubber(properties: Properties, worker: WorkerConfig) -> Callable[[str], str]:
+    """Return a function that hides secrets in a message, and puts variables in the place of their values."""
+    variables = list({each for text in properties.values() for each in VARIABLE.findall(text)})
+    replacements = _replacements(Secrets(properties, worker.plugins).values())
+    with suppress(ConfigException):  # the connector then gets no values either
+        values = worker.resolve({str(at): each for at, each in enumerate(variables)}).values()
+        for variable, value in zip(variables, values, strict=True):
+            replacements |= _replacements([value], variable)
+    return partial(_replace, replacements)
+
+
+def _replacements(secrets: Iterable[str], shown: str = HIDDEN) -> dict[str, str]:
+    parts = {part for each in secrets for part in (each.strip(), *_passwords_in(each))}
+    return {part: shown for part in parts if len(part) >= _SCRUBBED_LENGTH_MIN}
+
+
+def _replace(replacements: Mapping[str, str], text: str) -> str:
+    """Replace in one pass, so that a variable stays whole if a secret is a part of its name."""
+    found = sorted((each for each in replacements if each in text), key=len, reverse=True)
+    return (
+        re.sub("|".join(map(re.escape, found)), lambda each: replacements[each[0]], text) if found else text
+    )
 
 
 def _named_plugin(key: str) -> tuple[Callable[..., Plugin], str] | None:
