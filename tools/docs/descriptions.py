@@ -133,6 +133,8 @@ def _parameter(parameter: Parameter) -> str:
         parameter.kind.name, ""
     )
     text = f"{stars}{parameter.name}: {_type(parameter.annotation)}"
+    if parameter.default is MISSING:  # its text has an address
+        return f"{text} = ..."
     return text if parameter.default is Parameter.empty else f"{text} = {_literal(parameter.default)}"
 
 
