@@ -42,6 +42,16 @@ class Order(NamedTuple):
     log_context: str
     log_levels: Mapping[str, int]
 
+    @property
+    def properties(self) -> Mapping[str, str]:
+        """Those of the connector, if the job is about one."""
+        match self.arguments:
+            case (TaskSpec() as spec, *_):
+                return spec.properties
+            case (Mapping() as properties, *_):
+                return properties
+        return {}
+
 
 def main(end: socket.socket, order: Order) -> None:
     """Run the job, send its outcome, and wait until the worker kills this process and all its children."""
@@ -61,10 +71,7 @@ async def _serve(end: socket.socket, order: Order) -> None:
     listening = asyncio.create_task(worker.listen())
     supervision = Supervision(worker, worker.report, worker.stop)
     try:
-        subject = order.arguments[0]
-        worker.scrub = scrubber(
-            subject.properties if isinstance(subject, TaskSpec) else subject, order.config
-        )
+        worker.scrub = scrubber(order.properties, order.config)
         log_to_stdout(order.log_context, worker.scrub)
         more = [supervision] if order.job is run_task else []
         outcome = ("result", await order.job(order.config, *order.arguments, *more))

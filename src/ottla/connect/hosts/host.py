@@ -12,8 +12,8 @@ from ottla.connect.tasks.runner import OffsetStorage, create_runner
 
 Result = TypeVar("Result")
 Job = Callable[..., Awaitable[Result]]
-"""A function of a module that runs code of a connector. Its first arguments are the `WorkerConfig` and the
-properties of the connector."""
+"""A function of a module that runs code of a connector. Its first argument is the `WorkerConfig`. If the
+second has the properties of a connector, their secrets are hidden in the log and in errors."""
 _REPORT_S: Final = 1.0
 _FIRST_REPORT_S: Final = 0.02
 
