@@ -4,6 +4,8 @@ import re
 from functools import lru_cache
 from typing import Final
 
+from msgspec.structs import replace
+
 from ottla.connect.api.records import Record
 from ottla.connect.api.settings import setting
 from ottla.connect.api.transformation import Transformation
@@ -31,7 +33,7 @@ class RegexRouter(Transformation):
         self._route = lru_cache(1024)(self._new_topic)
 
     def apply(self, record: Record) -> Record:
-        return record.replace(topic=self._route(record.topic))
+        return replace(record, topic=self._route(record.topic))
 
     def _new_topic(self, topic: str) -> str:
         return self._pattern.sub(self._template, topic, count=1) if self._pattern.fullmatch(topic) else topic
