@@ -2,9 +2,13 @@
 
 import csv
 import io
+import os
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from hypothesis import given, settings
@@ -12,6 +16,7 @@ from hypothesis import strategies as st
 
 from ottla.connect import ConnectError
 from ottla.connect.connectors.folder.source import FolderSource
+from ottla.connect.connectors.folder.tracker import Tracker
 from ottla.testing import SourceDriver, check_source
 from tests.connect.connectors.test_file_stream import append
 
@@ -157,3 +162,69 @@ def test_links_and_hidden_files_are_left_out(tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to(__file__)
     with watching(tmp_path) as source:
         assert values(source) == []
+
+
+def test_a_stray_quote_does_not_take_the_rows_up_to_the_next_quote(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text('name\n"ana\nben\n"eva"\n')
+    with watching(tmp_path, format="csv", **TOLERANT) as source:
+        assert values(source) == [{"name": "ben"}, {"name": "eva"}]
+
+
+def test_a_field_may_have_thousands_of_lines(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text('note\n"' + 'a ""b""\n' * 3_000 + '"\n')
+    with watching(tmp_path, format="csv") as source:
+        assert values(source) == [{"note": 'a "b"\n' * 3_000}]
+
+
+def test_a_file_that_is_uploaded_again_slowly_is_not_read_again(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("1\n2\n")
+    with watching(tmp_path) as source:
+        found = values(source)
+        for text in ("", "1\n", "1\n2\n3\n"):
+            (tmp_path / "a").write_text(text)
+            found += values(source)
+        assert found == ["1", "2", "3"]
+
+
+@pytest.mark.parametrize("first", ["", "start\n"])
+def test_a_rotated_file_is_not_mistaken_for_its_successor(first: str, tmp_path: Path) -> None:
+    (tmp_path / "a.log").write_text(first)
+    with watching(tmp_path, pattern="*.log") as source:
+        values(source)
+        append(tmp_path / "a.log", b"old\n")
+        (tmp_path / "a.log").rename(tmp_path / "a.log.1")
+        (tmp_path / "a.log").write_text("start\nnew\n")
+        assert sorted(values(source)) == ["new", "old", "start"]
+
+
+def test_a_deleted_file_is_not_mistaken_for_a_later_one_after_a_restart(tmp_path: Path) -> None:
+    (tmp_path / "monday").write_text("ok\n")
+    with watching(tmp_path) as source:
+        values(source)
+        (tmp_path / "monday").unlink()
+        values(source)
+        (tmp_path / "tuesday").write_text("ok\n")
+        source.restart()
+        assert values(source) == ["ok"]
+
+
+@pytest.mark.parametrize("renames", [1, 2])
+def test_a_rotation_during_a_scan_repeats_nothing(renames: int, tmp_path: Path) -> None:
+    log, tracker = tmp_path / "a", Tracker(tmp_path, [])
+    log.write_text("1\n")
+    tracker.scan(lambda _: True, 1)[0].advance(b"1\n")
+    append(log, b"2\n")
+    if renames == 2:
+        log = log.rename(tmp_path / "a.1")
+    listdir = os.scandir
+
+    @contextmanager
+    def list_and_rotate(folder: Path) -> Iterator[Iterator[os.DirEntry[str]]]:
+        with listdir(folder) as entries:
+            yield entries
+        if log.exists():
+            log.rename(tmp_path / "a.2")
+
+    with patch("os.scandir", list_and_rotate):
+        tracker.scan(lambda _: True, 2)
+    assert [(file.name, file.position) for file in tracker.scan(lambda _: True, 3)] == [("a.2", 2)]

@@ -31,7 +31,7 @@ class BlockingTask:
     """
 
     def __init__(self, task: "SourceTask") -> None:
-        self._task, self._loop = task, _running_loop()
+        self._task, self._loop = task, running_loop()
         self._stopped, self._lock = Event(), Lock()
         self._calls: set[Future[Any]] = set()
 
@@ -76,7 +76,7 @@ class BlockingTask:
         async def call() -> Result:
             return await method(*arguments)
 
-        if self._loop is None or _running_loop() is self._loop:
+        if self._loop is None or running_loop() is self._loop:
             raise ConnectError("In an `async` method, use `await self.task...` instead of `self.blocking`.")
         with self._lock:
             if self._stopped.is_set():
@@ -92,7 +92,8 @@ class BlockingTask:
                 self._calls.remove(future)
 
 
-def _running_loop() -> asyncio.AbstractEventLoop | None:
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    """Return the event loop of this thread, if it has one."""
     try:
         return asyncio.get_running_loop()
     except RuntimeError:

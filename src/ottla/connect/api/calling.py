@@ -1,13 +1,14 @@
 """Calls the methods of a connector, whether they are asynchronous or block."""
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import AsyncIterable, Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from inspect import isawaitable, iscoroutinefunction
 from typing import Any, TypeVar
 
 from ottla.connect.api.connector import MaybeAsync, Source
-from ottla.connect.api.errors import ConnectError, explain
+from ottla.connect.api.errors import ConnectError, Retry, explain
+from ottla.connect.api.passing import snapshot
 from ottla.connect.api.records import SourceRecord
 
 Result = TypeVar("Result")
@@ -43,13 +44,30 @@ class Caller:
 
 
 async def poll_source(source: Source, caller: Caller) -> list[SourceRecord]:
-    """Return the records of one `poll`. A generator runs in the thread of the plain methods."""
-    records: object = await caller.call(source.poll)
-    if isinstance(records, list):
-        return records
-    if not isinstance(records, Iterable):
-        raise ConnectError(f"It has returned a {type(records).__name__}. Return a list of records, or [].")
-    return list(records) if isinstance(records, tuple) else await caller.call(list, records)
+    """Return the records of one `poll`. A plain generator runs in the thread of the plain methods."""
+    result: object = await caller.call(source.poll)
+    if isinstance(result, list):
+        return result
+    records: list[SourceRecord] = []
+    try:
+        if isinstance(result, AsyncIterable):
+            collect: Callable[..., MaybeAsync[None]] = _collect_async
+            await caller.call(collect, result, records)
+        elif isinstance(result, tuple):
+            records += result
+        elif isinstance(result, Iterable):
+            await caller.call(records.extend, map(snapshot, result))
+        else:
+            raise ConnectError(f"It has returned a {type(result).__name__}. Return a list of records, or [].")
+    except Retry:
+        if not records:  # else the source may not have them any more, and the next poll raises Retry again
+            raise
+    return records
+
+
+async def _collect_async(generator: AsyncIterable[SourceRecord], records: list[SourceRecord]) -> None:
+    async for record in generator:
+        records.append(snapshot(record))  # noqa: PERF401  # the records before an error count
 
 
 async def run_source(source: Source, caller: Caller) -> None:

@@ -5,14 +5,17 @@ one thread of the task.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
+from inspect import isasyncgenfunction, isgeneratorfunction, unwrap
 from pathlib import Path
-from typing import ClassVar, Protocol, TypeAlias, TypeVar
+from typing import ClassVar, Protocol, TypeAlias, TypeVar, cast
 
-from ottla.connect.api.blocking import BlockingTask
+from ottla.connect.api.blocking import BlockingTask, running_loop
+from ottla.connect.api.passing import GuardedTask
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Position, SinkRecord, SourceRecord
+from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.ids import TopicPartition
 
 Result = TypeVar("Result")
@@ -78,6 +81,15 @@ class Connector(Plugin, ABC):
     split_interval_ms: ClassVar[int | None] = None
     """How often `split` is called again, for example to find new tables. None: only after changes."""
 
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        for name in vars(cls).keys() & {"open", "close", "run", "write", "flush"}:
+            method = unwrap(vars(cls)[name])
+            if isgeneratorfunction(method) or isasyncgenfunction(method):
+                raise ConfigException(
+                    f"{cls.__name__}.{name} must not `yield`, or its code never runs. Only `poll` may."
+                )
+
     @abstractmethod
     def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
         """Return one mapping for each task, with the keys in which it differs from the connector."""
@@ -122,8 +134,8 @@ class Source(Connector):
 
     @task.setter
     def task(self, task: SourceTask) -> None:
-        self._task = task
-        self._blocking = BlockingTask(task)
+        self._task = cast("SourceTask", GuardedTask(task, running_loop()))
+        self._blocking = BlockingTask(self._task)
 
     @property
     def blocking(self) -> BlockingTask:
@@ -134,8 +146,8 @@ class Source(Connector):
         """By default a source has one task, because several would read the same records."""
         return [{}]
 
-    def poll(self) -> MaybeAsync[Iterable[SourceRecord]]:
-        """Return the records after `self.task.offset(...)`, or none. Raise Retry if the system is away."""
+    def poll(self) -> MaybeAsync[Iterable[SourceRecord]] | AsyncIterable[SourceRecord]:
+        """Return or yield the records after `self.task.offset(...)`. Raise Retry if the system is away."""
         raise NotImplementedError
 
     def run(self) -> MaybeAsync[None]:

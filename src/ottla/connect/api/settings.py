@@ -2,12 +2,15 @@
 
 import ast
 import inspect
+import sys
 from collections.abc import Callable, Mapping
-from dataclasses import MISSING, dataclass, field, fields
+from copy import copy
+from dataclasses import MISSING, Field, dataclass, field, fields
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 from textwrap import dedent
-from types import NoneType, UnionType
+from types import NoneType, SimpleNamespace, UnionType
 from typing import Any, Final, Literal, Self, Union, dataclass_transform, get_args, get_origin, get_type_hints
 
 from ottla.protocol.config_exception import ConfigException, invalid
@@ -65,9 +68,7 @@ def setting(
     described = {"key": key, "type": type, "at_least": at_least, "at_most": at_most, "check": check}
     metadata = {name: each for name, each in described.items() if each is not None}
     metadata["importance"] = importance
-    if isinstance(default, list):
-        return field(default_factory=default.copy, metadata=metadata)
-    return field(default=default, metadata=metadata)
+    return _field(default, metadata=metadata)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -135,10 +136,17 @@ class Configurable:
 
     A setting is a `str`, `int`, `float`, `bool`, `list[str]`, `Literal`, `Path` or `Secret`, and may be None.
     The text below it is its documentation. Subclasses are dataclasses, so `__post_init__` can check several
-    settings together, and raise ConfigException.
+    settings together, and raise ConfigException. An attribute whose name begins with `_` is no setting.
     """
 
     def __init_subclass__(cls) -> None:
+        if "__init__" in vars(cls):
+            raise ConfigException(
+                f"{cls.__name__} must not have `__init__`. Annotate its settings in the class, and assign "
+                "its state in `open` or `__post_init__`."
+            )
+        _annotate_new_defaults(cls)
+        _describe_attributes(cls)
         dataclass(kw_only=True, eq=False, repr=False)(cls)
 
     @classmethod
@@ -149,17 +157,19 @@ class Configurable:
 
 def definitions(configurable: Any) -> tuple[Definition, ...]:
     """Return the keys of a `Configurable` class. Raises ConfigException if one has an unsupported type."""
-    annotations, found = get_type_hints(configurable), []
+    if configurable.__dataclass_params__.repr:  # the second decorator has dropped what `setting` describes
+        raise ConfigException(f"{configurable.__name__} is a dataclass already. Remove @dataclass.")
+    found = []
     for each in fields(configurable):
         if not each.init:
             continue
-        annotation = _without_none(annotations[each.name])
-        kafka_type = _TYPES.get(get_origin(annotation) or annotation)
+        annotation = _without_none(_evaluated(configurable, each))
+        kafka_type = _kafka_type(annotation)
         if kafka_type is None:
             raise ConfigException(
                 f"{configurable.__name__}.{each.name} is a setting, because it has an annotation. Give it "
-                "one of the types str, int, float, bool, list[str], Literal, Path and Secret, or assign it "
-                "in a method instead."
+                "one of the types str, int, float, bool, list[str], Literal, Path and Secret, or begin its "
+                "name with an underscore."
             )
         default = each.default if each.default_factory is MISSING else each.default_factory()
         described = {"key": each.name.replace("_", "."), "type": kafka_type, **each.metadata}
@@ -191,6 +201,58 @@ def not_empty(text: str) -> None:
 def with_prefix(properties: Mapping[str, str], prefix: str) -> dict[str, str]:
     """Return the properties whose keys begin with `prefix`, without it."""
     return {key.removeprefix(prefix): text for key, text in properties.items() if key.startswith(prefix)}
+
+
+def _field(default: Any, **options: Any) -> Any:
+    """Return a field of a dataclass. Each instance gets its own copy of a mutable default."""
+    if type(default).__hash__ is None:
+        return field(default_factory=partial(copy, default), **options)
+    return field(default=default, **options)
+
+
+def _annotate_new_defaults(class_: type) -> None:
+    """Let `port = 2` change the default of an inherited setting. A dataclass would ignore it."""
+    annotations = inspect.get_annotations(class_)
+    for name, inherited in getattr(class_, "__dataclass_fields__", {}).items():
+        if name in vars(class_) and name not in annotations and inherited in fields(class_):
+            class_.__annotations__ = annotations = {**annotations, name: _evaluated(class_, inherited)}
+            if not isinstance(default := vars(class_)[name], Field):
+                setattr(class_, name, _field(default, init=inherited.init, metadata=inherited.metadata))
+
+
+def _describe_attributes(class_: type) -> None:
+    """Make a field of each annotated attribute. Raises ConfigException if it would hide a method."""
+    for name, annotation in inspect.get_annotations(class_).items():
+        default, inherited = vars(class_).get(name, MISSING), getattr(class_.__mro__[1], name, None)
+        if inspect.isfunction(inherited) or isinstance(inherited, property):
+            raise ConfigException(
+                f"The setting {class_.__name__}.{name} hides a part of its base class. Give it another name. "
+                f'`setting(key="{name}")` keeps its key.'
+            )
+        is_private = name.startswith("_")
+        is_plain = "ClassVar" not in str(annotation) and not isinstance(default, Field)
+        if is_plain and (is_private or default is not MISSING):
+            setattr(class_, name, _field(default, init=not is_private))
+
+
+def _evaluated(class_: type, described: Field[Any]) -> Any:
+    """Return the annotation of one field, or None if it names a class that is not imported."""
+    owner = next(each for each in class_.__mro__ if described.name in inspect.get_annotations(each))
+    holder = SimpleNamespace(__annotations__={"it": described.type})
+    try:
+        names = getattr(sys.modules.get(owner.__module__), "__dict__", {})
+        return get_type_hints(holder, names, dict(vars(owner)) | names)["it"]
+    except NameError:
+        return None
+
+
+def _kafka_type(annotation: Any) -> KafkaType | None:
+    origin, arguments = get_origin(annotation), get_args(annotation)
+    if origin is list and arguments not in ((), (str,)):
+        return None
+    if origin is Literal and not all(isinstance(each, str) for each in arguments):
+        return None
+    return _TYPES.get(origin or annotation)
 
 
 def _without_none(annotation: Any) -> Any:

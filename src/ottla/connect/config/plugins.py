@@ -62,6 +62,10 @@ class Plugins:
             for plugin in _of_kind(candidates, kind):
                 if name in _names(plugin):
                     return plugin
+        for abstract in [*self._known, *self._imported.values()]:
+            if kind in abstract.__mro__ and name in _names(abstract):
+                missing = " and ".join(sorted(getattr(abstract, "__abstractmethods__", ())))
+                raise UnknownPlugin(f"Class {name} must define the method {missing}.")
         raise UnknownPlugin(f"Class {name} could not be found.")
 
     def _loaded(self) -> list[type[Plugin]]:

@@ -16,6 +16,10 @@ class Incomplete(DataError):
     """The record continues in the next line."""
 
 
+class NotCsv(DataError):
+    """The quotes or the line breaks of a row are wrong, so it is not known where the row ends."""
+
+
 class Lines:
     """Each line is a text."""
 
@@ -50,7 +54,7 @@ class Csv(Lines):
         except csv.Error as error:
             if "unexpected end of data" in str(error):
                 raise Incomplete("A quote is not closed.") from None
-            raise DataError(f"The row is not CSV: {error}.") from None
+            raise NotCsv(f"The row is not CSV: {error}.") from None
         if not row:
             return SKIP
         if self.schema is None:

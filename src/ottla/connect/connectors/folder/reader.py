@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, DataError
-from ottla.connect.connectors.folder.formats import SKIP, Csv, Incomplete, Lines
+from ottla.connect.connectors.folder.formats import SKIP, Csv, Incomplete, Lines, NotCsv
 from ottla.connect.connectors.lines import complete_lines
 
 _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
-_LINES_PER_RECORD_MAX: Final = 1_000
+_ATTEMPTS_PER_RECORD_MAX: Final = 1_000
+"""Each attempt parses a row from its first line, and follows a line that may close its quote."""
 
 
 class Piece(NamedTuple):
@@ -72,21 +73,27 @@ class Reader:
 
     def _parse(self, lines: list[bytes], at: int, *, may_grow: bool) -> tuple[Piece | None, int]:
         """Return the record that begins with line `at`, and its number of lines. None: wait for more."""
-        data = b""
-        for count, line in enumerate(
-            lines[at : at + _LINES_PER_RECORD_MAX] if self._is_csv else [lines[at]], 1
-        ):
-            data += line
+        end, reason = at + 1, ""
+        for _ in range(_ATTEMPTS_PER_RECORD_MAX):
+            data = b"".join(lines[at:end])
             try:
-                return Piece(data, self._format.parse(data.decode(self._encoding))), count
+                return Piece(data, self._format.parse(data.decode(self._encoding))), end - at
             except Incomplete as error:
                 reason = str(error)
+            except NotCsv as error:  # after a stray quote, the next lines are rows of their own
+                return self._rejected(lines[at], str(error)), 1
             except DataError as error:
-                return self._rejected(data, str(error)), count
+                return self._rejected(data, str(error)), end - at
             except UnicodeDecodeError:
-                return self._rejected(data, f"The line is not {self._encoding}. Set the key encoding."), count
-        is_waiting = may_grow and len(lines) - at < _LINES_PER_RECORD_MAX
-        return None if is_waiting else self._rejected(lines[at], reason), 1
+                reason = f"The line is not {self._encoding}. Set the key encoding."
+                return self._rejected(data, reason), end - at
+            end = next((each + 1 for each in range(end, len(lines)) if self._closes_quote(lines[each])), 0)
+            if not end:
+                return None if may_grow else self._rejected(lines[at], reason), 1
+        return self._rejected(lines[at], reason), 1
+
+    def _closes_quote(self, line: bytes) -> bool:
+        return '"' in line.decode(self._encoding, errors="replace").replace('""', "")
 
     @property
     def _is_csv(self) -> bool:

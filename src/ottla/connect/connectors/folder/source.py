@@ -75,20 +75,23 @@ class FolderSource(Source):
 
     async def poll(self) -> list[SourceRecord]:
         now_s = current_ports().wall_s()
-        for partition in self._tracker.forget_missing(now_s) if not self._unread else ():
-            await self.task.advance(partition, None)
-        return await asyncio.to_thread(self._next_records, now_s)
+        if not self._unread:
+            await asyncio.to_thread(self._scan, now_s)
+            for partition, offset in self._tracker.take_changes(now_s):
+                await self.task.advance(partition, offset)
+        return await asyncio.to_thread(self._next_records, now_s) if self._unread else []
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         types = {"filename": str, "position": int, "checksum": int}
         if partition is None or any(type(offset.get(key)) is not each for key, each in types.items()):
             raise ConnectError(f"An offset has {', '.join(types)}. To read a file again, delete its offset.")
 
+    def _scan(self, now_s: float) -> None:
+        self._unread += self._tracker.scan(self._is_wanted, now_s)
+        self._changed_s = {file: self._last_change(file, now_s) for file in self._unread}
+
     def _next_records(self, now_s: float) -> list[SourceRecord]:
-        """Read a part of the oldest file that has a record. Scan the folder when all known ones are read."""
-        if not self._unread:
-            self._unread += self._tracker.scan(self._is_wanted, now_s)
-            self._changed_s = {file: self._last_change(file, now_s) for file in self._unread}
+        """Read a part of the oldest file that has a record."""
         while self._unread:
             position = self._unread[0].position
             if records := self._read(self._unread[0], now_s):

@@ -5,12 +5,12 @@ on, and a new file with an old name starts at its beginning. A file's source par
 """
 
 import os
-from collections.abc import Callable, Iterable
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from secrets import token_hex
-from typing import Final
+from typing import BinaryIO, Final
 from zlib import crc32
 
 from ottla.connect.api.records import Position
@@ -19,6 +19,14 @@ _CHUNK_BYTES: Final = 2**20
 _EDGE_BYTES: Final = 4096
 _FORGET_AFTER_S: Final = 86_400
 """A folder on another machine may look empty for a while."""
+_UPLOAD_S_MAX: Final = 60
+"""How long a file may look like the beginning of the earlier file with its name, before it counts as new."""
+
+_Listing = dict[str, os.stat_result]
+
+
+class _Replaced(Exception):
+    """A name no longer belongs to the file that was listed. The next scan decides."""
 
 
 @dataclass(slots=True, eq=False)
@@ -45,6 +53,8 @@ class TrackedFile:
     @property
     def offset(self) -> Position:
         offset = {"filename": self.printable_name, "position": self.position, "checksum": self.checksum}
+        if self.missing_since_s is not None:
+            offset["missing_since"] = int(self.missing_since_s)
         return {**offset, "in_line": True} if self.is_in_line else offset
 
     def advance(self, data: bytes, *, is_in_line: bool = False) -> None:
@@ -62,42 +72,111 @@ class Tracker:
     def __init__(self, folder: Path, offsets: Iterable[tuple[Position, Position]]) -> None:
         self._folder = folder
         self._files = [
-            TrackedFile(partition, each["filename"], each["position"], each["checksum"], "in_line" in each)
+            TrackedFile(
+                partition,
+                name=each["filename"],
+                position=each["position"],
+                checksum=each["checksum"],
+                is_in_line="in_line" in each,
+                missing_since_s=each.get("missing_since"),
+            )
             for partition, each in offsets
             if "checksum" in each
         ]
+        self._changed: set[TrackedFile] = set()
+        """The files that have gone or returned since `take_changes`."""
+        self._uploading_since_s: dict[str, float] = {}
 
     def scan(self, is_wanted: Callable[[str], bool], now_s: float) -> list[TrackedFile]:
         """Return the files with unread bytes, the oldest first. New ones count only if they are wanted."""
-        listed, found = self._list(), dict[str, TrackedFile]()
-        same_name: dict[str, list[TrackedFile]] = {}
-        for file in self._files:
-            same_name.setdefault(file.name, []).append(file)
-        for name in listed.keys() & same_name.keys():
-            if (match := self._recognize(name, listed[name], same_name[name])) is not None:
-                found[name] = match
+        listed = self._list()
+        found = self._match(listed)
         present = set(found.values())
-        # Only a file that was there at the last scan can have been renamed. A later one is another file.
-        moved = [file for file in self._files if file not in present and file.missing_since_s is None]
-        for name in sorted(listed.keys() - found.keys()):
-            if (match := self._recognize(name, listed[name], moved)) is not None:
-                moved.remove(match)
-            elif is_wanted(name) and listed[name].st_size:
-                self._files.append(match := TrackedFile({"file": token_hex(8)}, name))
-            if match is not None:
-                found[name] = match
-        for file in set(self._files) - set(found.values()):
-            file.seen, file.missing_since_s = None, file.missing_since_s or now_s
+        absent = [file for file in self._files if file not in present]
+        self._mark_missing(absent, listed, now_s)
+        new = {name: now for name, now in listed.items() if name not in found and is_wanted(name)}
+        for name in new.keys() - self._find_uploads(new, absent, now_s):
+            found[name] = TrackedFile({"file": token_hex(8)}, name)
+            self._files.append(found[name])
         for name, file in found.items():
+            if file.missing_since_s is not None:
+                self._changed.add(file)
             file.name, file.seen, file.missing_since_s = name, listed[name], None
         unread = [name for name, file in found.items() if listed[name].st_size > file.position]
         return [found[name] for name in sorted(unread, key=lambda name: (listed[name].st_mtime_ns, name))]
 
-    def forget_missing(self, now_s: float) -> list[Position]:
-        """Return the partitions of the files that are gone for good."""
+    def take_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
+        """Return the offsets of the files that have gone or returned. None: the file is gone for good."""
         gone = {file for file in self._files if (file.missing_since_s or now_s) < now_s - _FORGET_AFTER_S}
         self._files = [file for file in self._files if file not in gone and (file.position or file.seen)]
-        return [file.partition for file in gone]
+        changed, self._changed = self._changed | gone, set()
+        return [(file.partition, None if file in gone else file.offset) for file in changed if file.position]
+
+    def _match(self, listed: _Listing) -> dict[str, TrackedFile]:
+        """Return the known files by their present names. Names that change meanwhile leave `listed`."""
+        found, matched = dict[str, TrackedFile](), set[TrackedFile]()
+
+        def match(name: str, candidates: Iterable[TrackedFile]) -> None:
+            try:
+                file = self._recognize(
+                    name, listed[name], [each for each in candidates if each not in matched]
+                )
+            except _Replaced:
+                del listed[name]
+                return
+            if file is not None:
+                found[name] = file
+                matched.add(file)
+
+        names = {_inode(now): name for name, now in listed.items()}
+        same_name: dict[str, list[TrackedFile]] = {}
+        for file in self._files:
+            same_name.setdefault(file.name, []).append(file)
+            if file.seen is None or (file.name in listed and os.path.samestat(file.seen, listed[file.name])):
+                continue
+            if (name := names.pop(_inode(file.seen), None)) is not None:
+                match(name, [file])  # first, because its successor may begin with the same bytes
+        for name in (listed.keys() - found.keys()) & same_name.keys():
+            match(name, same_name[name])
+        # Only a file that was there at the last scan can have been renamed. A later one is another file.
+        moved = [file for file in self._files if file not in matched and file.missing_since_s is None]
+        for name in sorted(listed.keys() - found.keys()):
+            match(name, moved)
+        return found
+
+    def _mark_missing(self, absent: list[TrackedFile], listed: _Listing, now_s: float) -> None:
+        """Note since when files are missing. A second listing finds those renamed during the first one."""
+        leaving = [file for file in absent if file.missing_since_s is None]
+        if not leaving:
+            return
+        overlooked = set(map(_inode, self._list().values())) - set(map(_inode, listed.values()))
+        for file in leaving:
+            if not (overlooked if file.seen is None else _inode(file.seen) in overlooked):
+                file.seen, file.missing_since_s = None, now_s
+                self._changed.add(file)
+
+    def _find_uploads(self, new: _Listing, absent: list[TrackedFile], now_s: float) -> set[str]:
+        """Return the names of new files that may still grow into the earlier file with their name."""
+        since_s = {}
+        for file in absent:
+            if file.name in new and file.edges and (now := new[file.name]).st_size < file.position:
+                head = file.edges[: min(now.st_size, _EDGE_BYTES)]
+                with suppress(_Replaced, PermissionError), self._open(file.name, now) as content:
+                    if content.read(len(head)) == head:
+                        since_s[file.name] = self._uploading_since_s.get(file.name, now_s) if head else now_s
+        self._uploading_since_s = since_s
+        return {name for name in since_s if new[name].st_size and now_s - since_s[name] < _UPLOAD_S_MAX}
+
+    @contextmanager
+    def _open(self, name: str, listed: os.stat_result) -> Iterator[BinaryIO]:
+        try:
+            descriptor = os.open(self._folder / name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        except FileNotFoundError:
+            raise _Replaced from None
+        with open(descriptor, "rb") as content:  # noqa: PTH123
+            if not os.path.samestat(listed, os.fstat(descriptor)):
+                raise _Replaced
+            yield content
 
     def _list(self) -> dict[str, os.stat_result]:
         """Return the plain files. Links are left out, because they can lead out of the allowed paths."""
@@ -114,10 +193,14 @@ class Tracker:
         for file in candidates:
             if file.seen is not None and is_unchanged(file.seen, now):
                 return file
+            # Without bytes to compare, the inode could be that of a new file. So the name must fit too.
+            is_rotated = not file.position and name != file.name and name.startswith(Path(file.name).stem)
+            if is_rotated and file.seen is not None and os.path.samestat(file.seen, now):
+                return file
         fitting = [file for file in candidates if 0 < file.position <= now.st_size]
         if not fitting:
             return None
-        with suppress(FileNotFoundError, PermissionError), (self._folder / name).open("rb") as content:
+        with suppress(PermissionError), self._open(name, now) as content:
             for file in fitting:
                 has_grown = file.seen and os.path.samestat(file.seen, now) and file.seen.st_size < now.st_size
                 if has_grown and file.read_edges(content.fileno()) == file.edges:
@@ -130,6 +213,10 @@ class Tracker:
                     best, file.edges = file, file.read_edges(content.fileno())
             return best
         return None
+
+
+def _inode(status: os.stat_result) -> tuple[int, int]:
+    return status.st_dev, status.st_ino
 
 
 def is_unchanged(before: os.stat_result, now: os.stat_result) -> bool:

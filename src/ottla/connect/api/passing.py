@@ -1,0 +1,73 @@
+"""Guards the records that a source passes to its task."""
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from copy import deepcopy
+from dataclasses import is_dataclass
+from typing import TYPE_CHECKING, Any, Final
+
+from ottla.connect.api.blocking import running_loop
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.records import Position, SourceRecord
+
+if TYPE_CHECKING:
+    from ottla.connect.api.connector import SourceTask
+
+_SCALARS: Final = frozenset((str, bytes, int, float, bool, type(None)))
+
+
+class GuardedTask:
+    """A `SourceTask` that refuses calls from other threads, which would lose a record or wait forever."""
+
+    def __init__(self, task: "SourceTask", loop: asyncio.AbstractEventLoop | None) -> None:
+        self._task, self._loop = task, loop
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._task, name)
+
+    def enqueue(
+        self, record: SourceRecord, on_durable: Callable[[], object] | None = None
+    ) -> Coroutine[Any, Any, None]:
+        self._check_thread()
+        return self._task.enqueue(snapshot(record), on_durable)
+
+    def send(self, record: SourceRecord) -> Coroutine[Any, Any, None]:
+        self._check_thread()
+        return self._task.send(record)
+
+    def advance(self, partition: Position, offset: Position | None) -> Coroutine[Any, Any, None]:
+        self._check_thread()
+        return self._task.advance(partition, offset)
+
+    def _check_thread(self) -> None:
+        if self._loop is not None and running_loop() is not self._loop:
+            raise ConnectError("In a plain method or a thread, use `self.blocking` instead of `self.task`.")
+
+
+def snapshot(record: SourceRecord) -> SourceRecord:
+    """Return a record that stays as it is when its source reuses a dict or a buffer for the next one."""
+    if not isinstance(record, SourceRecord):  # the task refuses it
+        return record
+    try:
+        return record.replace(
+            value=_copy(record.value),
+            key=_copy(record.key),
+            headers=_copy(record.headers),
+            source_partition=_copy(record.source_partition),
+            source_offset=_copy(record.source_offset),
+        )
+    except (RecursionError, TypeError):  # its converter decides whether such a value is wrong
+        return record
+
+
+def _copy(value: Any) -> Any:
+    kind = type(value)
+    if kind in _SCALARS:
+        return value
+    if kind is dict:
+        return {key: each if type(each) in _SCALARS else _copy(each) for key, each in value.items()}
+    if kind is list:
+        return [_copy(each) for each in value]
+    return (
+        deepcopy(value) if isinstance(value, dict | list | set | bytearray) or is_dataclass(value) else value
+    )
