@@ -249,7 +249,7 @@ async def test_a_write_that_hangs_is_cancelled_at_the_stop_and_commits_nothing(
         ({"topics.regex": "("}, "Invalid value"),
         (
             {"topics.regex": "a.*", "errors.deadletterqueue.topic.name": "ab"},
-            "may not be included in the regex",
+            "may not be matched by the regex",
         ),
         ({"topics": "a", "errors.deadletterqueue.topic.name": "a"}, "may not be included in the list"),
         ({"topics": "a", "consumer.override.max.poll.records": "0"}, "consumer.override"),

@@ -429,3 +429,16 @@ async def test_a_send_that_is_under_way_at_the_stop_returns_and_the_next_one_is_
     task = delivery.runner(Server())
     await task.run()
     assert (acknowledged, await delivery.line()) == ([1], 1)
+
+
+@in_loop
+async def test_a_replay_skips_a_value_that_its_dead_letter_only_describes(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    keys = {**TOLERANT, "name": kafka_topic, "errors.deadletterqueue.topic.name": kafka.topic()}
+    keys |= {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
+    source = Lines().of(kafka_topic, [{"a": object()}, {"a": "\ud800"}])
+    async with running(runner(kafka.bootstrap, source, keys)) as task:
+        await until(lambda: task.progress.wrong_records == 2)
+    replayed = await replay(configured(source, keys), worker_config(kafka.bootstrap))
+    assert replayed == Replayed(sent=0, still_wrong=0, skipped=2)

@@ -24,6 +24,8 @@ from ottla.connect.core.task_spec import TaskId
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, RawHeaders, StageError
 
 PREFIX: Final = "__connect.errors."
+DESCRIPTION: Final = "description"
+"""The format of a value that JSON can't express. People can read it, but it can't be replayed."""
 _TEXT_BYTES_MAX: Final = 2_000
 """Of a header's value, so that a dead letter without content fits into any topic."""
 
@@ -118,7 +120,9 @@ class Formats:
             return "bytes", value
         if isinstance(value, str):
             return "text", value.encode(errors="surrogatepass")
-        return "json", as_json(value)
+        with suppress(Exception):
+            return "json", self._plain_json_converter.serialize("", None, value)
+        return DESCRIPTION, as_json(value)
 
     def decode(self, format_name: str, data: bytes | None) -> tuple[Schema | None, Any]:
         """Return the schema and the value. Raises DataError and ValueError."""
@@ -133,6 +137,10 @@ class Formats:
     @cached_property
     def _json_converter(self) -> Converter:
         return self._worker.plugins.find(Converter, "JsonConverter").configured({})
+
+    @cached_property
+    def _plain_json_converter(self) -> Converter:
+        return self._worker.plugins.find(Converter, "JsonConverter").configured({"schemas.enable": "false"})
 
 
 def as_json(value: object) -> bytes:

@@ -12,7 +12,7 @@ from ottla.connect.config.connector_config import Configured, SinkConfig
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import Progress, TaskId
 from ottla.connect.tasks.clients import check_settings, consumer_settings, producer_settings
-from ottla.connect.tasks.dead_letters import PREFIX, Formats
+from ottla.connect.tasks.dead_letters import DESCRIPTION, PREFIX, Formats
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
 from ottla.connect.tasks.sink_runner import subscription
 from ottla.connect.tasks.steps import Steps
@@ -96,6 +96,8 @@ class _Sender:
         if "topic" not in context or "content.omitted" in context or context.get("stage") == Stage.TASK_POLL:
             return "skipped"
         if not self._is_own_topic(context["topic"]):
+            return "skipped"
+        if DESCRIPTION in (context.get("key.format"), context.get("value.format")):
             return "skipped"
         try:
             if (record := self._restore(letter, context)) is not None:
