@@ -87,3 +87,11 @@ def test_the_sink_does_not_continue_a_line_that_was_cut(file: Path) -> None:
     with SinkDriver(FileStreamSink, {"file": file}) as sink:
         sink.write("cut")
     assert file.read_text() == "whole\ncu\ncut\n"
+
+
+def test_a_file_that_is_overwritten_with_a_longer_one_is_read_from_its_beginning(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("old\n")
+    with SourceDriver(FileStreamSource, {"file": tmp_path / "a", "topic": "t"}) as source:
+        source.read()
+        (tmp_path / "a").write_text("a longer line\n")
+        assert source.read(1)[0].value == "a longer line"

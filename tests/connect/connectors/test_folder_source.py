@@ -228,3 +228,9 @@ def test_a_rotation_during_a_scan_repeats_nothing(renames: int, tmp_path: Path) 
     with patch("os.scandir", list_and_rotate):
         tracker.scan(lambda _: True, 2)
     assert [(file.name, file.position) for file in tracker.scan(lambda _: True, 3)] == [("a.2", 2)]
+
+
+def test_a_file_in_utf_32_is_not_mistaken_for_utf_16(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("1\n", encoding="utf-32")
+    with watching(tmp_path) as source, pytest.raises(ConnectError, match="UTF-32"):
+        source.read()

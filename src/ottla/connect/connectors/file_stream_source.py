@@ -16,6 +16,7 @@ from ottla.connect.connectors.lines import complete_lines
 _STRING: Final = Schema(Type.STRING)
 _READ_BYTES: Final = [2**17, 2**21, 2**26]
 """Larger reads follow only if a line does not fit."""
+_TAIL_BYTES: Final = 256
 _log = logging.getLogger("ottla.connect")
 
 
@@ -39,13 +40,17 @@ class FileStreamSource(Source):
         self._path, self._descriptor = self.file, -1
         self._partition: Position = {"filename": str(self.file)}
         self._position = 0
+        self._tail = b""
+        """The bytes before the position. If they change, the file was overwritten."""
         for partition, offset in self.task.offsets():  # Java keeps the spelling of the name, such as `./a`
             if Path(str(partition.get("filename"))) == self.file:
                 self._partition, self._position = partition, offset.get("position", 0)
 
     def poll(self) -> list[SourceRecord]:
         records = []
-        for line in self._read()[: max(1, self.batch_size)]:
+        lines = self._read()[: max(1, self.batch_size)]
+        self._tail = (self._tail + b"".join(lines[-_TAIL_BYTES:]))[-_TAIL_BYTES:]
+        for line in lines:
             self._position += len(line)
             records.append(
                 SourceRecord(
@@ -85,6 +90,9 @@ class FileStreamSource(Source):
         is_replaced = self._is_replaced()  # before the read, so that the last lines of the old file count
         for size in _READ_BYTES:
             data = os.pread(self._descriptor, size, self._position)
+            if os.pread(self._descriptor, len(self._tail), self._position - len(self._tail)) != self._tail:
+                is_replaced = True
+                break
             if lines := complete_lines(data):
                 return lines
             if len(data) < size:
@@ -96,7 +104,7 @@ class FileStreamSource(Source):
         if is_replaced:
             _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)
             self.close()
-            self._position = 0
+            self._position, self._tail = 0, b""
         return []
 
     def _open_file(self) -> bool:

@@ -30,7 +30,9 @@ class Reader:
     def __init__(self, descriptor: int, format_: Lines, *, encoding: str, record_bytes_max: int) -> None:
         self._descriptor, self._format = descriptor, format_
         self._bytes_max = record_bytes_max - record_bytes_max % 2  # UTF-16 must not be cut within a character
-        start = os.pread(descriptor, len(codecs.BOM_UTF8), 0)
+        start = os.pread(descriptor, len(codecs.BOM_UTF32), 0)
+        if start in (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE):
+            raise ConnectError("The file is in UTF-32, which is not supported.")
         self._mark = next((mark for mark in _MARKS if start.startswith(mark)), b"")
         self._encoding = _MARKS.get(self._mark, encoding)
 
