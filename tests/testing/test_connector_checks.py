@@ -91,7 +91,7 @@ def test_a_source_that_does_not_stop_is_found() -> None:
             await released.wait()
 
     with pytest.raises(TimeoutError, match=r"did not stop within 0\.5 s(.|\n)*Stubborn\.close"):
-        SourceDriver(Stubborn, {}, timeout_s=0.5).close()
+        SourceDriver(Stubborn, {}, timeout_ms=500).close()
 
 
 def test_a_correct_sink_passes() -> None:

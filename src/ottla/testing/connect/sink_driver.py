@@ -33,13 +33,18 @@ class SinkDriver(Driver):
     """
 
     def __init__(
-        self, sink: type[Sink], config: Config, *, plugins: Sequence[type[Plugin]] = (), timeout_s: float = 5
+        self,
+        sink: type[Sink],
+        config: Config,
+        *,
+        plugins: Sequence[type[Plugin]] = (),
+        timeout_ms: int = 5_000,
     ) -> None:
         self.wrong_offsets: list[int] = []
         """The offsets of the records that `errors.tolerance=all` has skipped. The first record has 0."""
         self._log: list[RawRecord] = []
         self._committed = 0
-        super().__init__(sink, {"topics": "test", **config}, plugins, timeout_s)
+        super().__init__(sink, {"topics": "test", **config}, plugins, timeout_ms / 1000)
 
     def write(self, *values: Any, key: Any = None, schema: Schema | None = None) -> None:
         """Append records to the topic, and give them to the sink in one call. Raises the errors of the sink.

@@ -31,7 +31,7 @@ class SourceDriver(Driver):
     Args:
         config: The keys of the connector, also those of converters and transformations.
         plugins: Further classes that `config` names.
-        timeout_s: A method raises TimeoutError after this time, with the place where the source waits.
+        timeout_ms: A method raises TimeoutError after this time, with the place where the source waits.
 
     Example:
         ```python
@@ -48,12 +48,12 @@ class SourceDriver(Driver):
         config: Config,
         *,
         plugins: Sequence[type[Plugin]] = (),
-        timeout_s: float = 5,
+        timeout_ms: int = 5_000,
     ) -> None:
         self.wrong_records: list[SourceRecord] = []
         """The records that `errors.tolerance=all` has skipped."""
         self._stored: dict[bytes, SourceOffset] = {}
-        super().__init__(source, config, plugins, timeout_s)
+        super().__init__(source, config, plugins, timeout_ms / 1000)
 
     def read(self, count: int | None = None) -> list[SourceRecord]:
         """Return the next records after their transformations. Raises the errors of the source.
