@@ -98,3 +98,18 @@ def test_connectors_can_not_reach_code_or_passwords_of_the_worker(
     keys = {"plugin.path": tmp_path, "allowed.paths": files, "rest.password.file": files / "users"}
     worker = WorkerConfig.configured({key: str(path) for key, path in keys.items()})
     assert worker.allows(files / name) == is_allowed
+
+
+@pytest.mark.parametrize("module", ["ward_uploads.evil", "ward_uploads.deep.evil", "ward_link.evil"])
+def test_a_module_in_an_allowed_folder_below_the_plugins_is_not_imported(
+    tmp_path: Path, module: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    uploads = tmp_path / "ward_uploads"
+    (uploads / "deep").mkdir(parents=True)
+    for name in ("evil.py", "deep/evil.py"):
+        (uploads / name).write_text("def run(record): return record")
+    (tmp_path / "ward_link").symlink_to(uploads)
+    worker = WorkerConfig.configured({"plugin.path": str(tmp_path), "allowed.paths": str(uploads)})
+    with pytest.raises(UnknownPlugin):
+        pickle.loads(pickle.dumps(worker.plugins)).find(Transformation, f"{module}.run")

@@ -9,6 +9,7 @@ import pytest
 
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.rest.validation import validate
+from tests.connect.tasks.running import exactly_once, with_files, worker_config
 
 LAB = {"name": "lab", "connector.class": "rest_plugins.Lab", "host": "lab.example", "pin": "tiger"}
 
@@ -63,13 +64,8 @@ def test_the_own_check_of_a_plugin_is_an_error_of_its_key_without_the_secret() -
 def test_the_value_of_a_variable_is_checked_but_not_shown(tmp_path: Path) -> None:
     (tmp_path / "values").write_text("word=walrus\n")
     variable = f"${{file:{tmp_path}/values:word}}"
-    worker = {
-        "allowed.paths": str(tmp_path),
-        "config.providers": "file",
-        "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
-    }
     for key in ("port", "producer.override.linger.ms"):
-        result = validated(LAB | {"host": variable, key: variable}, worker)
+        result = validated(LAB | {"host": variable, key: variable}, with_files(tmp_path))
         assert list(errors_of(result)) == [key]
         assert "walrus" not in json.dumps(result)
 
@@ -77,3 +73,35 @@ def test_the_value_of_a_variable_is_checked_but_not_shown(tmp_path: Path) -> Non
 @pytest.mark.parametrize("name", ["..", ".", " lab", "x" * 501], ids=lambda name: name[:5])
 def test_a_name_that_no_url_can_have_or_that_shares_offsets_is_refused(name: str) -> None:
     assert list(errors_of(validated(LAB | {"name": name}))) == ["name"]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"transforms": "?"},
+        {"predicates": "?"},
+        {"transforms": "a", "transforms.a.type": "Cast$Value", "transforms.a.spec": "?"},
+        {"topic.creation.groups": "?", "topic.creation.default.partitions": "x"},
+        {"connector.class": "FileStreamSink", "topics": "?", "errors.deadletterqueue.topic.name": "seal"},
+    ],
+)
+def test_no_item_of_a_list_in_a_variable_is_shown(tmp_path: Path, keys: dict[str, str]) -> None:
+    (tmp_path / "values").write_text("words=walrus,seal\n")
+    given = {key: text.replace("?", f"${{file:{tmp_path}/values:words}}") for key, text in keys.items()}
+    result = validated(LAB | given, with_files(tmp_path))
+    assert errors_of(result)
+    assert "walrus" not in json.dumps(result)
+
+
+def test_a_variable_can_choose_among_the_transformations(tmp_path: Path) -> None:
+    (tmp_path / "values").write_text("chain=a\n")
+    keys = {"transforms": f"${{file:{tmp_path}/values:chain}}", "transforms.a.type": "Filter"}
+    assert not errors_of(validated(LAB | keys, with_files(tmp_path)))
+
+
+@pytest.mark.parametrize("key", ["consumer.override.group.id", "consumer.override.group_id"])
+def test_a_sink_can_not_have_the_group_of_the_workers(key: str) -> None:
+    sink = {"name": "a", "connector.class": "FileStreamSink", "topics": "a", key: "workers"}
+    result = asyncio.run(validate(worker_config(keys=exactly_once("offsets")), sink, []))
+    assert isinstance(result, dict)
+    assert list(errors_of(result)) == [key]

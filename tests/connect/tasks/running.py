@@ -156,3 +156,12 @@ async def values(kafka: Kafka, topic: str, count: int | None = None) -> list[str
 
 def context(letter: RawRecord) -> dict[str, str]:
     return {name.removeprefix(PREFIX): (data or b"").decode() for name, data in letter.headers}
+
+
+def with_files(folder: Path) -> dict[str, str]:
+    """Return the keys of a worker whose connectors can use `${file:PATH:KEY}` in a folder."""
+    return {
+        "allowed.paths": str(folder),
+        "config.providers": "file",
+        "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
+    }

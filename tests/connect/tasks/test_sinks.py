@@ -295,3 +295,17 @@ async def test_a_sink_replays_only_to_its_own_topics(kafka: Kafka, kafka_topic: 
         await producer.send(letters, b"a", headers=[("__connect.errors.topic", kafka.topic().encode())])
     keys = {**keys_of(kafka_topic), **TOLERANT, "errors.deadletterqueue.topic.name": letters}
     assert await replay(configured(Collector(), keys), worker_config(kafka.bootstrap)) == Replayed(0, 0, 1)
+
+
+@in_loop
+async def test_a_dead_letter_does_not_quote_a_secret(kafka: Kafka, kafka_topic: str) -> None:
+    class Quoting(Collector):
+        async def write(self, records: Sequence[SinkRecord]) -> None:
+            self.task.reject(records[0], "tiger was refused")
+
+    kafka.produce(kafka_topic, b"a")
+    dead = kafka.topic()
+    keys = {**keys_of(kafka_topic), **TOLERANT, "errors.deadletterqueue.topic.name": dead}
+    async with running(runner(kafka.bootstrap, Quoting(), keys | {"password": "tiger"})):
+        [letter] = await read(kafka, dead, 1)
+    assert context(letter)["exception.message"] == "[hidden] was refused"

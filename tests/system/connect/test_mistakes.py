@@ -217,3 +217,16 @@ def test_a_worker_says_why_its_group_may_have_no_coordinator(tmp_path: Path, gro
         WorkerProcess(tmp_path, cluster.bootstrap, distributed(group)).launch() as worker,
     ):
         worker.expect(lambda: "offsets.topic.replication.factor" in worker.log)
+
+
+def test_the_offset_of_a_sink_that_never_ran_can_be_deleted_but_needs_a_topic(
+    create: Create, group: str
+) -> None:
+    worker = create().start()
+    config = {"connector.class": "FileStreamSink", "topics": "idle"}
+    worker.request(
+        "POST", "/connectors", {"name": group + "-a", "config": config, "initial_state": "STOPPED"}
+    )
+    for topic, status in (("idle", 200), ("", 400)):
+        offsets = [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": None}]
+        assert worker.request("PATCH", f"/connectors/{group}-a/offsets", {"offsets": offsets})[0] == status

@@ -3,7 +3,22 @@
 from pathlib import Path
 
 from ottla.testing import Kafka
-from tests.system.connect.worker_process import WorkerProcess
+from tests.connect.tasks.running import with_files
+from tests.system.connect.worker_process import WorkerProcess, lines_of
+
+LOGIN = """
+from ottla.connect import Secret, Source
+
+class Login(Source):
+    pin: Secret
+
+    def open(self):
+        with open("logins", "a") as file:
+            print(self.pin.value, file=file)
+
+    def poll(self):
+        return []
+"""
 
 
 def test_secrets_and_the_values_of_variables_are_hidden(tmp_path: Path, kafka: Kafka) -> None:
@@ -22,3 +37,17 @@ def test_secrets_and_the_values_of_variables_are_hidden(tmp_path: Path, kafka: K
         assert "(driver)" in shown
         assert "walrus" not in shown
         assert "tiger" not in shown
+
+
+def test_the_restart_of_a_connector_gives_its_tasks_the_new_value_of_a_variable(
+    tmp_path: Path, kafka: Kafka
+) -> None:
+    (tmp_path / "values").write_text("pin=old")
+    (tmp_path / "ward_login.py").write_text(LOGIN)
+    keys = {"offset.storage.file.filename": str(tmp_path / "offsets"), "plugin.path": str(tmp_path)}
+    with WorkerProcess(tmp_path, kafka.bootstrap, keys | with_files(tmp_path)) as worker:
+        worker.start().put("a", "ward_login.Login", pin=f"${{file:{tmp_path}/values:pin}}")
+        worker.expect(lambda: lines_of(tmp_path / "logins"), equals=["old"])
+        (tmp_path / "values").write_text("pin=new")
+        worker.request("POST", "/connectors/a/restart")
+        worker.expect(lambda: lines_of(tmp_path / "logins"), equals=["old", "new"])

@@ -1,11 +1,14 @@
 """The keys that every connector has, besides its own (`ConnectorConfig`)."""
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final, Literal, NamedTuple
 
 from ottla.connect.api.connector import Connector, Sink, Source
 from ottla.connect.api.settings import Configurable, setting
-from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.java_regex import compile_java
 
 CONVERTERS: Final = ("key.converter", "value.converter", "header.converter")
 
@@ -93,7 +96,29 @@ def configure_connector(properties: Mapping[str, str], worker: WorkerConfig) -> 
     resolved = worker.resolve(properties)
     connector_class = worker.plugins.find(Connector, ConnectorConfig.configured(resolved).connector_class)
     config = (SourceConfig if issubclass(connector_class, Source) else SinkConfig).configured(resolved)
+    _check_topics(config, resolved, worker)
     connector = connector_class.configured(resolved)
     assert isinstance(connector, Source | Sink), "other connectors are abstract"
     worker.check_paths(connector)
     return Configured(connector, config, resolved)
+
+
+def internal_topic_text(topic: str) -> str:
+    return f"The topic {topic} belongs to the workers, so no connector can use it."
+
+
+def _check_topics(config: ConnectorConfig, properties: Mapping[str, str], worker: WorkerConfig) -> None:
+    """Refuse the keys that name an internal topic. `Pipeline` checks the topic of each record of a source."""
+    named = {"errors.deadletterqueue.topic.name": [config.errors_deadletterqueue_topic_name]}
+    if isinstance(config, SinkConfig):
+        named["topics"] = config.topics
+        with suppress(ValueError):  # the sink reports a wrong expression
+            pattern = compile_java(config.topics_regex)
+            named["topics.regex"] = list(filter(pattern.fullmatch, worker.internal_topics))
+    if isinstance(config, SourceConfig) and isinstance(worker, DistributedConfig):
+        named["topic"] = [properties.get("topic", "").strip()]
+        if config.offsets_storage_topic != worker.offset_storage_topic:
+            named["offsets.storage.topic"] = [config.offsets_storage_topic or ""]
+    for key, topics in named.items():
+        for topic in filter(worker.internal_topics.__contains__, topics):
+            raise ConfigException(f"{internal_topic_text(topic)} Change {key}.", key=key)

@@ -5,6 +5,7 @@ Connect. It can't name any other module, or a function that such a module has me
 """
 
 import logging
+import os
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
@@ -35,15 +36,24 @@ class UnknownPlugin(ConfigException):
 class Plugins:
     """The plugins that a worker can use."""
 
-    def __init__(self, path: Sequence[str] = (), known: Sequence[type[Plugin]] = ()) -> None:
-        """`path` is `plugin.path`, whose modules are imported on first use. Tests add `known` classes."""
+    def __init__(
+        self,
+        path: Sequence[str] = (),
+        known: Sequence[type[Plugin]] = (),
+        data_path: Sequence[str | Path] = (),
+    ) -> None:
+        """`path` is `plugin.path`, whose modules are imported on first use. Tests add `known` classes.
+
+        `data_path` is `allowed.paths`. Other programs write there, so its folders are no packages.
+        """
+        self._data_path = [Path(each).resolve() for each in data_path]
         self._path = [str(Path(each).resolve()) for each in path]
         self._imported: dict[str, type[Plugin]] = {}
         self._known = list(known)
 
     def __reduce__(self) -> tuple[type["Plugins"], tuple[object, ...]]:
         """A child process imports only the modules of its own connector."""
-        return Plugins, (self._path, self._known)
+        return Plugins, (self._path, self._known, self._data_path)
 
     def all(self, kind: Callable[..., Kind]) -> list[type[Kind]]:
         """Return the plugins of a kind, such as `Source`. Of `plugin.path`, only those that are in use."""
@@ -96,11 +106,20 @@ class Plugins:
         """Return whether importing this name would load a module of `plugin.path`, and no other."""
         if not all(part.isidentifier() for part in module_name.split(".")):
             return False
+        if any(self._is_data(Path(folder), module_name) for folder in self._path):
+            return False
         package = module_name.partition(".")[0]
         PathFinder.invalidate_caches()  # the file may be new
         others = [each for each in sys.path if str(Path(each).resolve()) not in self._path]
         is_elsewhere = package in sys.stdlib_module_names or PathFinder.find_spec(package, others)
         return PathFinder.find_spec(package, self._path) is not None and not is_elsewhere
+
+    def _is_data(self, folder: Path, module_name: str) -> bool:
+        """Return whether a name leads from a folder of `plugin.path` into an allowed folder below it."""
+        module = Path(os.path.realpath(folder.joinpath(*module_name.split("."))))
+        return any(
+            module.is_relative_to(each) and not folder.is_relative_to(each) for each in self._data_path
+        )
 
 
 def built_in() -> list[type[Plugin]]:

@@ -100,9 +100,14 @@ class WorkerConfig(Configurable):
         """Whether sources write records and offsets in transactions (KIP-618)."""
         return False
 
+    @property
+    def internal_topics(self) -> tuple[str, ...]:
+        """No connector may use these topics: it could read all secrets, or change other connectors."""
+        return ()
+
     @cached_property
     def plugins(self) -> Plugins:
-        return Plugins(self.plugin_path)
+        return Plugins(self.plugin_path, data_path=self.allowed_paths)
 
     @property
     def client(self) -> dict[str, Any]:
@@ -182,6 +187,10 @@ class DistributedConfig(WorkerConfig):
             reason = "Heartbeat must be set lower than the session timeout"
             raise invalid("heartbeat.interval.ms", config.heartbeat_interval_ms, reason)
         return config
+
+    @property
+    def internal_topics(self) -> tuple[str, ...]:
+        return self.config_storage_topic, self.offset_storage_topic, self.status_storage_topic
 
     @property
     def fences_sources(self) -> bool:

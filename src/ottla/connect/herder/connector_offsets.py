@@ -81,7 +81,8 @@ async def _change_in_group(admin: Admin, group: str, parsed: dict[TopicPartition
     if numbers := {partition: offset for partition, offset in parsed.items() if offset is not None}:
         await admin.alter_group_offsets(group, numbers)
     if deleted := [partition for partition in parsed if partition not in numbers]:
-        await admin.delete_group_offsets(group, deleted)
+        with suppress(GroupNotFound):
+            await admin.delete_group_offsets(group, deleted)
 
 
 def _sink_offset(given: SourceOffset) -> tuple[TopicPartition, int | None]:
@@ -90,7 +91,7 @@ def _sink_offset(given: SourceOffset) -> tuple[TopicPartition, int | None]:
         raise BadRequest(
             f"The partition for a sink connector offset must contain the keys '{_TOPIC}' and '{_PARTITION}'"
         )
-    if partition[_TOPIC] is None:
+    if partition[_TOPIC] in (None, ""):
         raise BadRequest("Kafka topic names must be valid strings and may not be null")
     if offset is not None and _OFFSET not in offset:
         raise BadRequest(

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import closing
+from hashlib import sha256
 from typing import Any, NamedTuple
 
 from ottla.connect.api.calling import Caller
@@ -12,6 +13,7 @@ from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.tasks.clients import admin_settings, consumer_group
 from ottla.connect.tasks.replay import Replayed, replay
+from ottla.connect.tasks.secrets import with_variables
 
 
 class Split(NamedTuple):
@@ -20,6 +22,8 @@ class Split(NamedTuple):
     tasks: tuple[dict[str, str], ...]
     again_ms: int | None
     """When the connector wants to be asked again."""
+    digest: bytes = b""
+    """Of the connector's properties with the values of their variables."""
 
 
 class Clients(NamedTuple):
@@ -34,7 +38,7 @@ class Clients(NamedTuple):
 
 async def split(worker: WorkerConfig, properties: Mapping[str, str]) -> Split:
     """Return the configurations of a connector's tasks."""
-    connector, config, _ = configure_connector(properties, worker)
+    connector, config, resolved = configure_connector(properties, worker)
     with closing(Caller()) as caller:
         parts = list(await caller.call(connector.split, min(config.tasks_max, worker.connector_tasks_max)))
     if len(parts) > config.tasks_max and config.tasks_max_enforce:
@@ -43,8 +47,10 @@ async def split(worker: WorkerConfig, properties: Mapping[str, str]) -> Split:
             f"{config.tasks_max}, the maximum number of tasks it is configured to create."
         )
     common = {**properties, "task.class": f"{connector.class_name.removesuffix('Connector')}Task"}
-    tasks = tuple({**common, **{str(key): str(value) for key, value in part.items()}} for part in parts)
-    return Split(tasks, connector.split_interval_ms)
+    texts = ({str(key): str(value) for key, value in part.items()} for part in parts)
+    tasks = tuple(common | part for part in with_variables(texts, properties, worker))
+    digest = sha256(ascii(sorted(resolved.items())).encode()).digest()
+    return Split(tasks, connector.split_interval_ms, digest)
 
 
 async def find_clients(worker: WorkerConfig, properties: Mapping[str, str]) -> Clients:

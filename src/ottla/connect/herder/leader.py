@@ -29,6 +29,8 @@ class LedConnector:
         self._restarts = 0
         self._tasks_revision: int | None = None
         """The revision of the tasks that this leader has checked or written."""
+        self._digest = b""
+        """That of the last `Split`. If a variable gets another value, the tasks start again."""
 
     def restart(self) -> None:
         self._restarts += 1
@@ -82,13 +84,15 @@ class LedConnector:
             await self._worker.changes.until(lambda: self._worker.has_searched([name]))
         elif self._worker.connector_class(name) is None:
             await self._worker.plugins.learn(self._worker.class_name(name))
-        if target is not Target.PAUSED and not configs.has_tasks(name, split.tasks):
+        has_new_values = bool(self._digest and split.digest) and split.digest != self._digest
+        if target is not Target.PAUSED and (has_new_values or not configs.has_tasks(name, split.tasks)):
             _log.info("Connector %s has %d tasks", name, len(split.tasks))
             *tasks, commit = task_entries(name, split.tasks)
             await self._worker.logs.configs.append(tasks)
             await self._worker.logs.configs.append([commit])
             if (stored := configs.task_sets.get(name)) is None or stored.tasks != split.tasks:
                 return 0  # a former leader has written too
+        self._digest = split.digest
         self._tasks_revision = self._stored_revision()
         if self._worker.needs_fencing(name):
             await self._fence(properties)

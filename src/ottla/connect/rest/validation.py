@@ -78,6 +78,7 @@ class _Validation:
         """`properties` are those `given`, with the values of their variables."""
         self._worker, self._given, self._properties = worker, given, properties
         self._secrets = Secrets(given, worker.plugins)
+        self._scrub = scrubber(given, worker)
         self._entries: dict[str, _Entry] = {}
 
     def check(self, connector: type[Connector], nulls: Sequence[str]) -> None:
@@ -118,7 +119,9 @@ class _Validation:
         is_secret = self._secrets.is_secret(name, given)
         if is_secret or given != resolved:
             shown = HIDDEN if is_secret else given
-            errors = [each.replace(resolved.strip() or shown, shown) for each in errors]
+            # Only the texts around the whole value are scrubbed, so that the name of a variable stays whole.
+            texts = [each.replace(resolved.strip() or shown, shown).split(shown) for each in errors]
+            errors = [shown.join(map(self._scrub, each)) for each in texts]
         value = {"name": name, "value": shown, "recommended_values": list(entry.recommended)}
         return {
             "definition": entry.key and entry.key.describe(),
@@ -160,6 +163,9 @@ class _Validation:
         """Check `transforms` or `predicates`, and the keys of each alias."""
         for alias in dict.fromkeys(self._entries[name].value):
             prefix, group = f"{name}.{alias}.", f"{name.title()}: {alias}"
+            if self._given[name] != self._properties[name] and f"{prefix}type" not in self._given:
+                self._refuse(name, f"The variable has a name without a key {name}.NAME.type.")
+                continue
             definition = Definition(
                 attribute="type", annotation=str, key=f"{prefix}type", type="CLASS", default=MISSING
             )
@@ -209,7 +215,10 @@ class _Validation:
             for name in [each for each in names[:2] if known[each].strip()] or names[:2]:
                 self._refuse(name, str(error))
         if isinstance(self._worker, DistributedConfig):
-            group, override = self._worker.group_id, "consumer.override.group.id"
+            group, usual = self._worker.group_id, "consumer.override.group.id"
+            override = next(
+                (key for key in reversed([*self._given]) if key.replace("_", ".") == usual), usual
+            )
             conflict = f"conflicts with Connect worker group {group}"
             if self._properties.get(override, "").strip() == group:
                 self._refuse(override, f"Consumer group {group} {conflict}")
@@ -222,7 +231,7 @@ class _Validation:
                 TaskSpec(TaskId(self._given["name"], 0), 1, self._given), self._worker, _NoOffsets()
             )
         except Exception as error:  # noqa: BLE001  # the code of a plugin can raise anything
-            reason = scrubber(self._given, self._worker)(explain(error))
+            reason = self._scrub(explain(error))
             for name, text in self._given.items():
                 if text != (resolved := self._properties[name].strip()) != text.strip() and resolved:
                     reason = reason.replace(resolved, text)

@@ -43,7 +43,7 @@ class BaseRunner(ABC):
         self._pipeline = Pipeline(configured, worker)
         self._steps = Steps(spec.id, configured.config, self.progress)
         self._wrong_records = WrongRecords(spec.id, configured.config, self.progress)
-        self._dead_letters = DeadLetters(spec.id, configured.config, worker, self._pipeline)
+        self._dead_letters = DeadLetters(spec, configured.config, worker, self._pipeline)
         self._topics = TopicCreation(configured, worker, self._steps)
         self._grace_s = worker.task_shutdown_graceful_timeout_ms / 1000
         self._caller = Caller()

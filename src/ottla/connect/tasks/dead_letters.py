@@ -20,8 +20,9 @@ from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema
 from ottla.connect.config.connector_config import ConnectorConfig
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.core.task_spec import TaskId
+from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, RawHeaders, StageError
+from ottla.connect.tasks.secrets import scrubber
 
 PREFIX: Final = "__connect.errors."
 DESCRIPTION: Final = "description"
@@ -34,12 +35,13 @@ class DeadLetters:
     """Creates the dead letters of one task."""
 
     def __init__(
-        self, task: TaskId, config: ConnectorConfig, worker: WorkerConfig, pipeline: Pipeline
+        self, spec: TaskSpec, config: ConnectorConfig, worker: WorkerConfig, pipeline: Pipeline
     ) -> None:
         self.topic = config.errors_deadletterqueue_topic_name
         """Empty if the connector has no dead letters."""
         self._has_context = config.errors_deadletterqueue_context_headers_enable
-        self._task, self._pipeline, self._formats = task, pipeline, Formats(worker)
+        self._task, self._pipeline, self._formats = spec.id, pipeline, Formats(worker)
+        self._scrub = scrubber(spec.properties, worker) if self.topic else str
 
     def of_sink(self, record: RawRecord, error: StageError, *, has_content: bool = True) -> Encoded:
         """Return the dead letter of a record in Kafka."""
@@ -95,7 +97,7 @@ class DeadLetters:
             "stage": error.stage,
             "class.name": error.class_name,
             "exception.class.name": f"{type(cause).__module__}.{type(cause).__qualname__}",
-            "exception.message": explain(cause),
+            "exception.message": self._scrub(explain(cause)),
             "exception.stacktrace": "".join(format_tb(cause.__traceback__, -5)),
         }
         return [

@@ -11,7 +11,7 @@ from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
 from ottla.connect.api.settings import Configurable, setting, with_prefix
 from ottla.connect.api.transformation import Predicate, Transformation
-from ottla.connect.config.connector_config import Configured
+from ottla.connect.config.connector_config import Configured, internal_topic_text
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.protocol.config_exception import ConfigException, invalid
@@ -82,6 +82,7 @@ class Pipeline:
         self.value_converter = create_converter("value", properties, worker)
         self.header_converter = create_converter("header", properties, worker)
         self._source_class = configured.connector.class_name
+        self._internal_topics = worker.internal_topics
         predicates = {
             alias: _create(Predicate, f"predicates.{alias}", properties, worker)
             for alias in _unique("predicates", config.predicates)
@@ -100,6 +101,8 @@ class Pipeline:
                 return None
             record = transformed
         topic, headers = record.topic, record.headers
+        if topic in self._internal_topics:
+            raise StageError(Stage.KAFKA_PRODUCE, self._source_class, DataError(internal_topic_text(topic)))
         raw_headers = self._encode_headers(topic, headers) if headers else ()
         try:
             key = self.key_converter.serialize(topic, record.key_schema, record.key)

@@ -84,8 +84,7 @@ class _Sender:
         self._pipeline, self._formats = Pipeline(configured, worker), Formats(worker)
         steps = Steps(TaskId(self._config.name, 0), self._config, Progress())
         self._topics, self._known_topics = TopicCreation(configured, worker, steps), set[str]()
-        keys = (f"{kind}.storage.topic" for kind in ("config", "offset", "status"))
-        self._internal_topics = {worker.properties.get(key, "").strip() for key in keys}
+        self._internal_topics = worker.internal_topics
 
     async def send(self, letter: RawRecord) -> _Outcome:
         context = self._context_of(letter)

@@ -161,13 +161,48 @@ class Secrets:
 
 def scrubber(properties: Properties, worker: WorkerConfig) -> Callable[[str], str]:
     """Return a function that hides secrets in a message, and puts variables in the place of their values."""
-    variables = list({each for text in properties.values() for each in VARIABLE.findall(text)})
     replacements = _replacements(Secrets(properties, worker.plugins).values())
     with suppress(ConfigException):  # the connector then gets no values either
-        values = worker.resolve({str(at): each for at, each in enumerate(variables)}).values()
-        for variable, value in zip(variables, values, strict=True):
-            replacements |= _replacements([value], variable)
+        for variable, value in _values(properties.values(), worker).items():
+            replacements |= _replacements([value, *value.split(",")], variable)  # it may be a list
     return partial(_replace, replacements)
+
+
+def with_variables(
+    parts: Iterable[Properties], properties: Properties, worker: WorkerConfig
+) -> list[dict[str, str]]:
+    """Return the keys of tasks with variables instead of the values that the connector has copied there.
+
+    Only a secret is found inside of a longer text: the user `admin` is no part of the table `admin_log`.
+    Raises ConfigException.
+    """
+    resolved, secrets = worker.resolve(properties), Secrets(properties, worker.plugins)
+    given = {key: text for key, text in properties.items() if text != resolved[key]}
+    whole = {
+        resolved[key].strip(): text.strip()
+        for key, text in given.items()
+        if len(resolved[key].strip()) >= _SCRUBBED_LENGTH_MIN
+    }
+    of_secrets = [text for key, text in given.items() if secrets.is_secret(key, resolved[key])]
+    inner = {
+        value: variable  # with its white space, which the task would get back
+        for variable, value in _values(of_secrets, worker).items()
+        if len(value.strip()) >= _SCRUBBED_LENGTH_MIN
+    }
+
+    def stored(key: str, text: str) -> str:
+        if key in given and text.strip() == resolved[key].strip():
+            return given[key]
+        return whole.get(text) or _replace(inner, text)
+
+    return [{key: stored(key, text) for key, text in part.items()} for part in parts]
+
+
+def _values(texts: Iterable[str], worker: WorkerConfig) -> dict[str, str]:
+    """Return the value of each variable in these texts. Raises ConfigException."""
+    variables = list({each for text in texts for each in VARIABLE.findall(text)})
+    values = worker.resolve({str(at): each for at, each in enumerate(variables)}).values()
+    return dict(zip(variables, values, strict=True))
 
 
 def _replacements(secrets: Iterable[str], shown: str = HIDDEN) -> dict[str, str]:

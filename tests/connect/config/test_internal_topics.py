@@ -1,0 +1,51 @@
+"""A connector can't use the topics of its workers, even if it has their login."""
+
+import pytest
+
+from ottla.connect import ConfigException, SourceRecord
+from ottla.connect.config.connector_config import configure_connector
+from ottla.connect.tasks.pipeline import Pipeline, StageError
+from tests.connect.tasks.running import exactly_once, worker_config
+
+WORKER = worker_config(keys=exactly_once("offsets"))
+SINK = {"name": "a", "connector.class": "FileStreamSink"}
+SOURCE = {"name": "a", "connector.class": "GeneratorSource", "topic": "a"}
+
+
+@pytest.mark.parametrize(
+    "properties",
+    [
+        SINK | {"topics": "a, configs"},
+        SINK | {"topics.regex": "(?i)CONF.*"},
+        SINK | {"topics": "a", "errors.deadletterqueue.topic.name": " statuses"},
+        SOURCE | {"topic": "offsets"},
+        SOURCE | {"errors.deadletterqueue.topic.name": "configs"},
+        SOURCE | {"offsets.storage.topic": "configs"},
+    ],
+)
+def test_no_key_can_name_a_topic_of_the_workers(properties: dict[str, str]) -> None:
+    with pytest.raises(ConfigException, match="belongs to the workers"):
+        configure_connector(properties, WORKER)
+
+
+@pytest.mark.parametrize(
+    "properties",
+    [
+        SINK | {"topics.regex": "(?!(configs|offsets|statuses)$).*"},
+        SOURCE | {"offsets.storage.topic": "offsets"},
+    ],
+)
+def test_a_sink_can_read_all_other_topics_and_a_source_can_name_the_shared_offsets(
+    properties: dict[str, str],
+) -> None:
+    assert configure_connector(properties, WORKER).config.name == "a"
+
+
+@pytest.mark.parametrize("topic", ["configs", "offsets", "statuses"])
+def test_a_record_that_is_routed_to_a_topic_of_the_workers_is_wrong(topic: str) -> None:
+    router = {"type": "RegexRouter", "regex": ".*", "replacement": topic}
+    keys = {"transforms": "route"} | {f"transforms.route.{key}": text for key, text in router.items()}
+    pipeline = Pipeline(configure_connector(SOURCE | keys, WORKER), WORKER)
+    with pytest.raises(StageError, match="belongs to the workers") as raised:
+        pipeline.encode(SourceRecord(topic="a", value="a"))
+    assert raised.value.is_wrong_record
