@@ -2,6 +2,7 @@
 
 import signal
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 from uuid import uuid4
@@ -230,3 +231,35 @@ def test_the_offset_of_a_sink_that_never_ran_can_be_deleted_but_needs_a_topic(
     for topic, status in (("idle", 200), ("", 400)):
         offsets = [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": None}]
         assert worker.request("PATCH", f"/connectors/{group}-a/offsets", {"offsets": offsets})[0] == status
+
+
+CHECKING = """
+import pathlib, time
+from ottla.connect import Source
+
+class Checking(Source):
+    def check_offset(self, partition, offset):
+        pathlib.Path("checking").touch()
+        while pathlib.Path("checking").exists():
+            time.sleep(0.01)
+
+    def poll(self):
+        return []
+"""
+
+
+def test_offsets_are_not_changed_if_the_source_is_resumed_during_the_request(
+    create: Create, tmp_path: Path
+) -> None:
+    (tmp_path / "checking_source.py").write_text(CHECKING)
+    worker = create(plugin_path=str(tmp_path)).start()
+    config = {"connector.class": "checking_source.Checking"}
+    worker.request("POST", "/connectors", {"name": "a", "config": config, "initial_state": "STOPPED"})
+    offsets = {"offsets": [{"partition": {"file": "a"}, "offset": {"line": 5}}]}
+    with ThreadPoolExecutor() as threads:
+        response = threads.submit(worker.request, "PATCH", "/connectors/a/offsets", offsets)
+        worker.expect((tmp_path / "checking").exists)
+        worker.request("PUT", "/connectors/a/resume")
+        (tmp_path / "checking").unlink()
+    assert response.result()[0] == 400
+    assert worker.request("GET", "/connectors/a/offsets")[1] == {"offsets": []}

@@ -53,6 +53,9 @@ class ConnectorOffsets:
             if offsets is None:
                 offsets = [each._replace(offset=None) for each in await self._sources.load(name, properties)]
             await self._worker.host.call(jobs.check_offsets, properties, offsets)
+        await self._worker.logs.configs.read_to_end()
+        await self._wait_until_stopped(name)  # it may have been resumed while its code ran
+        with as_connect_error():
             return await self._sources.store(name, properties, offsets)
 
     async def _wait_until_stopped(self, name: str) -> None:
