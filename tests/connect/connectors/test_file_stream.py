@@ -95,3 +95,25 @@ def test_a_file_that_is_overwritten_with_a_longer_one_is_read_from_its_beginning
         source.read()
         (tmp_path / "a").write_text("a longer line\n")
         assert source.read(1)[0].value == "a longer line"
+
+
+@pytest.mark.parametrize(("old_name", "rest"), [("lines.txt.1", ["b"]), ("other", [])])
+def test_a_rotation_during_a_stop_is_noticed(old_name: str, rest: list[str], file: Path) -> None:
+    file.write_text("a\n")
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
+        source.read(1)
+        append(file, b"b\n")
+        file.rename(file.with_name(old_name))
+        file.write_text("a new file\n")
+        for line in [*rest, "a new file"]:
+            source.restart()
+            assert lines(source, 1) == [line]
+        source.restart()
+        assert lines(source) + lines(source) == []
+
+
+@pytest.mark.parametrize("size", [2, 2**17 + 1])
+def test_the_nuls_that_a_truncation_leaves_are_skipped(size: int, file: Path) -> None:
+    file.write_bytes(bytes(size) + b"a\n")
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
+        assert lines(source, 1) == ["a"]

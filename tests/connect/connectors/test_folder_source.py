@@ -234,3 +234,19 @@ def test_a_file_in_utf_32_is_not_mistaken_for_utf_16(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("1\n", encoding="utf-32")
     with watching(tmp_path) as source, pytest.raises(ConnectError, match="UTF-32"):
         source.read()
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
+def test_utf_16_without_a_mark_is_read_only_with_its_encoding(encoding: str, tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("José\nb\n", encoding=encoding)
+    with watching(tmp_path, encoding="latin-1") as source, pytest.raises(ConnectError, match="utf-16-le"):
+        source.read()
+    with watching(tmp_path, encoding=encoding.upper()) as source:
+        assert values(source) == ["José", "b"]
+
+
+@pytest.mark.parametrize("size", [2, 3, 1023, 1024, 1025, 5000])
+def test_runs_of_nuls_before_lines_are_skipped(size: int, tmp_path: Path) -> None:
+    (tmp_path / "a").write_bytes(bytes(size) + b"bed\n1\n" + bytes(size) + b"2\n" + bytes(size))
+    config = {"folder": tmp_path, "topic": "t", "format": "csv", "record.max.bytes": 1024, **AT_ONCE}
+    check_source(FolderSource, lambda: config, [{"bed": "1"}, {"bed": "2"}])

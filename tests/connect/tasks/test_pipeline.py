@@ -93,3 +93,13 @@ def test_only_an_error_that_the_record_can_cause_makes_it_a_wrong_one(
 def test_a_wrong_key_is_named(keys: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigException, match=text):
         pipeline(keys)
+
+
+@pytest.mark.parametrize("headers", [(("h", "1"),), {"h": "1"}, Header("h", "1")])
+@pytest.mark.parametrize(
+    "keys", [{}, {"transforms": "a", "transforms.a.type": "DropHeaders", "transforms.a.headers": "b"}]
+)
+def test_headers_of_another_type_are_the_mistake_of_the_author(headers: object, keys: dict[str, str]) -> None:
+    with pytest.raises(StageError, match="must be a tuple of Header") as raised:
+        pipeline(keys).encode(SourceRecord(topic="t", value="v").replace(headers=headers))
+    assert not raised.value.is_wrong_record

@@ -53,6 +53,11 @@ DIFFERENCES = [
         lambda kafka, ours: ours == json.loads(json.dumps(kafka).replace(PREVIOUS, LATEST)),
     ),
     Difference(
+        "source offsets",
+        "the offset of a file also has a checksum of its head",
+        lambda kafka, ours: json.loads(re.sub(r'"head": "[^"]+", ', "", json.dumps(ours, sort_keys=True))) == kafka,
+    ),
+    Difference(
         "validate a wrong override",
         "it is an error of its key, where Kafka fails with 500",
         lambda _, ours: _wrong_keys(ours) == {"producer.override.linger.ms"},

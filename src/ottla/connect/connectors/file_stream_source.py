@@ -2,8 +2,10 @@
 
 import logging
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
+from zlib import crc32
 
 from ottla import KAFKA_VERSION
 from ottla.connect.api.connector import Source
@@ -11,12 +13,13 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.settings import not_empty, setting
-from ottla.connect.connectors.lines import complete_lines
+from ottla.connect.connectors.lines import complete_lines, padding_size
 
 _STRING: Final = Schema(Type.STRING)
 _READ_BYTES: Final = [2**17, 2**21, 2**26]
 """Larger reads follow only if a line does not fit."""
 _TAIL_BYTES: Final = 256
+_HEAD_BYTES: Final = 4096
 _log = logging.getLogger("ottla.connect")
 
 
@@ -42,14 +45,20 @@ class FileStreamSource(Source):
         self._position = 0
         self._tail = b""
         """The bytes before the position. If they change, the file was overwritten."""
+        self._head: str | None = None
+        """The length and the checksum of the file's first bytes. Java ignores this field of an offset."""
         for partition, offset in self.task.offsets():  # Java keeps the spelling of the name, such as `./a`
             if Path(str(partition.get("filename"))) == self.file:
                 self._partition, self._position = partition, offset.get("position", 0)
+                self._head = offset.get("head") if self._position else None
 
     def poll(self) -> list[SourceRecord]:
         records = []
         lines = self._read()[: max(1, self.batch_size)]
         self._tail = (self._tail + b"".join(lines[-_TAIL_BYTES:]))[-_TAIL_BYTES:]
+        if lines:
+            end = self._position + sum(map(len, lines))
+            self._head = _head_of(self._descriptor, min(end, _HEAD_BYTES))
         for line in lines:
             self._position += len(line)
             records.append(
@@ -58,7 +67,7 @@ class FileStreamSource(Source):
                     value=line.rstrip(b"\r\n").decode(errors="replace"),
                     value_schema=_STRING,
                     source_partition=self._partition,
-                    source_offset={"position": self._position},
+                    source_offset={"position": self._position, "head": self._head},
                 )
             )
         return records
@@ -88,6 +97,8 @@ class FileStreamSource(Source):
         if self._descriptor < 0 and not self._open_file():
             return []
         is_replaced = self._is_replaced()  # before the read, so that the last lines of the old file count
+        while not self._tail.strip(b"\0") and (size := self._padding_size()):
+            self._position, self._tail = self._position + size, b"\0"
         for size in _READ_BYTES:
             data = os.pread(self._descriptor, size, self._position)
             if os.pread(self._descriptor, len(self._tail), self._position - len(self._tail)) != self._tail:
@@ -102,10 +113,16 @@ class FileStreamSource(Source):
                 f"The line at byte {self._position} of {self._path} has more than {size} bytes."
             )
         if is_replaced:
-            _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)
-            self.close()
-            self._position, self._tail = 0, b""
+            self._begin_again()
         return []
+
+    def _padding_size(self) -> int:
+        return padding_size(os.pread(self._descriptor, _READ_BYTES[0], self._position))
+
+    def _begin_again(self) -> None:
+        _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)
+        self.close()
+        self._position, self._tail, self._head = 0, b"", None
 
     def _open_file(self) -> bool:
         if not self.task.allows(self._path):  # it may have become a link
@@ -116,7 +133,29 @@ class FileStreamSource(Source):
             self._descriptor = os.open(self._path, os.O_RDONLY)
         except FileNotFoundError:
             return False
+        if not self._has_head(self._descriptor):
+            self.close()
+            if not self._open_rotated():
+                self._begin_again()
+                return self._open_file()
         return True
+
+    def _open_rotated(self) -> bool:
+        """Open the file of the offset under its new name, such as `a.log.1`, to read it to its end."""
+        with suppress(PermissionError):
+            for path in sorted(self._path.parent.iterdir()):
+                if path.name.startswith(self._path.stem) and path.is_file() and self.task.allows(path):
+                    with suppress(FileNotFoundError, PermissionError):
+                        self._descriptor = os.open(path, os.O_RDONLY)
+                        if self._has_head(self._descriptor):
+                            return True
+                        self.close()
+        return False
+
+    def _has_head(self, descriptor: int) -> bool:
+        """Return whether a file begins like that of the offset. Java and operators store no head."""
+        size = str(self._head).partition(":")[0]
+        return not size.isdecimal() or _head_of(descriptor, min(int(size), _HEAD_BYTES)) == self._head
 
     def _is_replaced(self) -> bool:
         try:
@@ -124,3 +163,7 @@ class FileStreamSource(Source):
         except FileNotFoundError:
             return False
         return named.st_size < self._position or not os.path.samestat(named, os.fstat(self._descriptor))
+
+
+def _head_of(descriptor: int, size: int) -> str:
+    return f"{size}:{crc32(os.pread(descriptor, size, 0)):08x}"

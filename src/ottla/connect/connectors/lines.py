@@ -7,6 +7,18 @@ _WIDE_LINE: Final = {
     "utf-16-le": re.compile(rb"(?:..)*?(?:\r\0\n\0|\n\0|\r\0(?=..))", re.DOTALL),
     "utf-16-be": re.compile(rb"(?:..)*?(?:\0\r\0\n|\0\n|\0\r(?=..))", re.DOTALL),
 }
+PADDING: Final = b"\0\0"
+"""A run of NULs is no text. A program that keeps its position in a truncated file leaves one, as does a crash."""
+
+
+def padding_size(data: bytes, encoding: str = "utf-8") -> int:
+    """Return the length of the run of NULs at the beginning of `data`."""
+    if not data.startswith(PADDING):
+        return 0
+    size = len(data) - len(data.lstrip(b"\0"))
+    if size == len(data):  # the run may go on, and its rest must still be one
+        size -= len(PADDING)
+    return size - size % 2 if encoding in _WIDE_LINE else size
 
 
 def complete_lines(data: bytes, encoding: str = "utf-8") -> list[bytes]:

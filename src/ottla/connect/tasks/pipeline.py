@@ -152,7 +152,8 @@ class Pipeline:
                     continue
                 result = apply(record)
             except BaseException as error:
-                raise StageError(Stage.TRANSFORMATION, class_name, error, f"transforms.{alias}") from error
+                cause = _not_headers(record.headers) or error
+                raise StageError(Stage.TRANSFORMATION, class_name, cause, f"transforms.{alias}") from error
             if result is None:
                 return None
             if result.__class__ is not record.__class__:
@@ -174,7 +175,8 @@ class Pipeline:
         try:
             return [(each.key, serialize(topic, each.schema, each.value)) for each in headers]
         except BaseException as error:
-            raise StageError(Stage.HEADER_CONVERTER, self.header_converter.class_name, error) from error
+            cause = _not_headers(headers) or error
+            raise StageError(Stage.HEADER_CONVERTER, self.header_converter.class_name, cause) from error
 
 
 def create_converter(part: str, properties: Mapping[str, str], worker: WorkerConfig) -> Converter:
@@ -243,6 +245,13 @@ def _unique(key: str, aliases: list[str]) -> list[str]:
     if len(set(aliases)) < len(aliases):
         raise invalid(key, f"[{', '.join(aliases)}]", "Duplicate alias provided.")
     return aliases
+
+
+def _not_headers(headers: object) -> ConnectError | None:
+    """Return the mistake of a plugin's author. It is not tolerated, because it would drop every record."""
+    if not headers or (isinstance(headers, tuple | list) and all(isinstance(each, Header) for each in headers)):
+        return None
+    return ConnectError('The headers must be a tuple of Header, such as headers=(Header("unit", "mg"),).')
 
 
 def _not_bytes(result: object) -> ConnectError:

@@ -7,9 +7,10 @@ from typing import Any, Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.connectors.folder.formats import SKIP, Csv, Incomplete, Lines, NotCsv
-from ottla.connect.connectors.lines import complete_lines
+from ottla.connect.connectors.lines import PADDING, complete_lines, padding_size
 
 _MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
+_HAS_NUL: Final = "The line has a NUL. If the file is in UTF-16, set encoding to utf-16-le or utf-16-be."
 _ATTEMPTS_PER_RECORD_MAX: Final = 1_000
 """Each attempt parses a row from its first line, and follows a line that may close its quote."""
 
@@ -34,16 +35,22 @@ class Reader:
         if start in (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE):
             raise ConnectError("The file is in UTF-32, which is not supported.")
         self._mark = next((mark for mark in _MARKS if start.startswith(mark)), b"")
-        self._encoding = _MARKS.get(self._mark, encoding)
+        self._encoding = _MARKS.get(self._mark, codecs.lookup(encoding).name)
 
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[Piece]:
-        """Yield the pieces from `position` on. In a finished file, the last line needs no line break."""
+        """Return the pieces from `position` on. In a finished file, the last line needs no line break."""
         if position and isinstance(self._format, Csv):
             self._read_header(position)
+        return self._pieces(position, is_in_line=is_in_line, is_finished=is_finished)
+
+    def _pieces(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[Piece]:
         if position < len(self._mark):
             yield Piece(self._mark[position:])
             position = len(self._mark)
         data = os.pread(self._descriptor, self._bytes_max, position)
+        if not is_in_line and (size := padding_size(data, self._encoding)):
+            yield Piece(data[:size])
+            return
         is_full, lines = len(data) == self._bytes_max, complete_lines(data, self._encoding)
         rest = data[sum(map(len, lines)) :]
         if is_full and not lines:
@@ -54,7 +61,7 @@ class Reader:
         if is_in_line and lines:
             yield self._rest_of_line(lines.pop(0), is_in_line=bool(rest) and is_last and not lines)
         at = 0
-        while at < len(lines):
+        while at < len(lines) and not lines[at].startswith(PADDING):  # the next read skips it
             piece, count = self._parse(lines, at, may_grow=not is_last and (at > 0 or not is_full))
             if piece is None:
                 return
@@ -62,11 +69,13 @@ class Reader:
             yield piece._replace(is_in_line=True) if at == len(lines) and rest and is_last else piece
 
     def _read_header(self, end: int) -> None:
-        position = 0
-        for piece in self.read(0, is_in_line=False, is_finished=False):
-            position += len(piece.data)
-            if self._format.schema is not None or position >= end:
-                return
+        start, position = -1, 0
+        while start < position:
+            start = position
+            for piece in self._pieces(start, is_in_line=False, is_finished=False):
+                position += len(piece.data)
+                if self._format.schema is not None or position >= end:
+                    return
 
     def _rest_of_line(self, data: bytes, *, is_in_line: bool) -> Piece:
         is_blank = not data.decode(self._encoding, errors="replace").strip("\r\n")
@@ -79,7 +88,10 @@ class Reader:
         for _ in range(_ATTEMPTS_PER_RECORD_MAX):
             data = b"".join(lines[at:end])
             try:
-                return Piece(data, self._format.parse(data.decode(self._encoding))), end - at
+                text = data.decode(self._encoding)
+                if "\0" in text:
+                    return self._rejected(data, _HAS_NUL), end - at
+                return Piece(data, self._format.parse(text)), end - at
             except Incomplete as error:
                 reason = str(error)
             except NotCsv as error:  # after a stray quote, the next lines are rows of their own

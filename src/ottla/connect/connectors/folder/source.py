@@ -23,13 +23,12 @@ from ottla.connect.connectors.folder.tracker import TrackedFile, Tracker, is_unc
 
 def _check_encoding(name: str) -> None:
     try:
-        is_like_ascii = "\r\n".encode(codecs.lookup(name).name) == b"\r\n"
+        name = codecs.lookup(name).name
+        is_like_ascii = "\r\n".encode(name) == b"\r\n"
     except LookupError:
         raise ValueError("There is no such encoding") from None
-    if not is_like_ascii:
-        raise ValueError(
-            "Use an encoding such as utf-8 or cp1252. Files in UTF-16 are detected by their mark"
-        )
+    if not is_like_ascii and name not in ("utf-16-le", "utf-16-be"):
+        raise ValueError("Use an encoding such as utf-8, cp1252, utf-16-le or utf-16-be")
 
 
 def _check_delimiter(text: str) -> None:
@@ -60,7 +59,7 @@ class FolderSource(Source):
     csv_delimiter: str = setting(default=",", check=_check_delimiter)
     """The character between the fields of a row, or `tab`."""
     encoding: str = setting(default="utf-8", check=_check_encoding)
-    """The encoding of files without a byte order mark."""
+    """The encoding of files without a byte order mark, such as `cp1252` or `utf-16-le`."""
     last_line_wait_ms: int = setting(default=60_000, at_least=-1)
     """A last line without a line break is read when its file has not changed for this time. -1: never."""
     record_max_bytes: int = setting(default=1_000_000, at_least=1024, at_most=2**28)
