@@ -442,3 +442,31 @@ async def test_a_replay_skips_a_value_that_its_dead_letter_only_describes(
         await until(lambda: task.progress.wrong_records == 2)
     replayed = await replay(configured(source, keys), worker_config(kafka.bootstrap))
     assert replayed == Replayed(sent=0, still_wrong=0, skipped=2)
+
+
+@in_loop
+async def test_a_refused_record_does_not_change_the_order_of_a_transaction(kafka: Kafka) -> None:
+    topic = kafka.topic(cleanup_policy="compact")
+    source = Lines().of(topic, [])
+    given = [("a", "k"), ("no key", None), ("b", "k"), ("x" * 20_000, "k"), ("c", "k")]
+    source.records = [line(topic, value, at, key) for at, (value, key) in enumerate(given, 1)]
+    async with running(Delivery(kafka, is_exact=True).runner(source, TOLERANT)) as task:
+        await until(lambda: task.progress.wrong_records)
+    assert [value[0] for value in await values(kafka, topic, 4)] == ["a", "b", "x", "c"]
+
+
+@in_loop
+async def test_a_task_fails_instead_of_waiting_for_a_partition_that_is_gone(
+    kafka: Kafka, delivery: Delivery
+) -> None:
+    topic = kafka.topic(2)
+    source = Lines().of(topic, ["a"])
+    task = delivery.runner(source, {})
+    run = asyncio.create_task(task.run())
+    await read(kafka, topic, 1)
+    async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        await admin.delete_topics([topic])
+        await admin.create_topic(topic, 1, 1)
+    source.records.append(line(topic, "b", 2).replace(partition=1))
+    with pytest.raises(ConnectError, match="created again with fewer partitions"):
+        await run

@@ -124,6 +124,7 @@ class SourceRunner(BaseRunner):
             self._writer = TransactionalWriter(parts, stored, self._transactions)
         self._writing = self._spawn(self._writer.write())
         self._confirming = self._spawn(self._writer.confirm())
+        self._spawn(self._writer.watch())
         self._storing = self._spawn(self._store_regularly())
 
     async def _poll(self) -> None:

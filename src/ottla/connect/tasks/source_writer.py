@@ -34,6 +34,7 @@ _RECORD_BYTES: Final = 2_048
 _ABANDONED_BYTES_MAX: Final = 16_777_216
 _SUBMITTED_MAX: Final = 20_000
 """The producer's `buffer.memory` limits their bytes, and this number limits the objects beside them."""
+_WATCH_INTERVAL_S: Final = 1.0
 _PRODUCER: Final = "ottla.client.Producer"
 _OF_ONE_RECORD: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopicOrPartition, DataError)
 _POSITIONS: Final = "A source partition or offset must map texts to texts, numbers, booleans or None."
@@ -62,6 +63,8 @@ class Outgoing(Submitted):
     """Set if `encoded` is a dead letter."""
     is_alone: bool = False
     """Whether its batch has no other record, so that an error is its own."""
+    number: int = 0
+    """Its place in the order of the source."""
 
     def __call__(self, result: RecordMetadata | Exception) -> None:
         writer = self.writer
@@ -69,7 +72,7 @@ class Outgoing(Submitted):
             writer.refuse(self, result)
             return
         if writer.written is not None and self.encoded is not None:
-            writer.written.append(self.encoded)
+            writer.written.append((self.number, self.encoded))
         if self.error is None:
             writer.progress.records += 1
         self.is_acknowledged, self.encoded = True, None
@@ -77,7 +80,7 @@ class Outgoing(Submitted):
 
 
 class SourceWriter:
-    """Delivers records at least once. `write` and `confirm` are its background tasks.
+    """Delivers records at least once. `write`, `confirm` and `watch` are its background tasks.
 
     A record is accepted without waiting, so a cancelled call can't leave a gap. The caller waits afterwards.
     """
@@ -86,15 +89,16 @@ class SourceWriter:
         self._producer, self._pipeline, self._steps = parts.producer, parts.pipeline, parts.steps
         self._parts, self.progress = parts, parts.steps.progress
         self.submitted = SubmittedRecords(stored)
-        self.written: list[Encoded] | None = None
-        """The acknowledged records, if they may have to be written again."""
+        self.written: list[tuple[int, Encoded]] | None = None
+        """The acknowledged records with their numbers, if they may have to be written again."""
         self.has_acknowledgements, self._has_work = asyncio.Event(), asyncio.Event()
         self._has_progressed = asyncio.Event()
         self._inbox: list[Outgoing] = []
-        self._inbox_bytes = self._abandoned_bytes = 0
+        self._inbox_bytes = self._abandoned_bytes = self._taken_count = 0
         self._sends: dict[asyncio.Future[None], None] = {}
         self._refused: deque[tuple[Outgoing, Exception]] = deque()
-        self._known_topics: set[str] = set()
+        self._known_topics: dict[str, tuple[bytes | None, int]] = {}
+        """The id of each topic, and its number of partitions."""
         self._is_closed = False
 
     # --- for the source --------------------------------------------------------------------------
@@ -217,6 +221,20 @@ class SourceWriter:
             self.has_acknowledgements.clear()
             self._advance()
 
+    async def watch(self) -> None:
+        """Raise ConnectError if a partition is gone, because the producer would wait for it forever."""
+        while True:
+            await asyncio.sleep(_WATCH_INTERVAL_S)
+            for topic, (known_id, known_count) in self._known_topics.items():
+                topic_id, count = self._shape_of(topic)
+                if count >= known_count:
+                    self._known_topics[topic] = topic_id, count
+                elif count and topic_id != known_id:
+                    raise ConnectError(
+                        f"The topic {topic} was created again with fewer partitions. The next task "
+                        "continues after the last stored offset."
+                    )
+
     def refuse(self, outgoing: Outgoing, error: Exception) -> None:
         """Called when a record was not written."""
         self._refused.append((outgoing, error))
@@ -229,8 +247,9 @@ class SourceWriter:
         self._has_progressed.set()
         self.has_acknowledgements.set()  # for dropped records, and so that `confirm` shows its step
         encode, append = self._pipeline.encode, self._producer.buffer.append
-        for outgoing in taken:
-            record, outgoing.record = outgoing.record, None
+        first, self._taken_count = self._taken_count, self._taken_count + len(taken)
+        for number, outgoing in enumerate(taken, first):
+            record, outgoing.record, outgoing.number = outgoing.record, None, number
             try:
                 outgoing.encoded = encoded = None if record is None else encode(record)
             except StageError as error:
@@ -288,7 +307,11 @@ class SourceWriter:
     async def _find(self, topic: str) -> None:
         await self._parts.topics.ensure(topic)
         await self._steps.of_kafka(f"the topic {topic}", partial(self._producer.partitions_for, topic))
-        self._known_topics.add(topic)
+        self._known_topics[topic] = self._shape_of(topic)
+
+    def _shape_of(self, topic: str) -> tuple[bytes | None, int]:
+        view = self._producer.cluster.view
+        return view.topic_id(topic), len(view.partitions_of(topic))
 
     async def _handle_refused(self) -> None:
         while self._refused:

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Hashable, Iterable
 from contextlib import asynccontextmanager, suppress
+from operator import itemgetter
 from typing import Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, explain
@@ -149,7 +150,7 @@ class TransactionalWriter(SourceWriter):
             )
         await self._producer.abort_transaction()
         self._producer.begin_transaction()
-        for topic, value, key, headers, partition, timestamp_ms in written:
+        for _, (topic, value, key, headers, partition, timestamp_ms) in sorted(written, key=itemgetter(0)):
             await self._producer.enqueue(
                 topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms
             )
@@ -172,7 +173,7 @@ class TransactionalWriter(SourceWriter):
         self._callbacks += callbacks
         if self.written is None:
             return
-        for _, value, key, headers, _, _ in self.written[self._counted :]:
+        for _, (_, value, key, headers, _, _) in self.written[self._counted :]:
             self._written_bytes += len(value or b"") + len(key or b"") + _RECORD_BYTES
             if headers:
                 self._written_bytes += sum(len(data or b"") + _RECORD_BYTES for _, data in headers)
