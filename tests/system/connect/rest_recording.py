@@ -55,7 +55,9 @@ DIFFERENCES = [
     Difference(
         "source offsets",
         "the offset of a file also has a checksum of its head",
-        lambda kafka, ours: json.loads(re.sub(r'"head": "[^"]+", ', "", json.dumps(ours, sort_keys=True))) == kafka,
+        lambda kafka, ours: (
+            json.loads(re.sub(r'"head": "[^"]+", ', "", json.dumps(ours, sort_keys=True))) == kafka
+        ),
     ),
     Difference(
         "validate a wrong override",

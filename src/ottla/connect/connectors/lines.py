@@ -8,7 +8,7 @@ _WIDE_LINE: Final = {
     "utf-16-be": re.compile(rb"(?:..)*?(?:\0\r\0\n|\0\n|\0\r(?=..))", re.DOTALL),
 }
 PADDING: Final = b"\0\0"
-"""A run of NULs is no text. A program that keeps its position in a truncated file leaves one, as does a crash."""
+"""A run of NULs is no text. A crash leaves one, and so does a writer whose file was truncated."""
 
 
 def padding_size(data: bytes, encoding: str = "utf-8") -> int:

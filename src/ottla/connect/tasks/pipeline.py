@@ -249,7 +249,9 @@ def _unique(key: str, aliases: list[str]) -> list[str]:
 
 def _not_headers(headers: object) -> ConnectError | None:
     """Return the mistake of a plugin's author. It is not tolerated, because it would drop every record."""
-    if not headers or (isinstance(headers, tuple | list) and all(isinstance(each, Header) for each in headers)):
+    if not headers or (
+        isinstance(headers, tuple | list) and all(isinstance(each, Header) for each in headers)
+    ):
         return None
     return ConnectError('The headers must be a tuple of Header, such as headers=(Header("unit", "mg"),).')
 
