@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
 
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError
@@ -13,6 +14,7 @@ from ottla.connect.herder.catalog import Catalog
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.process_host import ProcessHost
 from ottla.connect.rest.server import serving
+from ottla.connect.tasks.clients import check_worker_keys
 from ottla.protocol.config_exception import invalid
 
 Connectors = Sequence[tuple[Mapping[str, str], Target | None]]
@@ -40,6 +42,10 @@ async def run_worker(
 
 
 async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callable[[str], None]) -> None:
+    check_worker_keys(config)
+    for folder in config.plugin_path:
+        if not await asyncio.to_thread(Path(folder).exists):
+            raise invalid("plugin.path", folder, "There is no such folder")
     herder = Herder(config, ProcessHost(config))
     await _check_converters(config, herder.state.plugins)
     async with serving(herder) as url, herder.running(url):

@@ -113,3 +113,9 @@ def test_a_module_in_an_allowed_folder_below_the_plugins_is_not_imported(
     worker = WorkerConfig.configured({"plugin.path": str(tmp_path), "allowed.paths": str(uploads)})
     with pytest.raises(UnknownPlugin):
         pickle.loads(pickle.dumps(worker.plugins)).find(Transformation, f"{module}.run")
+
+
+@pytest.mark.parametrize("name", ["offsets", "offsets.tmp", "offsets.lock"])
+def test_connectors_can_not_reach_the_files_of_offsets(tmp_path: Path, name: str) -> None:
+    keys = {"allowed.paths": str(tmp_path), "offset.storage.file.filename": str(tmp_path / "offsets")}
+    assert not WorkerConfig.configured(keys).allows(tmp_path / name)

@@ -52,3 +52,15 @@ def test_two_workers_can_not_share_a_file(tmp_path: Path) -> None:
 
     with pytest.raises(ConnectError, match="Another worker uses"):
         asyncio.run(story())
+
+
+def test_a_link_to_the_file_stays_a_link(tmp_path: Path) -> None:
+    (tmp_path / "link").symlink_to(tmp_path / "volume" / "offsets")
+    asyncio.run(store_and_load(tmp_path / "link", OFFSET))
+    assert asyncio.run(store_and_load(tmp_path / "volume" / "offsets")) == [OFFSET]
+
+
+def test_a_file_with_a_damaged_offset_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "offsets").write_bytes(encode({b'["lab",{"a":2}]': b'{"row":\0}'}))
+    with pytest.raises(ConnectError, match="is damaged"):
+        asyncio.run(store_and_load(tmp_path / "offsets"))

@@ -162,11 +162,19 @@ def test_no_change_is_accepted_after_the_configurations_were_deleted(
         ("heartbeat.interval.ms", "10000"),
         ("config.storage.topic", ""),
         ("value.converter", "io.AvroConverter"),
+        ("plugin.path", "missing"),
+        ("producer.linger.ms", "soon"),
+        ("consumer.max.poll.records", "many"),
     ],
 )
 def test_a_worker_names_the_key_with_which_it_can_not_work(create: Create, key: str, text: str) -> None:
     worker = create(**{key: text}).launch()
-    assert (worker.process.wait(60), key in worker.log) == (1, True)
+    name = key.removeprefix("producer.").removeprefix("consumer.")
+    assert (worker.process.wait(60), name in worker.log) == (1, True)
+
+
+def test_a_worker_can_leave_the_login_to_its_connectors(create: Create) -> None:
+    create(producer_security_protocol="SASL_PLAINTEXT", producer_sasl_mechanism="PLAIN").start()
 
 
 def test_a_worker_waits_for_its_brokers(create: Create) -> None:
@@ -221,14 +229,14 @@ def test_a_worker_says_why_its_group_may_have_no_coordinator(tmp_path: Path, gro
 
 
 def test_the_offset_of_a_sink_that_never_ran_can_be_deleted_but_needs_a_topic(
-    create: Create, group: str
+    create: Create, kafka: Kafka, group: str
 ) -> None:
     worker = create().start()
     config = {"connector.class": "FileStreamSink", "topics": "idle"}
     worker.request(
         "POST", "/connectors", {"name": group + "-a", "config": config, "initial_state": "STOPPED"}
     )
-    for topic, status in (("idle", 200), ("", 400)):
+    for topic, status in ((kafka.topic(), 200), ("", 400)):
         offsets = [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": None}]
         assert worker.request("PATCH", f"/connectors/{group}-a/offsets", {"offsets": offsets})[0] == status
 
@@ -263,3 +271,12 @@ def test_offsets_are_not_changed_if_the_source_is_resumed_during_the_request(
         (tmp_path / "checking").unlink()
     assert response.result()[0] == 400
     assert worker.request("GET", "/connectors/a/offsets")[1] == {"offsets": []}
+
+
+def test_a_task_that_is_slow_to_open_says_so(create: Create, tmp_path: Path) -> None:
+    worker = create(task_stuck_timeout_ms="600000").start()
+    (gate := tmp_path / "gate").touch()
+    worker.put("in", "ill.Slow", gate=gate)
+    worker.expect(lambda: "has not started yet: it waits for the source's open" in worker.trace("in"))
+    gate.unlink()
+    expect_running(worker, "in")

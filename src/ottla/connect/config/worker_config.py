@@ -123,10 +123,16 @@ class WorkerConfig(Configurable):
             resolved = path.resolve()
         except (ValueError, RuntimeError):  # a null character, or a loop of links
             return False
-        own = (self.rest_password_file, self.offset_storage_file_filename)
-        if resolved in [each.resolve() for each in own if each is not None] or self._is_code(resolved):
+        if resolved in self._own_files() or self._is_code(resolved):
             return False
         return any(resolved.is_relative_to(Path(each).resolve()) for each in self.allowed_paths)
+
+    def _own_files(self) -> list[Path]:
+        files = [] if self.rest_password_file is None else [self.rest_password_file.resolve()]
+        if self.offset_storage_file_filename is not None:
+            offsets = self.offset_storage_file_filename.resolve()
+            files += [Path(f"{offsets}{suffix}") for suffix in ("", ".tmp", ".lock")]
+        return files
 
     def _is_code(self, path: Path) -> bool:
         folders = (Path(each).resolve() for each in (*self.plugin_path, *sys.path))

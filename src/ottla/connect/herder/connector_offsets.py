@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 from ottla.client import Admin
 from ottla.connect.api.errors import as_connect_error
@@ -12,11 +12,16 @@ from ottla.connect.herder import jobs
 from ottla.connect.herder.errors import BadRequest, Unavailable
 from ottla.connect.herder.source_offsets import SourceOffsets
 from ottla.connect.herder.worker_state import WorkerState
-from ottla.protocol.errors import GroupNotFound
+from ottla.protocol.errors import ApiError, ErrorCode, GroupNotFound, InvalidTopic, UnknownTopicOrPartition
 from ottla.protocol.ids import TopicPartition
 
 _STOP_S: Final = 30
 _TOPIC, _PARTITION, _OFFSET = "kafka_topic", "kafka_partition", "kafka_offset"
+_HAS_MEMBERS: Final = (
+    ErrorCode.NON_EMPTY_GROUP,
+    ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC,
+    ErrorCode.UNKNOWN_MEMBER_ID,
+)
 
 
 class ConnectorOffsets:
@@ -46,9 +51,7 @@ class ConnectorOffsets:
         clients = await self._worker.host.call(jobs.find_clients, properties)
         if clients.group is not None:
             parsed = None if offsets is None else dict(map(_sink_offset, offsets))
-            with as_connect_error():
-                async with Admin(**clients.settings) as admin:
-                    return await _change_in_group(admin, clients.group, parsed)
+            return await _change_of_sink(clients.settings, clients.group, parsed)
         with as_connect_error():
             if offsets is None:
                 offsets = [each._replace(offset=None) for each in await self._sources.load(name, properties)]
@@ -74,6 +77,42 @@ class ConnectorOffsets:
 
         if not await worker.changes.until(has_stopped, _STOP_S):
             raise Unavailable(f"The tasks of connector {name} have not stopped yet. Try again.")
+
+
+async def _change_of_sink(
+    settings: dict[str, Any], group: str, parsed: dict[TopicPartition, int | None] | None
+) -> None:
+    with as_connect_error():
+        async with Admin(**settings) as admin:
+            unknown = [each for each in parsed or () if not await _exists(admin, each)]
+            is_changed = not unknown and await _change_unless_in_use(admin, group, parsed)
+    if unknown:
+        raise BadRequest(f"The topic '{unknown[0].topic}' has no partition {unknown[0].partition}.")
+    if not is_changed:
+        raise Unavailable(
+            f"The group {group} still has members. A task that was killed stays one until its "
+            "session.timeout.ms is over. Stop other consumers of the group, and try again."
+        )
+
+
+async def _exists(admin: Admin, partition: TopicPartition) -> bool:
+    try:
+        [topic] = await admin.describe_topics([partition.topic])
+    except (UnknownTopicOrPartition, InvalidTopic):
+        return False
+    return partition.partition < len(topic.partitions)
+
+
+async def _change_unless_in_use(
+    admin: Admin, group: str, parsed: dict[TopicPartition, int | None] | None
+) -> bool:
+    try:
+        await _change_in_group(admin, group, parsed)
+    except ApiError as error:
+        if error.code not in _HAS_MEMBERS:
+            raise
+        return False
+    return True
 
 
 async def _change_in_group(admin: Admin, group: str, parsed: dict[TopicPartition, int | None] | None) -> None:

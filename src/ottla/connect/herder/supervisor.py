@@ -16,6 +16,8 @@ from ottla.connect.hosts.host import Report, Supervision
 from ottla.connect.tasks.runner import OffsetStorage
 
 _CHECK_S = 1.0
+_START_MS = 5_000
+"""If a start takes longer, the status says so."""
 _log = logging.getLogger("ottla.connect")
 
 
@@ -27,14 +29,14 @@ class SupervisedTask:
     ) -> None:
         self._id, self._worker, self._offsets = task, worker, offsets
         self.status: Status | None = None
-        """None until the task has started or failed."""
+        """None until the task has started or failed, or is slow to start."""
         self.progress = Progress()
         self.new_topics: set[str] = set()
         """Topics that the task has used, and that are not stored yet."""
         self.last_failure: str | None = None
         self.is_running = False
         self._restarts = 0
-        self._reported_ms, self._step_s = 0, 0.0
+        self._started_ms, self._reported_ms, self._step_s = 0, 0, 0.0
 
     def restart(self) -> None:
         self._restarts += 1
@@ -81,10 +83,10 @@ class SupervisedTask:
             return self._restarts != restarts or self._wanted() != spec
 
         while not is_outdated():
-            started_ms = now_ms()
+            self._started_ms = now_ms()
             if (failure := await self._run_once(spec, is_outdated)) is None:
                 return
-            has_recovered = now_ms() - started_ms > self._worker.config.task_restart_backoff_max_ms
+            has_recovered = now_ms() - self._started_ms > self._worker.config.task_restart_backoff_max_ms
             failures = 1 if has_recovered else failures + 1
             pause_s = self._worker.backoff_s(failures)
             again = "" if pause_s is None else f" and starts again in {pause_s:.0f} s"
@@ -147,6 +149,15 @@ class SupervisedTask:
             _log.warning("Task %s: %s", self._id, trace)
         if trace or self.progress.is_started:
             self._set(State.RUNNING, trace)
+        elif now_ms() - self._started_ms > _START_MS:
+            self._show_slow_start()
+
+    def _show_slow_start(self) -> None:
+        state = State.UNASSIGNED if self.status is None else self.status.state
+        if state is not State.FAILED:
+            step = f": it waits for {self.progress.step}" if self.progress.step else ""
+            shown = state if state is State.RESTARTING else State.UNASSIGNED
+            self._set(shown, f"The task has not started yet{step}.")
 
     def _set(self, state: State, trace: str | None = None) -> None:
         if (status := self._worker.status(self._id.connector, state, trace)) != self.status:

@@ -5,6 +5,7 @@ Kafka writes a `HashMap<byte[], byte[]>` with Java's object serialization. Only 
 
 import asyncio
 import fcntl
+import json
 import os
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -34,7 +35,8 @@ class FileLog:
     """Keeps the last value of each key, and replaces the whole file with each change."""
 
     def __init__(self, path: Path) -> None:
-        self._path, self._writing = path, asyncio.Lock()
+        self._path = Path(os.path.realpath(path))  # or a change would replace a link, and not its target
+        self._writing = asyncio.Lock()
         self._values: dict[bytes, bytes] = {}
 
     @asynccontextmanager
@@ -46,10 +48,11 @@ class FileLog:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 self._values = decode(self._path.read_bytes() if self._path.exists() else b"")
+                _check_json(self._values)
             except BlockingIOError:
                 text = f"Another worker uses {self._path}. Choose another offset.storage.file.filename."
                 raise ConnectError(text) from None
-            except ValueError:
+            except (ValueError, RecursionError):
                 text = f"{self._path} is damaged. Restore it, or delete it to read all sources again."
                 raise ConnectError(text) from None
             for number, (key, value) in enumerate(self._values.items()):
@@ -105,6 +108,13 @@ def decode(content: bytes) -> dict[bytes, bytes]:
     pairs = [(_read_array(source), _read_array(source)) for _ in range(int.from_bytes(source.read(4)))]
     _expect(source, _END)
     return {key: value for key, value in pairs if key is not None and value is not None}
+
+
+def _check_json(values: Mapping[bytes, bytes]) -> None:
+    """Raise ValueError for a damaged entry. If it were skipped, its source would repeat all records."""
+    for key, value in values.items():
+        json.loads(key)
+        json.loads(value)
 
 
 def _read_array(source: BytesIO) -> bytes | None:

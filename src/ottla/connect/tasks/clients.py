@@ -5,10 +5,13 @@ changes the address or the security of a client gets none of the worker's creden
 """
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 from urllib.parse import unquote, urlsplit
 
+from ottla.client.consumer import Consumer
+from ottla.client.producer import Producer
 from ottla.client.properties import client_properties
 from ottla.connect.api.settings import with_prefix
 from ottla.connect.config.connector_config import Configured
@@ -79,6 +82,23 @@ def check_settings(client: str, create: Callable[..., Client], settings: Mapping
         return create(**settings)
     except (TypeError, ValueError, OSError) as error:
         raise ConfigException(f"The keys {client}.* or {client}.override.* are invalid: {error}") from None
+
+
+def check_worker_keys(worker: WorkerConfig) -> None:
+    """Raise ConfigException for a wrong key such as `producer.acks`.
+
+    Those of the connection are left out, because a connector may complete them, for example with its login.
+    """
+    clients: dict[str, Callable[..., object]] = {"producer": Producer, "consumer": partial(Consumer, ())}
+    for client, create in clients.items():
+        defaults = {"group.id": "connect"} if client == "consumer" else {}
+        given = _properties(client, defaults, {}, worker)
+        properties = {key: text for key, text in given.items() if not is_connection_key(key)}
+        properties.pop("transactional.id", None)
+        try:
+            create(bootstrap_servers=worker.bootstrap_servers, properties=properties)
+        except (ConfigException, TypeError, ValueError, OSError) as error:
+            raise ConfigException(f"The keys {client}.* are invalid: {error}") from None
 
 
 def override_errors(properties: Mapping[str, str], worker: WorkerConfig) -> dict[str, str]:

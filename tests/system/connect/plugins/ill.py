@@ -87,3 +87,19 @@ class Verbose(Source):
 
 def shout(record: Record) -> Record:
     return record.replace(value=str(record.value).upper())
+
+
+class Slow(Source):
+    """Opens only when its `gate` file has vanished."""
+
+    gate: Path
+
+    async def open(self) -> None:
+        await asyncio.to_thread(self._wait)
+
+    async def poll(self) -> list[SourceRecord]:
+        return []
+
+    def _wait(self) -> None:
+        while self.gate.exists():
+            time.sleep(0.05)
