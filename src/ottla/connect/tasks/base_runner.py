@@ -154,7 +154,7 @@ class BaseRunner(ABC):
             if self._tasks:  # a connector may ignore the cancellation
                 await asyncio.wait(self._tasks, timeout=self._grace_s * _SHARE_OF_CLIENT)
             for close in reversed(self._closers):
-                with suppress(TimeoutError, KafkaError):  # no offset depends on what is left
+                with suppress(TimeoutError, KafkaError):  # unsent records have no stored offset
                     async with asyncio.timeout(self._grace_s * _SHARE_OF_CLIENT):
                         await close()
             if self._is_open:

@@ -25,7 +25,7 @@ _STILL_WRONG: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopic
 _REASONS_NOT_TO_SEND: Final = ("connector.name", "content.omitted")
 _POLL_MS: Final = 200
 _TIMEOUTS: Final = dict.fromkeys(("max.block.ms", "delivery.timeout.ms", "default.api.timeout.ms"), "60000")
-"""Unlike a task, a replay has a user who waits."""
+"""A replay gives up after a minute without brokers, because an operator waits for its result."""
 
 
 class Replayed(NamedTuple):
