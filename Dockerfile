@@ -19,7 +19,7 @@ RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile build/compiled
 
 FROM base
 COPY --from=compiler /opt/kafka/build/compiled /opt/kafka/build/compiled
-COPY LICENSE NOTICE /opt/kafka/
+COPY LICENSE NOTICE pyproject.toml /opt/kafka/
 COPY bin /opt/kafka/bin
 COPY src /opt/kafka/src
 COPY docker/run docker/bash-config docker/server.properties /etc/kafka/docker/

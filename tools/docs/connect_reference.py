@@ -5,12 +5,13 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ottla import connect, testing
-from ottla.connect import connectors, converters, transforms
 from ottla.connect.api.blocking import BlockingTask
 from ottla.connect.api.connector import Connector, Task
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.settings import Definition, definitions, documentation
 from ottla.connect.config.connector_config import ConnectorConfig, SinkConfig, SourceConfig
+from ottla.connect.config.extras import EXTRAS
+from ottla.connect.config.plugins import built_in
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.tasks.pipeline import Condition
 from ottla.protocol.config_exception import java_text
@@ -66,6 +67,7 @@ def connect_reference_page() -> str:
 
 def connect_settings_page() -> str:
     """Return the text of docs/connect-settings.md."""
+    plugins = [*built_in(), *(each.load() for each in EXTRAS)]
     parts = [_SETTINGS, "## Workers\n", _table(WorkerConfig)]
     parts += ["### Distributed workers\n", _table(DistributedConfig, WorkerConfig)]
     parts += ["## All connectors\n", _table(ConnectorConfig)]
@@ -73,12 +75,14 @@ def connect_settings_page() -> str:
     parts += ["### All sinks\n", _table(SinkConfig, ConnectorConfig)]
     parts += [
         "## Connectors\n",
-        *_plugins(connectors.PLUGINS),
+        *_plugins(plugins, Connector),
         "## Converters\n",
-        *_plugins(converters.PLUGINS),
+        *_plugins(plugins, connect.Converter),
     ]
     parts += ["## Transformations and predicates\n", "Each transformation also has these keys:\n"]
-    return "\n".join([*parts, _table(Condition), *_plugins(transforms.PLUGINS)])
+    return "\n".join(
+        [*parts, _table(Condition), *_plugins(plugins, connect.Transformation, connect.Predicate)]
+    )
 
 
 def _documented(class_: type) -> dict[str, Any]:
@@ -89,10 +93,10 @@ def _documented(class_: type) -> dict[str, Any]:
     return {name: each for name, each in functions.items() if inspect.getdoc(each)}
 
 
-def _plugins(plugins: list[type[Plugin]]) -> Iterator[str]:
+def _plugins(plugins: list[type[Plugin]], *kinds: type) -> Iterator[str]:
     """Describe plugins. Those for keys and for values share a section."""
     by_name: dict[str, list[type[Plugin]]] = {}
-    for plugin in plugins:
+    for plugin in (each for each in plugins if issubclass(each, kinds)):
         name = plugin.class_name.rpartition(".")[2].partition("$")[0].removesuffix("Connector")
         by_name.setdefault(name, []).append(plugin)
     for name, variants in by_name.items():

@@ -30,11 +30,26 @@ class Proxies:
     def unblock(self, to: int) -> None:
         self._loop.call_soon_threadsafe(self._open[to].set)
 
+    def block_all(self) -> None:
+        for to in self._open:
+            self.block(to)
+
+    def disconnect_all(self) -> None:
+        """Close all connections, and drop the data that was held back. New connections pass."""
+        asyncio.run_coroutine_threadsafe(self._disconnect_all(), self._loop).result()
+
     def close(self) -> None:
         asyncio.run_coroutine_threadsafe(self._close_all(), self._loop).result()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
+
+    async def _disconnect_all(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        for gate in self._open.values():
+            gate.set()
 
     async def _close_all(self) -> None:
         for server in self._servers:

@@ -11,6 +11,10 @@ class Plugin(Configurable):
     class_name: ClassVar[str]
     """Its name in configurations. Default: `module.Class`. Kafka's own plugins have their Java names."""
     plugin_version: ClassVar[str] = "undefined"
+    refuses_unknown_keys: ClassVar[bool] = False
+    """Set it if users paste the configurations of another plugin, whose other keys would have no effect."""
+    key_prefixes: ClassVar[tuple[str, ...]] = ()
+    """The beginnings of further keys, which an override of `configured` reads."""
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()

@@ -9,7 +9,7 @@ from ottla.connect.api.converter import Converter
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.settings import Definition, Secret, definitions, documentation, setting
 from ottla.connect.api.transformation import Predicate, Transformation
-from ottla.connect.config.plugins import UnknownPlugin
+from ottla.connect.config.plugins import UnknownPlugin, built_in
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.protocol.config_exception import java_text
 
@@ -58,9 +58,10 @@ async def outline_named(worker: WorkerConfig, name: str) -> list[Outline]:
 
 
 async def outline_installed(worker: WorkerConfig) -> list[Outline]:
-    """A job that returns the plugins of installed packages."""
+    """A job that returns the plugins of extras and of installed packages."""
+    worker.plugins.import_extras()
     found = [each for kind in KINDS for each in worker.plugins.all(kind)]
-    return [_outline(each) for each in found if not each.__module__.startswith("ottla.")]
+    return [_outline(each) for each in found if each not in built_in()]
 
 
 def _outline(plugin: type[Plugin]) -> Outline:

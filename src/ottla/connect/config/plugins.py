@@ -9,6 +9,7 @@ import os
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import cache
 from importlib import import_module
 from importlib.machinery import PathFinder
@@ -21,6 +22,8 @@ from ottla.connect.api.errors import explain
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
+from ottla.connect.config.extras import EXTRAS, Extra
+from ottla.ottla_command import install_command
 from ottla.protocol.config_exception import ConfigException
 
 ENTRY_POINTS: Final = "ottla.connect"
@@ -59,6 +62,12 @@ class Plugins:
         """Return the plugins of a kind, such as `Source`. Of `plugin.path`, only those that are in use."""
         return sorted(set(_of_kind(self._loaded(), kind)), key=lambda each: each.class_name)
 
+    def import_extras(self) -> None:
+        """Let `all` return those of Ottla's extras whose libraries are installed. This takes a second."""
+        for extra in EXTRAS:
+            with suppress(UnknownPlugin):
+                self._import_extra(extra)
+
     @staticmethod
     def is_built_in(name: str) -> bool:
         return any(name in _names(each) for each in built_in())
@@ -84,8 +93,19 @@ class Plugins:
     def _candidates(self, name: str) -> Iterator[list[type[Plugin]]]:
         """Yield the classes that may have this name. Each list costs more time than the one before."""
         yield [*self._known, *built_in()]
+        yield [
+            self._import_extra(each) for each in EXTRAS if name in _aliases(each.class_name, each.python_name)
+        ]
         yield _installed()
         yield self._import(name)
+
+    def _import_extra(self, extra: Extra) -> type[Plugin]:
+        try:
+            self._imported[extra.class_name] = plugin = extra.load()
+        except ImportError as error:
+            advice = "" if extra.extra is None else f" Run on each worker: {install_command(extra.extra)}"
+            raise UnknownPlugin(f"{extra.class_name} needs the package {error.name}.{advice}") from None
+        return plugin
 
     def _import(self, name: str) -> list[type[Plugin]]:
         module_name, _, attribute = name.rpartition(".")

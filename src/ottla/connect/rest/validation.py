@@ -7,6 +7,7 @@ created but not run. So validation refuses exactly what a task would refuse.
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import MISSING, dataclass, field
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final
 
@@ -32,6 +33,8 @@ from ottla.connect.tasks.sink_runner import subscription
 from ottla.protocol.config_exception import ConfigException, invalid
 
 _OVERRIDES: Final = tuple(f"{client}.override." for client in CLIENTS)
+_OF_OTHERS: Final = ("transforms.", "predicates.", "topic.creation.", *(f"{each}." for each in CONVERTERS))
+"""The beginnings of keys that belong to other plugins than the connector, or to the worker."""
 _CLASS: Final = "connector.class"
 _NAME_LENGTH_MAX: Final = 500
 """With percent escapes, a longer name may not fit into the request that deletes it."""
@@ -62,6 +65,7 @@ async def validate(
     try:
         connector = worker.plugins.find(Connector, properties[_CLASS].strip())
     except UnknownPlugin as error:
+        worker.plugins.import_extras()
         known = ", ".join(each.class_name for each in worker.plugins.all(Connector))
         reason = str(error).replace(properties[_CLASS].strip() or given[_CLASS], given[_CLASS])
         return BadRequest(
@@ -100,6 +104,7 @@ class _Validation:
             self._check_sink()
         if issubclass(connector, Source):
             self._check_source(connector)
+        self._check_unknown(connector, "", _OF_OTHERS)
         if not any(entry.errors for entry in self._entries.values()):
             self._check_task()
 
@@ -145,6 +150,16 @@ class _Validation:
                 entry.value = text
                 entry.errors.append(str(error))
 
+    def _check_unknown(self, plugin: type[Plugin], prefix: str, of_others: Sequence[str] = ()) -> None:
+        """Refuse the keys below `prefix` that nothing has checked, if the plugin asks for this."""
+        free = tuple(prefix + each for each in (*plugin.key_prefixes, *of_others))
+        known = [each for each in self._entries if each.startswith(prefix)]
+        for name in self._given if plugin.refuses_unknown_keys else ():
+            if name.startswith(prefix) and name not in self._entries and not name.startswith(free):
+                similar = get_close_matches(name, known, n=1, cutoff=0.85)
+                advice = f"Did you mean {similar[0]}?" if similar else "Remove it."
+                self._refuse(name, f"{plugin.__name__} does not apply the key {name}. {advice}")
+
     def _check_name(self) -> None:
         name = self._entries["name"].value
         if name == "":
@@ -173,6 +188,7 @@ class _Validation:
             if (plugin := self._find(definition.key, kind)) is not None:
                 condition = keys_of(Condition, prefix, group) if kind is Transformation else []
                 self._check_keys([*keys_of(plugin, prefix, group), *condition])
+                self._check_unknown(plugin, prefix)
 
     def _check_converter(self, name: str) -> None:
         entry = self._entries[name]

@@ -1,0 +1,38 @@
+"""Ottla's plugins that are imported on first use, because their libraries are large or may be missing."""
+
+from importlib import import_module
+from typing import Final, NamedTuple
+
+from ottla.connect.api.plugin import Plugin
+
+
+class Extra(NamedTuple):
+    """Where a plugin is, and what installs its libraries."""
+
+    class_name: str
+    location: str
+    """Module and class below `ottla.connect`, such as `connectors.mqtt.source.MqttSource`."""
+    extra: str | None = None
+    """The name in `ottla[mqtt]`."""
+
+    @property
+    def python_name(self) -> str:
+        return f"ottla.connect.{self.location}"
+
+    def load(self) -> type[Plugin]:
+        """Raises ImportError."""
+        module, _, name = self.python_name.rpartition(".")
+        plugin: type[Plugin] = getattr(import_module(module), name)
+        assert plugin.class_name == self.class_name, "the table has the name of the class"
+        return plugin
+
+
+EXTRAS: Final[list[Extra]] = [
+    # MQTT
+    # HL7 v2
+    # SQL
+    # Change capture
+    # HTTP and FHIR
+    # Object storage
+    # Schema registry
+]

@@ -1,0 +1,62 @@
+"""Kafka's keys `ssl.*`, for connectors that speak TLS with another system."""
+
+import ssl
+from pathlib import Path
+from typing import Literal
+
+from ottla.connect.api.settings import Configurable, Secret
+from ottla.net.tls.contexts import client_context, server_context
+from ottla.net.tls.settings import TlsSettings
+
+
+class _Stores(Configurable):
+    ssl_truststore_location: Path | None = None
+    """The certificates to trust, as PEM, PKCS12 or JKS. Default: those of the system."""
+    ssl_truststore_password: Secret | None = None
+    """The password of the trust store."""
+    ssl_keystore_location: Path | None = None
+    """The connector's own key with its certificates, as PEM, PKCS12 or JKS."""
+    ssl_keystore_password: Secret | None = None
+    """The password of the key store."""
+    ssl_key_password: Secret | None = None
+    """The password of the key."""
+
+    def _stores(self) -> TlsSettings:
+        return TlsSettings(
+            truststore_location=_text(self.ssl_truststore_location),
+            truststore_password=_text(self.ssl_truststore_password),
+            keystore_location=_text(self.ssl_keystore_location),
+            keystore_password=_text(self.ssl_keystore_password),
+            key_password=_text(self.ssl_key_password),
+        )
+
+
+class TlsClientKeys(_Stores):
+    """The settings of a connector that connects."""
+
+    ssl_endpoint_identification_algorithm: Literal["https", ""] = "https"
+    """With an empty text, the name in the server's certificate is not checked."""
+
+    def tls_context(self) -> ssl.SSLContext:
+        """Raises TlsError."""
+        algorithm = self.ssl_endpoint_identification_algorithm
+        return client_context(self._stores()._replace(endpoint_identification_algorithm=algorithm))
+
+
+class TlsServerKeys(_Stores):
+    """The settings of a connector that listens. It uses TLS if it has a key store."""
+
+    ssl_client_auth: Literal["none", "requested", "required"] = "none"
+    """Whether senders need a certificate that the trust store accepts."""
+
+    def tls_settings(self) -> TlsSettings | None:
+        return self.ssl_keystore_location and self._stores()._replace(client_auth=self.ssl_client_auth)
+
+    def tls_context(self) -> ssl.SSLContext | None:
+        """Raises TlsError."""
+        settings = self.tls_settings()
+        return None if settings is None else server_context(settings)
+
+
+def _text(value: Path | Secret | None) -> str | None:
+    return value.value if isinstance(value, Secret) else value and str(value)
