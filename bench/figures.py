@@ -38,6 +38,9 @@ P50 = Figure("latency p50", "ms")
 P99 = Figure("latency p99", "ms")
 P999 = Figure("latency p99.9", "ms")
 DOUBLED = Figure("cost of twice as much", "x")
+CONNECTOR_RATE = Figure("connector", "/CPU s", more_is_better=True)
+LIBRARY_RATE = Figure("library alone", "/CPU s", more_is_better=True)
+SHARE_OF_LIBRARY = Figure("connector / library", "x", more_is_better=True)
 
 
 def shown(value: float) -> str:

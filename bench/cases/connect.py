@@ -43,7 +43,7 @@ _LINES = 300_000
 _CALM_S, _IDLE_S, _COPY_S = 5, 10, 600
 
 
-class _Worker(WorkerProcess):
+class Worker(WorkerProcess):
     """A worker with the resources of all its processes."""
 
     def command(self, files: list[str]) -> list[str]:
@@ -73,7 +73,7 @@ class _Worker(WorkerProcess):
 class _Copy:
     """A source and a sink that copy lines of 100 bytes from one file to another."""
 
-    def __init__(self, worker: _Worker, name: str, converter: str, transform: Mapping[str, str]) -> None:
+    def __init__(self, worker: Worker, name: str, converter: str, transform: Mapping[str, str]) -> None:
         self._input, self._output = worker.directory / f"{name}.in", worker.directory / f"{name}.out"
         self._input.touch()
         self._output.touch()
@@ -105,12 +105,12 @@ class _Copy:
 
 
 @contextmanager
-def _worker(contender: Contender, topics: int = 0) -> Iterator[_Worker]:
+def new_worker(contender: Contender, topics: int = 0) -> Iterator[Worker]:
     """Yield a worker that is not started yet. Its own topics exist, and `lines-0`, `lines-1` and so on."""
     with TemporaryDirectory() as name:
         directory = Path(name)
         broker = Contender(directory, contender.scale).new(settings={"group.initial.rebalance.delay.ms": "0"})
-        with broker, _Worker(directory, broker.bootstrap, _PROPERTIES, is_java=contender.apache) as worker:
+        with broker, Worker(directory, broker.bootstrap, _PROPERTIES, is_java=contender.apache) as worker:
             broker.start()
             own = [topic for key, topic in _PROPERTIES.items() if key.endswith(".topic")]
             broker.create(own, configs={"cleanup.policy": "compact"})
@@ -122,7 +122,7 @@ def _worker(contender: Contender, topics: int = 0) -> Iterator[_Worker]:
 @case("start of a worker")
 def start(contender: Contender) -> Figures:
     """Measure the time until the worker has joined its group, and `GET /health` says so."""
-    with _worker(contender) as worker:
+    with new_worker(contender) as worker:
         began_s = time.perf_counter()
         worker.start()
         return {TIME: time.perf_counter() - began_s, CPU_TIME: worker.cpu_s}
@@ -130,7 +130,7 @@ def start(contender: Contender) -> Figures:
 
 def _rest(contender: Contender, copies: int) -> Figures:
     """Measure an idle worker whose connectors have copied one line each."""
-    with _worker(contender, copies) as worker:
+    with new_worker(contender, copies) as worker:
         worker.start()
         for number in range(copies):
             _Copy(worker, f"lines-{number}", _JSON, _HOIST)
@@ -143,7 +143,7 @@ def _rest(contender: Contender, copies: int) -> Figures:
 
 def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, str]) -> Figures:
     """Measure a warm worker. A record costs the CPU time of the source and the sink together."""
-    with _worker(contender, 1) as worker:
+    with new_worker(contender, 1) as worker:
         copy, count = _Copy(worker.start(), "lines-0", converter, transform), int(_LINES * contender.scale)
         warm_s = worker.cpu_s + 2 * contender.warm_up_cpu_s  # Java's worker needs longer than its broker
         while worker.cpu_s < warm_s:

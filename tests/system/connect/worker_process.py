@@ -37,7 +37,7 @@ class WorkerProcess:
     ) -> None:
         (port,) = free_ports(1)
         self.id, self.url = f"127.0.0.1:{port}", f"http://127.0.0.1:{port}"
-        self.directory, self.is_java = directory, is_java
+        self.directory, self.bootstrap, self.is_java = directory, bootstrap, is_java
         self._file, self._output = directory / f"worker-{port}.properties", directory / f"worker-{port}.out"
         self._mode = "distributed" if "group.id" in properties else "standalone"
         keys = {
