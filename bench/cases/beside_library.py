@@ -4,11 +4,10 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
-from ottla.client.blocking import Producer
-
 from bench.cases.connect import Worker, new_worker
 from bench.contenders import Contender
 from bench.figures import CONNECTOR_RATE, LIBRARY_RATE, SHARE_OF_LIBRARY, Figures
+from ottla.client.blocking import Producer
 
 OURS = (Contender,)
 """The contenders of a case without a counterpart in Java."""

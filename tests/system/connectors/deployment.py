@@ -2,7 +2,7 @@
 
 import signal
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -59,12 +59,13 @@ class Deployment:
 
     def interrupt(self, outage: str, system: ExternalSystem) -> None:
         """Cause one of `OUTAGES`, and return when it has ended."""
-        begin, end = {
+        outages: dict[str, tuple[Callable[[], object], Callable[[], object]]] = {
             "system": (system.kill, system.start),
             "worker": (lambda: self.worker.stop(signal.SIGKILL), self.worker.start),
             "broker": (self.node.kill, self.node.start),
             "network": (self.proxies.block_all, self.proxies.disconnect_all),
-        }[outage]
+        }
+        begin, end = outages[outage]
         begin()
         time.sleep(_OUTAGE_S)
         end()

@@ -29,6 +29,10 @@ class Extra(NamedTuple):
 
 EXTRAS: Final[list[Extra]] = [
     # MQTT
+    Extra(
+        "io.confluent.connect.mqtt.MqttSourceConnector", "connectors.mqtt.source.MqttSourceConnector", "mqtt"
+    ),
+    Extra("io.confluent.connect.mqtt.MqttSinkConnector", "connectors.mqtt.sink.MqttSinkConnector", "mqtt"),
     # HL7 v2
     # SQL
     # Change capture

@@ -50,7 +50,9 @@ class TlsServerKeys(_Stores):
     """Whether senders need a certificate that the trust store accepts."""
 
     def tls_settings(self) -> TlsSettings | None:
-        return self.ssl_keystore_location and self._stores()._replace(client_auth=self.ssl_client_auth)
+        if self.ssl_keystore_location is None:
+            return None
+        return self._stores()._replace(client_auth=self.ssl_client_auth)
 
     def tls_context(self) -> ssl.SSLContext | None:
         """Raises TlsError."""
@@ -59,4 +61,6 @@ class TlsServerKeys(_Stores):
 
 
 def _text(value: Path | Secret | None) -> str | None:
-    return value.value if isinstance(value, Secret) else value and str(value)
+    if value is None:
+        return None
+    return value.value if isinstance(value, Secret) else str(value)

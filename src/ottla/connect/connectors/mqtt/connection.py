@@ -1,0 +1,257 @@
+"""One connection to an MQTT server: a client of `paho-mqtt` that runs on the event loop of the task."""
+
+import asyncio
+import socket
+import ssl
+from collections.abc import Callable
+from typing import Any, Final
+
+from paho.mqtt.client import Client, ConnectFlags, DisconnectFlags, MQTTv5, MQTTv311
+from paho.mqtt.enums import CallbackAPIVersion
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
+from paho.mqtt.reasoncodes import ReasonCode
+
+from ottla.connect import ConnectError, Retry
+from ottla.connect.api.errors import explain
+from ottla.connect.connectors.mqtt.keys import MqttKeys, Server
+
+_PACKETS_PER_READ: Final = 500
+_RECEIVE_MAXIMUM: Final = 1_000
+"""How many unacknowledged messages a server of MQTT 5 may send."""
+_NEVER_EXPIRES: Final = 0xFFFF_FFFF
+_LOGIN: Final = "Check mqtt.username and mqtt.password."
+_ADVICE_BY_REFUSAL: Final = {
+    0x84: "Change mqtt.version.",
+    0x85: "Change mqtt.client.id.",
+    0x86: _LOGIN,
+    0x87: _LOGIN,
+}
+
+
+class _Client(Client):
+    def ping(self) -> None:
+        """Send a keep-alive. `loop_misc` would close a connection that is only not being read."""
+        self._send_pingreq()
+
+
+class _TlsSocket(ssl.SSLSocket):
+    """Closes itself after a failed handshake, which the library does not do."""
+
+    def do_handshake(self, block: bool = False) -> None:
+        try:
+            super().do_handshake(block)
+        except OSError:
+            self.close()
+            raise
+
+
+class Connection:
+    """A connection that is never renewed, so a late acknowledgement can't hit a message of a new session.
+
+    After a failure, `until` raises Retry or ConnectError.
+    """
+
+    def __init__(self, keys: MqttKeys, client_id: str, *, is_clean: bool) -> None:
+        self._keys, self._is_clean, self._loop = keys, is_clean, asyncio.get_running_loop()
+        self.is_version_5 = keys.mqtt_version == "5"
+        self.client = _Client(
+            CallbackAPIVersion.VERSION2,
+            client_id,
+            clean_session=None if self.is_version_5 else is_clean,
+            protocol=MQTTv5 if self.is_version_5 else MQTTv311,
+            reconnect_on_failure=False,
+            manual_ack=True,
+        )
+        self.has_session: bool | None = None
+        """Whether the server has continued an earlier session. None until it accepts the connection."""
+        self.limits: Properties | None = None
+        """What a server of MQTT 5 has announced."""
+        self.error: ConnectError | None = None
+        self._changed = asyncio.Event()
+        self._socket: Any = None
+        self._is_reading = self._is_writing = False
+        self._event_count = self._unanswered_pings = 0
+        self._ping_timer: asyncio.TimerHandle | None = None
+
+    async def open(self, server: Server) -> None:
+        """Connect and log in. Raises Retry or ConnectError."""
+        self.name = f"The MQTT server {server}"
+        try:
+            async with asyncio.timeout(self._keys.mqtt_connect_timeout_seconds):
+                await asyncio.to_thread(self._connect, server)
+                self._attach()
+                await self.until(lambda: self.has_session is not None)
+        except ssl.SSLCertVerificationError as error:
+            raise ConnectError(
+                f"{self.name} has a certificate that is not trusted: {error.verify_message}. Check "
+                "mqtt.ssl.trust.store.path and the name in mqtt.server.uri."
+            ) from None
+        except OSError as error:
+            raise Retry(f"{self.name} can't be reached: {error.strerror or 'it does not respond'}") from None
+
+    async def until(self, condition: Callable[[], object]) -> None:
+        """Wait until a callback has made a condition true."""
+        while self.error is None:
+            if condition():
+                return
+            self._changed.clear()
+            await self._changed.wait()
+        raise self.error
+
+    def notify(self) -> None:
+        """Called by each callback that may change a condition of `until`."""
+        self._event_count += 1
+        self._changed.set()
+
+    def fail(self, error: ConnectError) -> None:
+        self.error = self.error or error
+        self.notify()
+
+    def set_reading(self, is_reading: bool) -> None:
+        """Pause or resume reading. Keep-alives are sent in both states."""
+        if self._socket is None or is_reading == self._is_reading:
+            return
+        self._is_reading = is_reading
+        if is_reading:
+            self._loop.add_reader(self._socket, self._read)
+            self._loop.call_soon(self._read)  # TLS may have buffered data
+        else:
+            self._loop.remove_reader(self._socket)
+
+    def close(self) -> None:
+        """Send the last acknowledgements, and disconnect. A persistent session stays."""
+        self.fail(Retry("The connection to the MQTT server is closed."))
+        if self._socket is not None:
+            self.client.disconnect()
+            self._write()
+        if (remaining := self._socket) is not None:
+            self._detach()
+            remaining.close()
+
+    def _connect(self, server: Server) -> None:
+        keys, client = self._keys, self.client
+        client.connect_timeout = keys.mqtt_connect_timeout_seconds
+        client.max_inflight_messages = 0  # the publisher has its own limit
+        if server.uses_tls:
+            context = keys.tls_context()
+            context.sslsocket_class = _TlsSocket
+            client.tls_set_context(context)
+        if keys.mqtt_username:
+            client.username_pw_set(
+                keys.mqtt_username, keys.mqtt_password.value if keys.mqtt_password else None
+            )
+        options: dict[str, Any] = {}
+        if self.is_version_5:
+            properties = Properties(PacketTypes.CONNECT)  # type: ignore[no-untyped-call]
+            properties.ReceiveMaximum = _RECEIVE_MAXIMUM
+            properties.SessionExpiryInterval = 0 if self._is_clean else _NEVER_EXPIRES
+            options = {"clean_start": self._is_clean, "properties": properties}
+        client.connect(server.host, server.port, keys.mqtt_keepalive_interval_seconds, **options)
+
+    def _attach(self) -> None:
+        client = self.client
+        self._socket = client.socket()
+        if self._socket is None:
+            raise Retry(f"{self.name} has closed the connection.")
+        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        client.on_connect = self._on_connect
+        client.on_disconnect = self._on_disconnect
+        client.on_socket_close = lambda *_: self._detach()
+        client.on_socket_register_write = self._on_output
+        self.set_reading(True)
+        self._write()
+
+    def _detach(self) -> None:
+        if self._socket is not None:
+            self._loop.remove_reader(self._socket)
+            self._loop.remove_writer(self._socket)
+        if self._ping_timer is not None:
+            self._ping_timer.cancel()
+        self._socket, self._is_reading = None, False
+
+    def _read(self) -> None:
+        self._unanswered_pings = 0
+        for _ in range(_PACKETS_PER_READ):
+            if not self._is_reading:
+                return
+            event_count = self._event_count
+            try:
+                self.client.loop_read()
+            except Exception as error:  # noqa: BLE001  # the library raises many kinds for a broken packet
+                self.fail(Retry(f"{self.name} has sent something that is not MQTT: {explain(error)}"))
+                self.set_reading(False)
+            has_more = isinstance(self._socket, ssl.SSLSocket) and self._socket.pending()
+            if event_count == self._event_count and not has_more:
+                return
+        self._loop.call_soon(self._read)
+
+    def _on_output(self, *_: object) -> None:
+        self._loop.call_soon(self._write)
+
+    def _write(self) -> None:
+        self.client.loop_write()
+        if self._socket is not None and self.client.want_write() != self._is_writing:
+            self._is_writing = not self._is_writing
+            if self._is_writing:
+                self._loop.add_writer(self._socket, self._write)
+            else:
+                self._loop.remove_writer(self._socket)
+        elif self._is_writing:  # a keep-alive waits behind a large message, which the server is reading
+            self._unanswered_pings = 0
+
+    def _keep_alive(self, interval_s: float) -> None:
+        if self._unanswered_pings >= 2:
+            self.fail(Retry(f"{self.name} does not respond to keep-alives."))
+            return
+        self._unanswered_pings += self._is_reading
+        self.client.ping()
+        self._ping_timer = self._loop.call_later(interval_s, self._keep_alive, interval_s)
+
+    def _on_connect(
+        self, _client: Client, _data: None, flags: ConnectFlags, reason: ReasonCode, limits: Properties | None
+    ) -> None:
+        if reason.is_failure:
+            text, advice = (
+                f"{self.name} refuses the connection: {reason}.",
+                _ADVICE_BY_REFUSAL.get(reason.value),
+            )
+            self.fail(ConnectError(f"{text} {advice}") if advice else Retry(text))
+            return
+        self.has_session, self.limits = flags.session_present, limits
+        interval_s = (getattr(limits, "ServerKeepAlive", 0) or self._keys.mqtt_keepalive_interval_seconds) / 2
+        self._ping_timer = self._loop.call_later(interval_s, self._keep_alive, interval_s)
+        self.notify()
+
+    def _on_disconnect(
+        self, _client: Client, _data: None, flags: DisconnectFlags, reason: ReasonCode, _: Properties | None
+    ) -> None:
+        if flags.is_disconnect_packet_from_server:
+            cause = f"Its reason: {reason}."
+        elif self.has_session is None:
+            cause = "Check whether it expects TLS, or a certificate of the client."
+        else:
+            cause = "If this repeats, see its log: another client may have the same mqtt.client.id."
+        self.fail(Retry(f"{self.name} has closed the connection. {cause}"))
+
+
+async def connect(
+    keys: MqttKeys, client_id: str, *, is_clean: bool, prepare: Callable[[Connection], object]
+) -> Connection:
+    """Return a connection to the first server that responds. Raises Retry or ConnectError.
+
+    Args:
+        prepare: Sets the callbacks. A server sends the messages of a session at once.
+    """
+    for server in keys.servers:
+        connection = Connection(keys, client_id, is_clean=is_clean)
+        prepare(connection)
+        try:
+            await connection.open(server)
+        except BaseException as error:
+            connection.close()
+            if not isinstance(error, Retry) or server is keys.servers[-1]:
+                raise
+        else:
+            break
+    return connection

@@ -1,0 +1,78 @@
+"""The settings that the source and the sink share. Their names are those of Confluent's connectors."""
+
+from pathlib import Path
+from typing import Final, Literal, NamedTuple
+from urllib.parse import urlsplit
+
+from ottla.connect import ConfigException, Secret, setting
+from ottla.connect.connectors.mqtt.topics import check_text
+from ottla.connect.connectors.tls_keys import TlsClientKeys
+
+_USES_TLS: Final = {"tcp": False, "mqtt": False, "ssl": True, "mqtts": True}
+_URI_KEY: Final = "mqtt.server.uri"
+
+
+class Server(NamedTuple):
+    """The address of an MQTT server."""
+
+    host: str
+    port: int
+    uses_tls: bool
+
+    def __str__(self) -> str:
+        return f"{self.host}:{self.port}"
+
+
+def parse_server(uri: str) -> Server:
+    """Raises ConfigException. It does not quote the URI, which may contain a password."""
+    try:
+        parts = urlsplit(uri)
+        uses_tls = _USES_TLS[parts.scheme]
+        if parts.hostname and "@" not in uri and not parts.path.strip("/") + parts.query + parts.fragment:
+            parts.hostname.encode("idna")
+            return Server(parts.hostname, parts.port or (8883 if uses_tls else 1883), uses_tls)
+    except (KeyError, ValueError):
+        pass
+    raise ConfigException(
+        f"{_URI_KEY} must have the form tcp://HOST:PORT or ssl://HOST:PORT. A login belongs into "
+        "mqtt.username and mqtt.password.",
+        key=_URI_KEY,
+    )
+
+
+class MqttKeys(TlsClientKeys):
+    """How a connector reaches its server."""
+
+    mqtt_server_uri: list[str] = setting(importance="HIGH")
+    """`tcp://HOST:PORT`, or `ssl://HOST:PORT` for TLS. Several servers of one cluster are tried in turn."""
+    mqtt_username: str = ""
+    """The user of the login."""
+    mqtt_password: Secret | None = None
+    """The password of the login."""
+    mqtt_version: Literal["3.1.1", "5"] = "3.1.1"
+    """The version of the protocol. Choose 5 if your server has it."""
+    mqtt_client_id: str | None = setting(default=None, check=check_text)
+    """The client id of the first task. The others append `-1`, `-2` and so on. No other client of the server
+    may have it. Default: `ottla-` and the name of the connector."""
+    mqtt_connect_timeout_seconds: int = setting(default=30, type="INT", at_least=1)
+    """How long the server may take to accept a connection."""
+    mqtt_keepalive_interval_seconds: int = setting(default=60, type="INT", at_least=1, at_most=65_535)
+    """A connection counts as lost if the server does not respond for this time."""
+    ssl_truststore_location: Path | None = setting(default=None, key="mqtt.ssl.trust.store.path")
+    ssl_truststore_password: Secret | None = setting(default=None, key="mqtt.ssl.trust.store.password")
+    ssl_keystore_location: Path | None = setting(default=None, key="mqtt.ssl.key.store.path")
+    ssl_keystore_password: Secret | None = setting(default=None, key="mqtt.ssl.key.store.password")
+    ssl_key_password: Secret | None = setting(default=None, key="mqtt.ssl.key.password")
+
+    def __post_init__(self) -> None:
+        self.servers = [parse_server(each) for each in self.mqtt_server_uri or [""]]
+        has_stores = self.ssl_truststore_location or self.ssl_keystore_location
+        if has_stores and not all(each.uses_tls for each in self.servers):
+            raise ConfigException(f"The keys mqtt.ssl.* need ssl:// in {_URI_KEY}.", key=_URI_KEY)
+        if self.mqtt_password and self.mqtt_password.value and not self.mqtt_username:
+            raise ConfigException("mqtt.password needs mqtt.username.", key="mqtt.username")
+
+    def client_id(self, connector: str, task: int) -> str:
+        """Return the id of a task, which is the same after each restart and on each worker."""
+        first = self.mqtt_client_id or f"ottla-{connector}"
+        return f"{first}-{task}" if task else first

@@ -1,0 +1,108 @@
+"""The connector `MqttSinkConnector`."""
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+import msgspec
+
+from ottla import __version__
+from ottla.connect import DataError, Sink, SinkRecord, setting
+from ottla.connect.connectors.mqtt.keys import MqttKeys
+from ottla.connect.connectors.mqtt.publisher import Publisher
+from ottla.connect.connectors.mqtt.topics import Template, check_name
+
+_PLACEHOLDERS: Final = ("topic", "key")
+_encode_json: Final = msgspec.json.Encoder(decimal_format="number").encode
+
+
+def _check_topic(text: str) -> None:
+    Template(text, _PLACEHOLDERS)
+    check_name(text)
+
+
+def _check_clean(is_clean: bool) -> None:
+    if not is_clean:
+        raise ValueError("A sink needs no session. It sends unacknowledged records again from Kafka")
+
+
+class MqttSinkConnector(MqttKeys, Sink):
+    """Publishes each record to an MQTT server. See [MQTT](connect-mqtt.md)."""
+
+    class_name = "io.confluent.connect.mqtt.MqttSinkConnector"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+
+    mqtt_topic: str = setting(default="{topic}", check=_check_topic, importance="HIGH")
+    """The MQTT topic. `{topic}` and `{key}` stand for those of the record, as in `ward/{key}/alarm`."""
+    mqtt_qos: int = setting(default=1, type="INT", at_least=0, at_most=2)
+    """With 0, the server acknowledges nothing, and messages can be lost."""
+    mqtt_retained_enabled: bool = True
+    """Whether the server keeps the last message of each topic for new subscribers."""
+    mqtt_payload_max_bytes: int = setting(default=268_000_000, type="INT", at_least=0)
+    """A larger value is a wrong record. Set it if your server has a limit, and `mqtt.version` is 3.1.1."""
+    mqtt_clean_session_enabled: bool = setting(default=True, check=_check_clean, importance="LOW")
+    """Only `true` is possible."""
+
+    async def open(self) -> None:
+        self._template = Template(self.mqtt_topic, _PLACEHOLDERS)
+        self._publisher: Publisher | None = None
+        await self._connected()
+
+    async def write(self, records: Sequence[SinkRecord]) -> None:
+        valid, messages = [], []
+        names: dict[tuple[str, str], str] = {}
+        for record in records:
+            try:
+                messages.append((self._name(record, names), self._payload(record.value)))
+                valid.append(record)
+            except DataError as error:
+                self.task.reject(record, str(error))
+        publisher = await self._connected()
+        for index, reason in (await publisher.publish(messages)).items():
+            self.task.reject(valid[index], reason)
+
+    async def close(self) -> None:
+        if self._publisher is not None:
+            self._publisher.connection.close()
+        self._publisher = None
+
+    async def _connected(self) -> Publisher:
+        if self._publisher is None or self._publisher.connection.error is not None:
+            await self.close()
+            publisher = Publisher(self.mqtt_qos, retains=self.mqtt_retained_enabled)
+            await publisher.open(self, self.client_id(self.task.connector, self.task.id))
+            self._publisher = publisher
+        return self._publisher
+
+    def _name(self, record: SinkRecord, known: dict[tuple[str, str], str]) -> str:
+        """Return the MQTT topic of a record. `known` caches it by topic and key."""
+        key = _key_text(record.key) if "key" in self._template.names else ""
+        name = known.get((record.topic, key))
+        if name is None:
+            name = self._template.fill({"topic": record.topic, "key": key})
+            try:
+                check_name(name)
+            except ValueError as error:
+                raise DataError(f"The MQTT topic of the record is invalid. {error}.") from None
+            known[record.topic, key] = name
+        return name
+
+    def _payload(self, value: Any) -> bytes:
+        try:
+            if value is None or isinstance(value, bytes):
+                payload = value or b""
+            else:
+                payload = value.encode() if isinstance(value, str) else _encode_json(value)
+        except (TypeError, ValueError, RecursionError):
+            raise DataError("The value can't be written as text or JSON.") from None
+        if len(payload) > self.mqtt_payload_max_bytes:
+            raise DataError(f"The value is larger than mqtt.payload.max.bytes={self.mqtt_payload_max_bytes}.")
+        return payload
+
+
+def _key_text(key: object) -> str:
+    if isinstance(key, bytes):
+        return key.decode(errors="surrogateescape")  # `check_name` refuses surrogates
+    if isinstance(key, str | int):
+        return str(key)
+    raise DataError("mqtt.topic contains {key}, so the key must be a text or an integer.")

@@ -1,0 +1,156 @@
+"""The connector `MqttSourceConnector`."""
+
+import json
+import logging
+from collections.abc import Mapping, Sequence
+from functools import lru_cache, partial
+from typing import Any, Final, Literal
+
+import msgspec
+from paho.mqtt.client import MQTTMessage
+
+from ottla import __version__
+from ottla.connect import ConnectError, Header, Schema, Source, SourceRecord, Type, setting
+from ottla.connect.connectors.mqtt.keys import MqttKeys
+from ottla.connect.connectors.mqtt.subscriber import Subscriber
+from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_kafka_topic, is_shared
+
+_log = logging.getLogger(__name__)
+_TEXT: Final = Schema(Type.STRING)
+_BYTES: Final = Schema(Type.BYTES)
+_SCHEMAS: Final = {"bytes": _BYTES, "text": _TEXT, "json": None}
+_CACHED_TOPICS_MAX: Final = 1_024
+_QUIET_S: Final = 2.0
+"""A session without subscriptions counts as empty if the server sends nothing for this time."""
+
+
+def _check_filters(filters: list[str]) -> None:
+    for each in filters or [""]:
+        check_filter(each)
+
+
+def _check_qos(qos: int) -> None:
+    if qos == 2:
+        raise ValueError("Use 1. With QoS 2, a message would be acknowledged before Kafka has it")
+
+
+class MqttSourceConnector(MqttKeys, Source):
+    """Subscribes to [MQTT](connect-mqtt.md) topics, and acknowledges each message when Kafka has it."""
+
+    class_name = "io.confluent.connect.mqtt.MqttSourceConnector"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+
+    mqtt_topics: list[str] = setting(check=_check_filters, importance="HIGH")
+    """The filters to subscribe to, such as `ward/+/pulse`. All tasks share those of the form
+    `$share/GROUP/FILTER`, and the first task has the others."""
+    kafka_topic: str = setting(default="mqtt", check=check_kafka_topic, importance="HIGH")
+    """The topic of the messages that match no route. Their key is their MQTT topic."""
+    mqtt_routes: list[str] = setting(default=[], check=lambda texts: [Route(each) for each in texts])
+    """Rules of the form `PATTERN -> TOPIC:KEY`, such as `ward/{bed}/{sign} -> vitals.{sign}:{bed}`. The first
+    that matches applies."""
+    mqtt_payload_format: Literal["bytes", "text", "json"] = "bytes"
+    """What transformations and the converter get. `bytes` needs `ByteArrayConverter`."""
+    mqtt_qos: int = setting(default=1, type="INT", at_least=0, at_most=2, check=_check_qos)
+    """1: at least once. 0: at most once."""
+    mqtt_clean_session_enabled: bool = False
+    """With `true`, the server drops all messages while the task is not connected."""
+
+    def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
+        return [{}] * (tasks_max if any(map(is_shared, self.mqtt_topics)) else 1)
+
+    async def open(self) -> None:
+        self._routes = [Route(each) for each in self.mqtt_routes]
+        self._cached_target = lru_cache(_CACHED_TOPICS_MAX)(self._target)
+        self._subscribers: list[Subscriber] = []
+
+    async def run(self) -> None:
+        await self.close()
+        filters = [each for each in self.mqtt_topics if is_shared(each) or self.task.id == 0]
+        subscriber = await self._subscribe(self.client_id(self.task.connector, self.task.id), filters)
+        if self.task.id == 0:
+            await self._drain_former_sessions()
+        while True:
+            await self._pass_on(subscriber, await subscriber.take())
+
+    async def close(self) -> None:
+        """The connections outlive `run`, so that a task that stops still acknowledges its last messages."""
+        while self._subscribers:
+            self._subscribers.pop().connection.close()
+
+    def check_offset(self, partition: Mapping[str, Any] | None, offset: Mapping[str, Any]) -> None:
+        raise ConnectError("The offsets only list the sessions of the connector. You can delete them.")
+
+    async def _subscribe(self, client_id: str, filters: list[str]) -> Subscriber:
+        """Connect, and end earlier subscriptions. MQTT can't list them, so the offset of a session does."""
+        subscriber, is_clean = Subscriber(), self.mqtt_clean_session_enabled
+        await subscriber.open(self, client_id, is_clean=is_clean)
+        self._subscribers.append(subscriber)
+        stored = self.task.offset({"client.id": client_id})
+        if stored and not is_clean and not subscriber.connection.has_session:
+            _log.warning(
+                "%s has lost the session %s, and its messages. Turn on the server's persistence.",
+                subscriber.connection.name,
+                client_id,
+            )
+        earlier = set(json.loads(stored["filters"]) if stored else ())
+        subscriber.subscribe(filters, self.mqtt_qos, obsolete=earlier - set(filters))
+        await self.task.advance(
+            {"client.id": client_id}, {"filters": json.dumps(sorted({*earlier, *filters}))}
+        )
+        return subscriber
+
+    async def _drain_former_sessions(self) -> None:
+        """Empty the sessions of tasks that no longer exist, which would still get their share of messages."""
+        current = {self.client_id(self.task.connector, task) for task in range(self.task.count)}
+        for partition, _ in self.task.offsets():
+            if "client.id" in partition and partition["client.id"] not in current:
+                subscriber = await self._subscribe(partition["client.id"], [])
+                while messages := await subscriber.take_rest(_QUIET_S):
+                    await self._pass_on(subscriber, messages)
+                subscriber.connection.close()
+                await self.task.advance(partition, None)
+
+    async def _pass_on(self, subscriber: Subscriber, messages: list[MQTTMessage]) -> None:
+        enqueue = self.task.enqueue
+        for message in messages:
+            await enqueue(self._record(message), partial(subscriber.acknowledge, message.mid, message.qos))
+
+    def _record(self, message: MQTTMessage) -> SourceRecord:
+        topic, key, origin = self._cached_target(message.topic)
+        headers = (origin, *_flag_headers(message.qos, bool(message.retain), bool(message.dup)))
+        if (properties := message.properties) is not None:
+            headers += tuple(
+                Header(name, text, _TEXT) for name, text in getattr(properties, "UserProperty", ())
+            )
+        schema, rejection = _SCHEMAS[self.mqtt_payload_format], None
+        try:
+            value = self._value(bytes(message.payload))
+        except (ValueError, RecursionError, msgspec.DecodeError):
+            value, schema = bytes(message.payload), _BYTES
+            rejection = f"The payload does not have the format {self.mqtt_payload_format}, in UTF-8."
+        return SourceRecord(
+            topic=topic,
+            key=key,
+            key_schema=_TEXT,
+            value=value,
+            value_schema=schema,
+            headers=headers,
+            rejection=rejection,
+        )
+
+    def _value(self, payload: bytes) -> Any:
+        if self.mqtt_payload_format == "json":
+            return msgspec.json.decode(payload) if payload else None
+        return payload.decode() if self.mqtt_payload_format == "text" else payload
+
+    def _target(self, name: str) -> tuple[str, str, Header]:
+        """Return the Kafka topic, the key and the header for an MQTT topic."""
+        targets = filter(None, (route.apply(name) for route in self._routes))
+        return *next(targets, (self.kafka_topic, name)), Header("mqtt.topic", name, _TEXT)
+
+
+@lru_cache
+def _flag_headers(qos: int, is_retained: bool, is_duplicate: bool) -> tuple[Header, ...]:
+    flags = {"mqtt.qos": qos, "mqtt.retained": is_retained, "mqtt.duplicate": is_duplicate}
+    return tuple(Header(name, json.dumps(flag), _TEXT) for name, flag in flags.items())

@@ -1,0 +1,102 @@
+"""MQTT's topic names and filters, and the routes that map names to Kafka's topics and keys."""
+
+import re
+from collections.abc import Collection, Mapping
+from typing import Final
+
+_NAME: Final = re.compile(r"\{(\w+)\}")
+_SHARED: Final = re.compile(r"\$share/[^/+#]+/(.+)", re.DOTALL)
+_NONCHARACTERS: Final = "".join(chr(plane << 16 | low) for plane in range(17) for low in (0xFFFE, 0xFFFF))
+_FORBIDDEN: Final = re.compile(f"[\0-\x1f\x7f-\x9f\ud800-\udfff\ufdd0-\ufdef{_NONCHARACTERS}]")
+"""Servers may close the connection because of these characters (MQTT 5, section 1.5.4)."""
+_NOT_FOR_KAFKA: Final = re.compile(r"[^a-zA-Z0-9._-]")
+_BYTES_MAX: Final = 65_535
+_LEVELS_MAX: Final = 200
+"""The limit of Mosquitto."""
+
+
+def check_text(text: str) -> None:
+    """Raise ValueError unless MQTT can carry a text. The error does not quote it."""
+    if _FORBIDDEN.search(text):
+        raise ValueError("It must not contain control characters")
+    if not 0 < len(text.encode()) <= _BYTES_MAX or text.count("/") >= _LEVELS_MAX:
+        raise ValueError(f"It must have 1 to {_BYTES_MAX} bytes, and at most {_LEVELS_MAX} levels")
+
+
+def check_name(name: str) -> None:
+    """Raise ValueError unless a client may publish to a topic."""
+    check_text(name)
+    if "+" in name or "#" in name or name.startswith("$"):
+        raise ValueError("It must not contain + or #, or begin with $")
+
+
+def check_filter(text: str) -> None:
+    """Raise ValueError unless a client may subscribe to a filter."""
+    check_text(text)
+    if is_shared(text) and not _SHARED.fullmatch(text):
+        raise ValueError("A shared subscription has the form $share/GROUP/FILTER")
+    *levels, last = text.split("/")
+    if "#" in levels or any(len(each) > 1 and {"+", "#"} & set(each) for each in (*levels, last)):
+        raise ValueError("+ and # must be whole levels, and # must be the last one")
+
+
+def is_shared(text: str) -> bool:
+    return text.startswith("$share/")
+
+
+def check_kafka_topic(name: str) -> None:
+    if not name or _NOT_FOR_KAFKA.search(name):
+        raise ValueError("The name of a Kafka topic consists of a-z, A-Z, 0-9, '.', '_' and '-'")
+
+
+class Template:
+    """A text with placeholders, such as `ward/{key}`. Raises ValueError if one is not in `names`."""
+
+    def __init__(self, text: str, names: Collection[str]) -> None:
+        self.names = _NAME.findall(text)
+        if not set(self.names) <= set(names) or {"{", "}"} & set(_NAME.sub("", text)):
+            raise ValueError(f"The placeholders of {text} can be: {', '.join(names) or 'none'}")
+        self._text = text
+
+    def fill(self, values: Mapping[str, str]) -> str:
+        return _NAME.sub(lambda found: values[found[1]], self._text)
+
+
+class Route:
+    """A rule such as `ward/{bed}/{sign} -> vitals.{sign}:{bed}`. Raises ValueError if the text is none."""
+
+    def __init__(self, text: str) -> None:
+        pattern, arrow, target = (each.strip() for each in text.rpartition("->"))
+        if not arrow:
+            raise ValueError("A route has the form PATTERN -> TOPIC, or PATTERN -> TOPIC:KEY")
+        check_filter(_NAME.sub("+", pattern))
+        if is_shared(pattern):
+            raise ValueError("A pattern matches the topics of messages. Leave out $share/GROUP/")
+        self._names = _NAME.findall(pattern)
+        if len(set(self._names)) < len(self._names):
+            raise ValueError("The levels of a pattern must have different names")
+        self._pattern = re.compile(_expression(pattern), re.DOTALL)
+        topic, colon, key = (each.strip() for each in target.partition(":"))
+        self._topic = Template(topic, self._names)
+        self._key = Template(key, self._names) if colon else None
+        check_kafka_topic(_NAME.sub("a", topic))
+
+    def apply(self, name: str) -> tuple[str, str] | None:
+        """Return the Kafka topic and the key for an MQTT topic, or None if the pattern does not match."""
+        found = self._pattern.fullmatch(name)
+        if found is None:
+            return None
+        levels = dict(zip(self._names, found.groups(), strict=True))
+        topic = _NOT_FOR_KAFKA.sub("_", self._topic.fill(levels))
+        return topic, name if self._key is None else self._key.fill(levels)
+
+
+def _expression(pattern: str) -> str:
+    if pattern == "#":
+        return ".*"
+    if pattern.endswith("/#"):  # it also matches the level before it
+        return _expression(pattern[:-2]) + "(?:/.*)?"
+    return "/".join(
+        "([^/]*)" if _NAME.fullmatch(level) else "[^/]*" if level == "+" else re.escape(level)
+        for level in pattern.split("/")
+    )

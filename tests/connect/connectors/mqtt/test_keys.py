@@ -1,0 +1,40 @@
+import pytest
+
+from ottla.connect import ConfigException
+from ottla.connect.connectors.mqtt.keys import Server, parse_server
+from ottla.connect.connectors.mqtt.source import MqttSourceConnector
+
+LEAST = {"mqtt.server.uri": "tcp://host", "mqtt.topics": "a"}
+
+
+def test_a_scheme_has_its_default_port() -> None:
+    assert parse_server("tcp://host") == Server("host", 1883, uses_tls=False)
+    assert parse_server("mqtts://[::1]/") == Server("::1", 8883, uses_tls=True)
+
+
+@pytest.mark.parametrize(
+    "uri", ["tcp://ana:secret@host", "secret:1883", "ws://secret", "tcp://host:secret", "tcp://secret..a"]
+)
+def test_a_wrong_uri_is_refused_and_not_quoted(uri: str) -> None:
+    with pytest.raises(ConfigException, match="must have the form") as caught:
+        MqttSourceConnector.configured(LEAST | {"mqtt.server.uri": uri})
+    assert "secret" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "reason"),
+    [
+        ("mqtt.qos", "2", "before Kafka has it"),
+        ("mqtt.topics", "", "1 to 65535 bytes"),
+        ("mqtt.password", "secret", "needs mqtt.username"),
+        ("mqtt.ssl.trust.store.path", "/ca.pem", "need ssl://"),
+    ],
+)
+def test_a_value_that_would_not_apply_is_refused(key: str, value: str, reason: str) -> None:
+    with pytest.raises(ConfigException, match=reason):
+        MqttSourceConnector.configured(LEAST | {key: value})
+
+
+@pytest.mark.parametrize(("filters", "count"), [("a,b", 1), ("a,$share/g/b", 3)])
+def test_only_shared_subscriptions_have_several_tasks(filters: str, count: int) -> None:
+    assert len(MqttSourceConnector.configured(LEAST | {"mqtt.topics": filters}).split(3)) == count

@@ -1,0 +1,54 @@
+import pytest
+
+from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_name
+
+
+@pytest.mark.parametrize(
+    ("route", "name", "target"),
+    [
+        ("ward/{bed}/{sign} -> vitals.{sign}:{bed}", "ward/7/pulse", ("vitals.pulse", "7")),
+        ("ward/+/pulse -> pulse", "ward/7/pulse", ("pulse", "ward/7/pulse")),
+        ("ward/{bed}/# -> all:bed {bed}", "ward/7", ("all", "bed 7")),
+        ("ward/{bed}/# -> all:{bed}", "ward/7/a/b", ("all", "7")),
+        ("# -> all", "a/b", ("all", "a/b")),
+        ("{a}/{b} -> t.{a}:{b}", "presión alta/{a}", ("t.presi_n_alta", "{a}")),
+        ("ward/{bed} -> beds", "ward/7/pulse", None),
+        ("ward/# -> beds", "wards", None),
+        ("a.b -> beds", "axb", None),
+    ],
+)
+def test_a_route_maps_a_name_to_a_topic_and_a_key(route: str, name: str, target: object) -> None:
+    assert Route(route).apply(name) == target
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "a",
+        "a ->",
+        "-> t",
+        "a/{x}y -> t",
+        "{x}/{x} -> t",
+        "{x} -> {y}",
+        "{x} -> t:{x",
+        "a -> t/u",
+        "$share/g/a -> t",
+    ],
+)
+def test_a_wrong_route_is_refused(text: str) -> None:
+    with pytest.raises(ValueError, match=r"\w"):
+        Route(text)
+
+
+@pytest.mark.parametrize("text", ["", "a/#/b", "a+", "a/b#", "$share/g", "$share/+/a", "a\0"])
+def test_a_wrong_filter_is_refused(text: str) -> None:
+    with pytest.raises(ValueError, match=r"\w"):
+        check_filter(text)
+
+
+@pytest.mark.parametrize(
+    "name", ["", "a/+", "#", "$SYS/a", "a\n", "\udc80", "\uffff", "/" * 200, "é" * 32_768], ids=range(9)
+)
+def test_a_name_for_which_a_server_would_disconnect_is_refused(name: str) -> None:
+    with pytest.raises(ValueError, match="It must"):
+        check_name(name)

@@ -1,0 +1,253 @@
+"""The source and the sink with Mosquitto, but without Kafka."""
+
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+from uuid import uuid4
+
+import pytest
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
+
+from ottla.connect import ConnectError
+from ottla.connect.connectors.mqtt.sink import MqttSinkConnector
+from ottla.connect.connectors.mqtt.source import MqttSourceConnector
+from ottla.testing import SinkDriver, SourceDriver
+from tests.support.certificates import create_certificates
+from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
+from tests.system.connectors.mosquitto import Device, Mosquitto
+
+pytestmark = pytest.mark.needs("mosquitto_passwd")
+Keys = dict[str, Any]
+BYTES = "org.apache.kafka.connect.converters.ByteArrayConverter"
+JSON = "org.apache.kafka.connect.json.JsonConverter"
+VERSIONS = pytest.mark.parametrize("version", ["3.1.1", "5"])
+_TIMEOUT_MS = 60_000
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mosquitto]:
+    lines = ("log_type all", "max_packet_size 6000000", "max_inflight_messages 0")
+    with Mosquitto(tmp_path_factory.mktemp("mosquitto"), *lines) as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def secured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Keys]:
+    """The keys for a server that needs TLS, a certificate and a login. The user may only use `ward/#`."""
+    directory, (port,) = tmp_path_factory.mktemp("secured"), free_ports(1)
+    files = create_certificates(directory)
+    subprocess.run(["mosquitto_passwd", "-c", "-b", directory / "users", "ana", "secret"], check=True)
+    (directory / "acl").write_text("user ana\ntopic readwrite ward/#\n")
+    with Mosquitto(
+        directory,
+        f"listener {port} 127.0.0.1",
+        f"cafile {files.authority}\ncertfile {files.server}\nkeyfile {files.server}",
+        "require_certificate true",
+        f"password_file {directory}/users\nacl_file {directory}/acl",
+    ):
+        yield {
+            "mqtt.server.uri": f"ssl://127.0.0.1:{port}",
+            "mqtt.ssl.trust.store.path": files.authority,
+            "mqtt.ssl.key.store.path": files.client,
+            "mqtt.username": "ana",
+            "mqtt.password": "secret",
+            "value.converter": BYTES,
+        }
+
+
+@pytest.fixture
+def device(server: Mosquitto) -> Iterator[Device]:
+    with Device(server.port) as connected:
+        yield connected
+
+
+@pytest.fixture
+def name() -> str:
+    """A client id and an MQTT topic that no other test uses."""
+    return uuid4().hex
+
+
+@contextmanager
+def subscribed(server: Mosquitto, name: str, keys: Keys) -> Iterator[SourceDriver]:
+    own = {"mqtt.server.uri": server.uri, "mqtt.client.id": name, "mqtt.topics": f"{name}/#"}
+    config = own | {"value.converter": BYTES} | keys
+    with SourceDriver(MqttSourceConnector, config, timeout_ms=_TIMEOUT_MS) as source:
+        wait_until(lambda: f"Sending SUBACK to {name}" in server.log)
+        yield source
+
+
+def new_sink(server: Mosquitto, name: str, keys: Keys) -> SinkDriver:
+    own = {"mqtt.server.uri": server.uri, "mqtt.client.id": name, "topics": name, "value.converter": BYTES}
+    return SinkDriver(MqttSinkConnector, own | keys, timeout_ms=_TIMEOUT_MS)
+
+
+def numbers(count: int, size: int = 1) -> list[bytes]:
+    return [b"%0*d" % (size, each) for each in range(count)]
+
+
+def values(source: SourceDriver, count: int) -> list[Any]:
+    return [record.value for record in source.read(count)]
+
+
+@VERSIONS
+def test_only_messages_that_kafka_has_are_acknowledged(
+    server: Mosquitto, device: Device, name: str, version: str
+) -> None:
+    with subscribed(server, name, {"mqtt.version": version}) as source:
+        device.publish(name, numbers(5), qos=2)
+        assert values(source, 2) == [b"0", b"1"]
+        wait_until(lambda: server.log.count(f"Received PUBACK from {name}"), equals=2)
+        source.restart()
+        assert values(source, 3) == [b"2", b"3", b"4"]
+
+
+def test_a_route_gives_topic_and_key_and_properties_become_headers(
+    server: Mosquitto, device: Device, name: str
+) -> None:
+    keys = {"mqtt.version": "5", "mqtt.routes": f"{name}/{{bed}}/{{sign}} -> vitals.{{sign}}:{{bed}}"}
+    properties = Properties(PacketTypes.PUBLISH)  # type: ignore[no-untyped-call]
+    properties.UserProperty = ("unit", "bpm")
+    with subscribed(server, name, keys) as source:
+        device.publish(f"{name}/7/pulse", [b"72"], properties=properties)
+        device.publish(f"{name}/other", [b""])
+        routed, other = source.read(2)
+    assert (routed.topic, routed.key, other.topic, other.key) == (
+        "vitals.pulse",
+        "7",
+        "mqtt",
+        f"{name}/other",
+    )
+    assert {each.key: each.value for each in routed.headers} == {
+        "mqtt.topic": f"{name}/7/pulse",
+        "mqtt.qos": "1",
+        "mqtt.retained": "false",
+        "mqtt.duplicate": "false",
+        "unit": "bpm",
+    }
+
+
+def test_a_payload_of_another_format_affects_only_itself(
+    server: Mosquitto, device: Device, name: str
+) -> None:
+    keys = {"mqtt.payload.format": "json", "value.converter": JSON, "errors.tolerance": "all"}
+    wrong = [b"{", b'"\xff"', b"[" * 100_000]
+    with subscribed(server, name, keys) as source:
+        device.publish(name, [*wrong, b'{"bpm": 72}', b""])
+        assert values(source, 2) == [{"bpm": 72}, None]
+        assert [each.value for each in source.wrong_records] == wrong
+
+
+def test_version_5_gets_a_retained_message_once(server: Mosquitto, device: Device, name: str) -> None:
+    device.publish(name, [b"old"], retain=True)
+    with subscribed(server, name, {"mqtt.version": "5"}) as source:
+        assert values(source, 1) == [b"old"]
+        wait_until(lambda: f"Received PUBACK from {name}" in server.log)
+        source.restart()
+        wait_until(lambda: server.log.count(f"Sending SUBACK to {name}"), equals=2)
+        device.publish(name, [b"new"])
+        assert values(source, 1) == [b"new"]
+
+
+def test_keep_alives_go_on_while_the_source_can_not_read(tmp_path: Path, name: str) -> None:
+    payloads = numbers(17_000)  # more than the driver and the inbox take
+    with (
+        Mosquitto(tmp_path, "log_type all") as server,
+        subscribed(server, name, {"mqtt.keepalive.interval.seconds": 2}) as source,
+        Device(server.port) as device,
+    ):
+        device.publish(name, payloads, qos=0)
+        device.publish("other", [b""])
+        pings = server.log.count(f"PINGREQ from {name}")
+        wait_until(lambda: server.log.count(f"PINGREQ from {name}") >= pings + 4, interval_s=0.5)
+        assert values(source, len(payloads)) == payloads
+        assert server.log.count(f"Sending CONNACK to {name}") == 1
+
+
+def test_a_server_that_has_lost_the_session_is_subscribed_to_again(
+    tmp_path: Path, name: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    with Mosquitto(tmp_path, "log_type all") as server, subscribed(server, name, {}) as source:
+        server.kill()
+        server.start()
+        wait_until(lambda: server.log.count(f"Sending SUBACK to {name}"), equals=2)
+        with Device(server.port) as device:
+            device.publish(name, [b"72"])
+        assert values(source, 1) == [b"72"]
+    assert f"has lost the session {name}" in caplog.text
+
+
+@VERSIONS
+@pytest.mark.parametrize("qos", [0, 1, 2])
+def test_the_sink_publishes_in_order(
+    server: Mosquitto, device: Device, name: str, version: str, qos: int
+) -> None:
+    device.subscribe(name)
+    with new_sink(server, name, {"mqtt.version": version, "mqtt.qos": qos}) as sink:
+        sink.write(*numbers(600))
+        assert device.receive(600) == [(name, each) for each in numbers(600)]
+
+
+def test_the_sink_writes_structures_as_json_and_null_as_nothing(
+    server: Mosquitto, device: Device, name: str
+) -> None:
+    device.subscribe(f"{name}/#")
+    with new_sink(server, name, {"value.converter": JSON, "mqtt.topic": "{topic}/{key}"}) as sink:
+        sink.write({"bpm": 72}, "é", None, key="7")
+    assert device.receive(3) == [(f"{name}/7", each) for each in (b'{"bpm":72}', "é".encode(), b"")]
+
+
+def test_a_record_that_the_server_can_not_take_affects_only_itself(
+    server: Mosquitto, device: Device, name: str
+) -> None:
+    device.subscribe(f"{name}/#")
+    keys = {"mqtt.version": "5", "mqtt.topic": "{topic}/{key}", "errors.tolerance": "all"}
+    with new_sink(server, name, keys) as sink:
+        for key in (None, "#", "a\n"):
+            sink.write(b"72", key=key)
+        sink.write(bytes(6_000_000), bytes(5_000_000), key="7")
+        assert sink.wrong_offsets == [0, 1, 2, 3]
+    assert device.receive(1) == [(f"{name}/7", bytes(5_000_000))]
+
+
+def test_the_next_server_is_tried(server: Mosquitto, device: Device, name: str) -> None:
+    device.subscribe(name)
+    with new_sink(
+        server, name, {"mqtt.server.uri": f"tcp://127.0.0.1:{free_ports(1)[0]},{server.uri}"}
+    ) as sink:
+        sink.write(b"72")
+    assert device.receive(1) == [(name, b"72")]
+
+
+@VERSIONS
+def test_messages_pass_with_tls_and_a_login(secured: Keys, name: str, version: str) -> None:
+    keys, payloads = secured | {"mqtt.version": version}, [*numbers(100), bytes(1_000_000)]
+    reading = keys | {"mqtt.topics": f"ward/{name}", "mqtt.client.id": name}
+    with (
+        SinkDriver(MqttSinkConnector, keys | {"mqtt.topic": f"ward/{name}"}, timeout_ms=_TIMEOUT_MS) as sink,
+        SourceDriver(MqttSourceConnector, reading, timeout_ms=_TIMEOUT_MS) as source,
+    ):
+        sink.write(b"retained")
+        assert values(source, 1) == [b"retained"]
+        sink.write(*payloads)
+        assert values(source, len(payloads)) == payloads
+
+
+@pytest.mark.parametrize(
+    ("keys", "advice"),
+    [
+        ({"mqtt.password": "wrong"}, "Check mqtt.username and mqtt.password"),
+        ({"mqtt.password": "wrong", "mqtt.version": "5"}, "Check mqtt.username and mqtt.password"),
+        ({"mqtt.ssl.trust.store.path": ""}, "certificate that is not trusted"),
+        ({"mqtt.version": "5"}, "Check the permissions"),
+    ],
+)
+def test_a_refusal_says_what_to_check(secured: Keys, keys: Keys, advice: str) -> None:
+    with (
+        pytest.raises(ConnectError, match=advice),
+        SinkDriver(MqttSinkConnector, secured | keys, timeout_ms=_TIMEOUT_MS) as sink,
+    ):
+        sink.write(b"72")
