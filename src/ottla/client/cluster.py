@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
@@ -61,7 +61,7 @@ class Cluster:
         self.notify = notify or self._log_notice
         self.on_refused_login: Callable[[AuthenticationFailed], None] | None = None
         """If set, it gets the error of a refused login, and the call treats the node as unreachable."""
-        self.never_created: frozenset[str] = frozenset()
+        self.never_created: Container[str] = frozenset()
         """Topics that need their own configuration, so that requests for metadata must not create them."""
         self._is_cut_off = False
         """Whether the log says that no node can be reached."""
@@ -125,7 +125,8 @@ class Cluster:
         """
         everything = topics is None
         names = None if topics is None else list(topics)
-        request = metadata_request(names, create=create and self.never_created.isdisjoint(names or ()))
+        create = create and not any(each in self.never_created for each in names or ())
+        request = metadata_request(names, create=create)
         response = await self.call(Call(name, Anyone(), request, self._checked))
         self.view.update(response, everything=everything)
         errors = {

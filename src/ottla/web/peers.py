@@ -1,6 +1,7 @@
 """Calls other instances of a service. `aiohttp` is imported only for the first call."""
 
 import asyncio
+import os
 import ssl
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
@@ -66,7 +67,9 @@ class Peers:
                 return Response(response.status, await response.read(), response.content_type, kept)
         except TimeoutError:
             reason = "timed out"
-        except (ClientConnectorError, TlsError) as error:
+        except ClientConnectorError as error:  # its own text has the repr of the TLS context
+            reason = _reason(error.__cause__ or error)
+        except TlsError as error:
             reason = str(error)
         except (ClientError, ValueError) as error:  # its text can have the path, and so the key of a record
             reason = type(error).__name__
@@ -75,6 +78,16 @@ class Peers:
     async def aclose(self) -> None:
         if self._session is not None:
             await self._session.close()
+
+
+def _reason(error: BaseException) -> str:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"certificate verify failed: {error.verify_message.rstrip('.')}"
+    if isinstance(error, ssl.SSLError):
+        return f"the TLS handshake has failed ({error.reason})"
+    if isinstance(error, OSError) and error.errno:
+        return os.strerror(error.errno) if error.errno > 0 else str(error.strerror)  # negative: of DNS
+    return type(error).__name__
 
 
 async def own_authorization(settings: ClientSettings) -> dict[str, str]:

@@ -13,6 +13,7 @@ from traceback import format_tb
 
 from aiohttp import web
 
+from ottla.net.listening import stop_listening
 from ottla.web import browsers
 from ottla.web.connections import BoundedServer
 from ottla.web.errors import HttpError
@@ -53,7 +54,7 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
                 )
             bound = await bind(listener, sockets)
             for each in bound:
-                stack.callback((await listen(sock=each)).close)
+                stack.push_async_callback(stop_listening, await listen(sock=each))
             listeners.append(listener._replace(port=bound[0].getsockname()[1]))
             if lacks := service.weakness(listener):
                 _log.warning(

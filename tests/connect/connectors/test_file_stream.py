@@ -117,3 +117,14 @@ def test_the_nuls_that_a_truncation_leaves_are_skipped(size: int, file: Path) ->
     file.write_bytes(bytes(size) + b"a\n")
     with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
         assert lines(source, 1) == ["a"]
+
+
+@pytest.mark.parametrize("is_created", [False, True])
+def test_the_sink_writes_to_a_new_file_after_a_rotation(file: Path, *, is_created: bool) -> None:
+    with SinkDriver(FileStreamSink, {"file": file}) as sink:
+        sink.write("a")
+        old = file.rename(file.with_suffix(".1"))
+        if is_created:
+            file.touch()
+        sink.write("b")
+    assert (old.read_text(), file.read_text()) == ("a\n", "b\n")

@@ -71,3 +71,11 @@ def test_a_fencing_of_a_java_worker_counts() -> None:
 def test_a_malformed_record_is_refused(key: bytes, value: bytes) -> None:
     with pytest.raises(ValueError):  # noqa: PT011
         state_of((key, value))
+
+
+@pytest.mark.parametrize("place", range(3))
+def test_tasks_do_not_run_if_their_connector_has_changed_before_their_commit(place: int) -> None:
+    entries = task_entries("lab-1", [{"a": "1"}, {"a": "1"}], 0)
+    assert state_of(CONNECTOR, *entries).spec(FIRST) is not None
+    entries.insert(place, connector_entry("lab-1", {"a": "2"}))
+    assert state_of(CONNECTOR, *entries).spec(FIRST) is None

@@ -470,3 +470,29 @@ async def test_a_task_fails_instead_of_waiting_for_a_partition_that_is_gone(
     source.records.append(line(topic, "b", 2).replace(partition=1))
     with pytest.raises(ConnectError, match="created again with fewer partitions"):
         await run
+
+
+@in_loop
+async def test_a_deleted_topic_is_created_again_by_its_rule(
+    kafka: Kafka, kafka_topic: str, delivery: Delivery
+) -> None:
+    source = Lines().of(kafka_topic, ["a"])
+    keys = {"topic.creation.default.partitions": "3", "topic.creation.default.replication.factor": "1"}
+    async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        async with running(delivery.runner(source, keys)) as task:
+            await read(kafka, kafka_topic, 1)
+            await admin.delete_topics([kafka_topic])
+            source.records.append(line(kafka_topic, "b", 2))
+            await until(lambda: task.progress.records == 2)
+        assert len((await admin.describe_topics([kafka_topic]))[0].partitions) == 3
+
+
+@in_loop
+async def test_a_task_does_not_let_the_brokers_create_the_topic_of_its_offsets(
+    kafka: Kafka, kafka_topic: str, exact: Delivery
+) -> None:
+    async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        await admin.delete_topics([exact.offsets_topic])
+    exact.worker["task.shutdown.graceful.timeout.ms"] = "500"
+    with pytest.raises(ConnectError, match=f"The topic {exact.offsets_topic} does not exist"):
+        await exact.runner(Lines().of(kafka_topic, ["a"])).run()

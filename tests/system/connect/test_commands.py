@@ -148,3 +148,18 @@ def test_thousands_of_transformations_are_refused(worker: WorkerProcess) -> None
     keys = {"connector.class": "GeneratorSource", "topic": "t"}
     for many in ({"transforms": "a," * 2_000}, {f"transforms.{at}.type": "Filter" for at in range(2_000)}):
         assert "at most 500" in worker.request("PUT", "/connectors/a/config", keys | many)[1]
+
+
+def test_a_replay_does_not_guess_whose_dead_letter_it_is_in_a_shared_topic(
+    connect: Command, worker: WorkerProcess, files: Path, kafka: Kafka
+) -> None:
+    dead = kafka.topic()
+    kafka.produce(dead, b"of the other")
+    keys = {"file": files / "shared", "errors_tolerance": "all", "errors_deadletterqueue_topic_name": dead}
+    for name in ("one", "other"):
+        worker.put(name, "FileStreamSink", topics=kafka.topic(), **keys)
+    assert connect("replay", "one")[1].startswith("Sent again: 0\nSkipped")
+
+
+def test_a_replay_refuses_wrong_ends(worker: WorkerProcess) -> None:
+    assert worker.request("POST", "/ottla/connectors/a/replay", {"ends": {"a": []}})[0] == 400

@@ -1,9 +1,12 @@
 """`ottla health`: check whether a node accepts clients, for health checks and readiness probes."""
 
 import asyncio
+import os
 import ssl
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
 
 from ottla.cli.shared.files import UnreadableFile
 from ottla.net.channel import Channel, Disconnected, ResponseTimedOut, Unreachable
@@ -26,6 +29,7 @@ usage: ottla health [FILE | HOST:PORT] [--command-config FILE]
   --command-config FILE  connect as the client with these properties, and check its certificates and login
 
 A broker opens its listeners after it has registered with the controller and was unfenced.
+Without arguments and without that file, a running Connect worker is checked instead, as in its container.
 """
 _CONFIG = "/opt/kafka/config/server.properties"
 _COMMAND_CONFIG = "--command-config"
@@ -38,6 +42,8 @@ def run(arguments: list[str]) -> int:
         sys.stdout.write(with_runnable_commands(HELP))
         return 0
     try:
+        if not arguments and not Path(_CONFIG).exists() and (workers := running_workers()):
+            return check_worker(*workers[min(workers)])
         node, client_file = _parse(arguments)
         host, port, securities = _address(node)
         if client_file is not None:
@@ -52,6 +58,34 @@ def run(arguments: list[str]) -> int:
         return 1
     sys.stdout.write(f"healthy: {host}:{port} answered in {took_ms} ms\n")
     return 0
+
+
+def running_workers() -> dict[int, tuple[list[str], Path]]:
+    """Return the arguments and the folder of each Connect worker, by its process id."""
+    workers = {}
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):  # it has ended, or belongs to another user
+            words = [os.fsdecode(each) for each in (process / "cmdline").read_bytes().split(b"\0")[:-1]]
+            match words:
+                case [_, "-m", "ottla", "connect-distributed" | "connect-standalone", _, *_] | [
+                    _,
+                    "-m",
+                    "ottla",
+                    "connect",
+                    "start",
+                    *_,
+                ]:
+                    workers[int(process.name)] = words[3:], (process / "cwd").readlink()
+    return workers
+
+
+def check_worker(arguments: list[str], folder: Path) -> int:
+    """Return the exit code for one of `running_workers`. Raises ConfigException."""
+    from ottla.cli.commands.connect.health import ask_worker
+
+    is_healthy, text = ask_worker(arguments, folder)
+    (sys.stdout if is_healthy else sys.stderr).write(f"{'healthy' if is_healthy else 'unhealthy'}: {text}\n")
+    return 0 if is_healthy else 1
 
 
 def _parse(arguments: list[str]) -> tuple[str, str | None]:

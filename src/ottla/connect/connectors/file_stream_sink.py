@@ -4,10 +4,12 @@ import os
 import stat
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from ottla import KAFKA_VERSION
 from ottla.connect.api.connector import Sink
+from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.api.settings import setting
 from ottla.connect.converters.string_converter import StringConverter
@@ -35,6 +37,8 @@ class FileStreamSink(Sink):
 
     def write(self, records: Sequence[SinkRecord]) -> None:
         """Write all lines with one call, so that those of other tasks do not come in between."""
+        if self._is_on_disk:
+            self._follow_name()
         self._append(b"\n".join([*map(self._line, records), b""]))
 
     def flush(self) -> None:
@@ -43,6 +47,19 @@ class FileStreamSink(Sink):
 
     def close(self) -> None:
         os.close(self._descriptor)
+
+    def _follow_name(self) -> None:
+        """Open a new file after a rotation or a deletion, or the records would reach no file."""
+        assert self.file is not None, "it is on a disk"
+        with suppress(FileNotFoundError):
+            if os.path.samestat(self.file.stat(), os.fstat(self._descriptor)):
+                return
+        if not self.task.allows(self.file):
+            raise ConnectError(f"{self.file} now leads out of the worker's allowed.paths.")
+        self.flush()
+        old = self._descriptor
+        self.open()
+        os.close(old)
 
     def _line(self, record: SinkRecord) -> bytes:
         if isinstance(record.value, bytes):

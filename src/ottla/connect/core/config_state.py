@@ -3,7 +3,7 @@
     connector-NAME          {"properties": {...}}, or null if it is deleted
     target-state-NAME       {"state": "PAUSED", "state.v2": "STOPPED"}
     task-NAME-0             {"properties": {...}}, valid only after the next commit
-    commit-NAME             {"tasks": 2}
+    commit-NAME             {"tasks": 2}. Our workers add the "revision" of the connector that has made them
     tasks-fencing-NAME      {"task-count": 2}: the producers of earlier tasks are fenced (KIP-618)
     restart-connector-NAME  {"include-tasks": true, "only-failed": false} (KIP-745)
     logger-cluster-NAME     {"level": "DEBUG"} (KIP-976)
@@ -136,8 +136,8 @@ class ConfigState:
             case "task", {"properties": dict(properties)}:
                 connector, _, task = name.rpartition("-")
                 self._uncommitted.setdefault(connector, {})[int(task)] = _texts(properties)
-            case "commit", {"tasks": int(count)}:
-                self._commit(offset, name, count)
+            case "commit", {"tasks": int(count), **more}:
+                self._commit(offset, name, count, more.get("revision"))
             case "tasks-fencing", {"task-count": int(count), **more}:
                 current = self.task_sets[name].revision if name in self.task_sets else -1
                 known = self.fencings.get(name, Fencing())
@@ -150,10 +150,14 @@ class ConfigState:
             case _:
                 raise ValueError("its format is unknown")
 
-    def _commit(self, offset: int, name: str, count: int) -> None:
-        """Replace the tasks. Compaction can remove a part of a set: the leader then writes a new one."""
+    def _commit(self, offset: int, name: str, count: int, made_for: object) -> None:
+        """Replace the tasks. The leader writes a new set if this one is incomplete or outdated.
+
+        Compaction can remove a part of a set, and the connector can change while a set is written.
+        """
         tasks = self._uncommitted.pop(name, {})
-        if name in self.connectors and all(task in tasks for task in range(count)):
+        is_current = name in self.connectors and made_for in (None, self.connectors[name].revision)
+        if is_current and all(task in tasks for task in range(count)):
             committed = tuple(tasks[task] for task in range(count))
             self.task_sets[name] = TaskSet(committed, self.connectors[name].properties, offset)
         else:
@@ -174,9 +178,10 @@ def target_entry(name: str, target: Target) -> Entry:
     return entry(f"target-state-{name}", {"state": older, "state.v2": target})
 
 
-def task_entries(name: str, tasks: Sequence[Properties]) -> list[Entry]:
+def task_entries(name: str, tasks: Sequence[Properties], revision: int | None = None) -> list[Entry]:
+    """Return the records of tasks. With the connector's `revision`, they don't count for a later one."""
     entries = [entry(f"task-{name}-{task}", {"properties": dict(each)}) for task, each in enumerate(tasks)]
-    return [*entries, entry(f"commit-{name}", {"tasks": len(tasks)})]
+    return [*entries, entry(f"commit-{name}", {"tasks": len(tasks), "revision": revision})]
 
 
 def fencing_entry(name: str, tasks: TaskSet) -> Entry:

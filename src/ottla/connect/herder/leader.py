@@ -78,7 +78,7 @@ class LedConnector:
     async def _update(self) -> float | None:
         """Store the tasks that the connector wants. Return the seconds after which to ask it again."""
         configs, name = self._worker.configs, self._name
-        properties, target = configs.connectors[name].properties, configs.target(name)
+        (properties, revision), target = configs.connectors[name], configs.target(name)
         split = await self._split(properties) if target is Target.STARTED else jobs.Split((), None)
         if target is not Target.STARTED:
             await self._worker.changes.until(lambda: self._worker.has_searched([name]))
@@ -87,7 +87,7 @@ class LedConnector:
         has_new_values = bool(self._digest and split.digest) and split.digest != self._digest
         if target is not Target.PAUSED and (has_new_values or not configs.has_tasks(name, split.tasks)):
             _log.info("Connector %s has %d tasks", name, len(split.tasks))
-            *tasks, commit = task_entries(name, split.tasks)
+            *tasks, commit = task_entries(name, split.tasks, revision)
             await self._worker.logs.configs.append(tasks)
             await self._worker.logs.configs.append([commit])
             if (stored := configs.task_sets.get(name)) is None or stored.tasks != split.tasks:

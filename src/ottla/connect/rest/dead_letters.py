@@ -1,19 +1,36 @@
 """`POST /ottla/connectors/NAME/replay`: send the dead letters of a connector again."""
 
+import msgspec
+
 from ottla.connect.herder import jobs
 from ottla.connect.herder.errors import BadRequest
+from ottla.connect.herder.jobs import DEAD_LETTERS_KEY
 from ottla.connect.rest.context import Context
 from ottla.web.messages import Request, Response, json_response
 
-_KEY = "errors.deadletterqueue.topic.name"
+
+class _Body(msgspec.Struct):
+    ends: dict[int, int] | None = None
 
 
 async def replay(context: Context, request: Request) -> Response:
     """Only the leader replays, one request at a time, so that two requests do not both send a letter."""
-    name = request.parts["name"]
+    name, ends = request.parts["name"], _ends(request.json()) if request.body else None
     await context.herder.check_leader()
     async with context.changing(name):
         await context.catch_up()
-        if not (properties := context.herder.properties_of(name)).get(_KEY, "").strip():
-            raise BadRequest(f"The connector {name} has no {_KEY}.")
-        return json_response((await context.state.host.call(jobs.replay_dead_letters, properties))._asdict())
+        if not (properties := context.herder.properties_of(name)).get(DEAD_LETTERS_KEY, "").strip():
+            raise BadRequest(f"The connector {name} has no {DEAD_LETTERS_KEY}.")
+        others = (
+            each.properties for other, each in context.state.configs.connectors.items() if other != name
+        )
+        topics = {each.get(DEAD_LETTERS_KEY, "").strip() for each in others}
+        replayed = await context.state.host.call(jobs.replay_dead_letters, properties, ends, topics)
+        return json_response(replayed._asdict())
+
+
+def _ends(body: object) -> dict[int, int] | None:
+    try:
+        return msgspec.convert(body, _Body, strict=False).ends
+    except msgspec.ValidationError:
+        raise BadRequest('The body must be empty, or {"ends": ...} from the last response.') from None

@@ -1,17 +1,19 @@
 """The paths `/` and `/health` (KIP-1017)."""
 
 import asyncio
-from contextlib import suppress
+import logging
 from http import HTTPStatus
 from typing import Final
 
 from ottla import KAFKA_VERSION, __version__
 from ottla.connect.rest.context import Context
+from ottla.connect.storage.topic_log import TopicLost
 from ottla.protocol.errors import KafkaError
 from ottla.web.messages import Request, Response, json_response
 
 STARTING: Final = "Worker is still starting up."
 _CHECK_S: Final = 10
+_log = logging.getLogger("ottla.connect")
 
 
 async def get_versions(context: Context, _: Request) -> Response:
@@ -21,11 +23,18 @@ async def get_versions(context: Context, _: Request) -> Response:
 
 
 async def get_health(context: Context, _: Request) -> Response:
-    """A healthy worker is a member of its group, and can read its configurations."""
-    with suppress(TimeoutError, KafkaError):
+    """A healthy worker is a member of its group, can read its configurations, and has its three topics."""
+    try:
         async with asyncio.timeout(_CHECK_S):
             await context.state.changes.until(lambda: context.state.plan)
             await context.herder.refresh()
+            await context.state.logs.offsets.check()
+            await context.state.logs.statuses.check()
+    except TopicLost as error:  # the response needs no login, so only the log has the name
+        _log.error("The worker is unhealthy: %s", error)
+    except (TimeoutError, KafkaError):
+        _log.debug("The worker has no group, or no broker responds.")
+    else:
         text = "Worker has completed startup and is ready to handle requests."
         return json_response({"status": "healthy", "message": text})
     if not context.herder.is_started:

@@ -77,6 +77,9 @@ class FileLog:
     async def read_to_end(self) -> None:
         pass
 
+    async def check(self) -> None:
+        pass
+
     def _replace(self, content: bytes) -> None:
         temporary = self._path.with_name(f"{self._path.name}.tmp")
         with temporary.open("wb") as file:

@@ -24,6 +24,9 @@ class Log(Protocol):
     async def read_to_end(self) -> None:
         """Return when all records that any worker has stored so far are applied. Raises KafkaError."""
 
+    async def check(self) -> None:
+        """Raise KafkaError if the log is gone. This does not wait for open transactions."""
+
 
 class MemoryLog:
     """Stores nothing. A standalone worker forgets its connectors when it stops, as in Kafka."""
@@ -41,6 +44,9 @@ class MemoryLog:
             self._apply(self._next_offset, key, value)
 
     async def read_to_end(self) -> None:
+        pass
+
+    async def check(self) -> None:
         pass
 
 

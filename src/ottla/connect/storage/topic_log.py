@@ -19,7 +19,12 @@ _RETRY_S: Final = 0.05
 _ERROR_PAUSE_S: Final = 1
 _CLOSE_S: Final = 1
 _AFTER_DELETION: Final = "Save the connectors with GET /connectors?expand=info, and restart all workers."
+_CREATE_AGAIN: Final = "Create it again with cleanup.policy=compact."
 _log = logging.getLogger("ottla.connect")
+
+
+class TopicLost(KafkaError):
+    """The topic of a log was deleted."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -97,16 +102,20 @@ class TopicLog:
                 async with asyncio.timeout(_RETRY_S):
                     await self._applied.wait()
 
+    async def check(self) -> None:
+        await self._partitions()
+
     async def _partitions(self) -> list[TopicPartition]:
-        """Raises KafkaError if the order of the records is lost, because the topic was replaced."""
+        """Raises TopicLost, also if the order of the records is lost because the topic was replaced."""
         name = self._topic.name
         try:
             [described] = await self._admin.describe_topics([name])
         except UnknownTopicOrPartition:
-            raise KafkaError(f"The topic {name} does not exist. {_AFTER_DELETION}") from None
+            advice = _AFTER_DELETION if self._topic.needs_one_partition else _CREATE_AGAIN
+            raise TopicLost(f"The topic {name} does not exist. {advice}") from None
         self._topic_id = self._topic_id or described.id
         if self._topic.needs_one_partition and described.id != self._topic_id:
-            raise KafkaError(f"The topic {name} was deleted, and created again. {_AFTER_DELETION}")
+            raise TopicLost(f"The topic {name} was deleted, and created again. {_AFTER_DELETION}")
         return [TopicPartition(name, index) for index in range(len(described.partitions))]
 
     async def _read(self, apply: Apply) -> None:

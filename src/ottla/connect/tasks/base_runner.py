@@ -130,6 +130,7 @@ class BaseRunner(ABC):
     async def _start_producer(self, settings: Mapping[str, Any]) -> Producer:
         async def attempt() -> Producer:
             producer = Producer(**settings)
+            producer.cluster.never_created = self._topics
             self._closers.append(producer.close)
             try:
                 await producer.start()
@@ -139,7 +140,9 @@ class BaseRunner(ABC):
                 raise
             return producer
 
-        return await self._steps.of_kafka("a connection to Kafka", attempt)
+        started = await self._steps.of_kafka("a connection to Kafka", attempt)
+        self._spawn(self._topics.watch(started.cluster))
+        return started
 
     # --- the end ---------------------------------------------------------------------------------
 

@@ -1,6 +1,8 @@
 """Sends the dead letters of a connector again, after their cause is corrected."""
 
+import asyncio
 from collections import Counter
+from collections.abc import Mapping
 from typing import Any, Final, Literal, NamedTuple
 
 from ottla.client.consumer import Consumer
@@ -21,6 +23,8 @@ from ottla.protocol.errors import InvalidTopic, RecordRefused, RecordTooLarge, U
 from ottla.protocol.ids import TopicPartition
 
 _Outcome = Literal["sent", "still_wrong", "skipped", "of_others"]
+_Restored = tuple[RawRecord, Encoded | _Outcome]
+"""A dead letter with its record, or with the reason why there is nothing to send."""
 _STILL_WRONG: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopicOrPartition, ValueError)
 _REASONS_NOT_TO_SEND: Final = ("connector.name", "content.omitted")
 _POLL_MS: Final = 200
@@ -36,61 +40,124 @@ class Replayed(NamedTuple):
     """They are at the end of the topic again, for the next replay."""
     skipped: int
     """They have no content or no topic of the connector, or only their source can read them."""
+    ends: Mapping[int, int] | None = None
+    """If the time was too short: the argument with which the next call continues."""
 
 
-async def replay(configured: Configured, worker: WorkerConfig) -> Replayed:
+async def replay(
+    configured: Configured,
+    worker: WorkerConfig,
+    *,
+    ends: Mapping[int, int] | None = None,
+    is_shared: bool = False,
+    duration_s: float = 10,
+) -> Replayed:
     """Send the dead letters since the last replay to their topics, at least once.
 
-    The group `connect-NAME-replay` remembers the place. This runs the connector's transformations, so call
+    The group `connect-NAME:replay` remembers the place. This runs the connector's transformations, so call
     it where plugins may run. Raises ConnectError, ConfigException and KafkaError.
+
+    Args:
+        ends: The offset at which the replay ends in each partition, so that it leaves out the dead letters
+            that it has caused itself. Default: the current ends.
+        is_shared: Whether another connector has the same topic for dead letters.
+        duration_s: After this time, no further dead letter is begun.
     """
     name, topic = configured.config.name, configured.config.errors_deadletterqueue_topic_name
     if not topic:
         raise ConnectError(f"The connector {name} has no errors.deadletterqueue.topic.name.")
+    consumer, producer = _clients(configured, worker)
+    sender = _Sender(configured, worker, producer, is_shared=is_shared)
+    async with consumer, producer:
+        view = await consumer.cluster.refresh([topic])
+        found = await consumer.end_offsets([TopicPartition(topic, at) for at in view.partitions_of(topic)])
+        left = {each.partition: end for each, end in found.items()}
+        if ends is not None:
+            left = {at: min(end, ends[at]) for at, end in left.items() if at in ends}
+        deadline_s = _now_s() + duration_s
+        for at, end in list(left.items()):
+            if not await _replay_partition(consumer, sender, TopicPartition(topic, at), end, deadline_s):
+                break
+            del left[at]
+    counts = sender.outcomes
+    return Replayed(counts["sent"], counts["still_wrong"], counts["skipped"], left or None)
+
+
+def _clients(configured: Configured, worker: WorkerConfig) -> tuple[Consumer[Any, Any], Producer]:
+    name = configured.config.name
     client_id = f"connector-replay-{name}"
     reading = consumer_settings(configured, worker, client_id) | {
-        "group_id": f"connect-{name}-replay",
+        "group_id": f"connect-{name}:replay",  # with a hyphen, it would be that of a sink `NAME-replay`
         "isolation_level": "read_committed",
         "auto_offset_reset": "earliest",
         "allow_auto_create_topics": False,
     }
-    consumer: Consumer[Any, Any] = check_settings("consumer", lambda **given: Consumer((), **given), reading)
-    producer = check_settings(
-        "producer", Producer, producer_settings(configured, worker, client_id, _TIMEOUTS)
+    return (
+        check_settings("consumer", lambda **given: Consumer((), **given), reading),
+        check_settings("producer", Producer, producer_settings(configured, worker, client_id, _TIMEOUTS)),
     )
-    sender, outcomes = _Sender(configured, worker, producer), Counter[_Outcome]()
-    async with consumer, producer:
-        view = await consumer.cluster.refresh([topic])
-        ends = await consumer.end_offsets([TopicPartition(topic, each) for each in view.partitions_of(topic)])
-        for partition, end in ends.items():
-            consumer.assign([partition])
-            while (position := consumer.position(partition)) is None or position < end:
-                letters = [each for each in await consumer.poll(timeout_ms=_POLL_MS) if each.offset < end]
-                try:
-                    for letter in letters:
-                        outcomes[await sender.send(letter)] += 1
-                        position = letter.offset + 1
-                finally:
-                    if letters and position is not None:
-                        await consumer.commit({partition: position})
-    return Replayed(outcomes["sent"], outcomes["still_wrong"], outcomes["skipped"])
+
+
+async def _replay_partition(
+    consumer: Consumer[Any, Any], sender: "_Sender", partition: TopicPartition, end: int, deadline_s: float
+) -> bool:
+    """Return whether `end` was reached in time. At least one dead letter is sent."""
+    consumer.assign([partition])
+    while (position := consumer.position(partition)) is None or position < end:
+        letters = [each for each in await consumer.poll(timeout_ms=_POLL_MS) if each.offset < end]
+        count = 0
+        try:
+            while count < len(letters):
+                count += await sender.send(letters[count:], deadline_s)
+                if _now_s() >= deadline_s:
+                    return False
+        finally:
+            if count:
+                await consumer.commit({partition: letters[count - 1].offset + 1})
+    return True
+
+
+def _now_s() -> float:
+    return asyncio.get_running_loop().time()
 
 
 class _Sender:
-    """Turns dead letters back into records, and writes them one by one."""
+    """Turns dead letters back into records, and writes them."""
 
-    def __init__(self, configured: Configured, worker: WorkerConfig, producer: Producer) -> None:
-        self._config, self._producer = configured.config, producer
+    def __init__(
+        self, configured: Configured, worker: WorkerConfig, producer: Producer, *, is_shared: bool
+    ) -> None:
+        self._config, self._producer, self._is_shared = configured.config, producer, is_shared
         self._pipeline, self._formats = Pipeline(configured, worker), Formats(worker)
         steps = Steps(TaskId(self._config.name, 0), self._config, Progress())
-        self._topics, self._known_topics = TopicCreation(configured, worker, steps), set[str]()
+        self._topics, self._partitions = TopicCreation(configured, worker, steps), dict[str, list[int]]()
+        producer.cluster.never_created = self._topics
         self._internal_topics = worker.internal_topics
+        self.outcomes = Counter[_Outcome]()
 
-    async def send(self, letter: RawRecord) -> _Outcome:
-        context = self._context_of(letter)
+    async def send(self, letters: list[RawRecord], deadline_s: float) -> int:
+        """Write the first dead letters together, and return their number.
+
+        All are for one topic. So if the connector may not write there, no other record is repeated later.
+        """
+        batch: list[_Restored] = []
+        topic = None
+        for letter in letters:
+            context = self._context_of(letter)
+            if batch and (context.get("topic") != topic or _now_s() >= deadline_s):
+                break
+            topic = context.get("topic")
+            batch.append((letter, await self._prepare(letter, context)))
+        outcomes = await self._write_all([each for _, each in batch])
+        wrong = [letter for (letter, _), each in zip(batch, outcomes, strict=True) if each == "still_wrong"]
+        await asyncio.gather(*map(self._keep, wrong))
+        self.outcomes.update(outcomes)
+        return len(batch)
+
+    async def _prepare(self, letter: RawRecord, context: dict[str, str]) -> Encoded | _Outcome:
         if context.get("connector.name", self._config.name) != self._config.name:
             return "of_others"
-        if isinstance(self._config, SinkConfig) and len(self._config.topics) == 1:
+        if isinstance(self._config, SinkConfig) and len(self._config.topics) == 1 and not self._is_shared:
             context.setdefault("topic", self._config.topics[0])
         if "topic" not in context or "content.omitted" in context or context.get("stage") == Stage.TASK_POLL:
             return "skipped"
@@ -99,14 +166,13 @@ class _Sender:
         if DESCRIPTION in (context.get("key.format"), context.get("value.format")):
             return "skipped"
         try:
-            if (record := self._restore(letter, context)) is not None:
-                await self._write(record)
+            if (record := self._restore(letter, context)) is None:
+                return "sent"
+            return record if await self._has_partition(record) else "still_wrong"
         except (StageError, *_STILL_WRONG) as error:
             if isinstance(error, StageError) and not error.is_wrong_record:
                 raise
-            await self._producer.send(letter.topic, letter.value, key=letter.key, headers=letter.headers)
             return "still_wrong"
-        return "sent"
 
     def _context_of(self, letter: RawRecord) -> dict[str, str]:
         """Return the headers that the task has added. Those of the record come first, and can be forged."""
@@ -151,11 +217,36 @@ class _Sender:
         )
         return self._pipeline.encode(record)
 
-    async def _write(self, record: Encoded) -> None:
-        topic, value, key, headers, partition, timestamp_ms = record
-        if topic not in self._known_topics:
+    async def _has_partition(self, record: Encoded) -> bool:
+        """The producer would wait a second for each record whose partition is missing."""
+        topic, _, _, _, partition, _ = record
+        if topic not in self._partitions:
             await self._topics.ensure(topic)
-            self._known_topics.add(topic)
+            self._partitions[topic] = await self._producer.partitions_for(topic)
+        return partition is None or partition in self._partitions[topic]
+
+    async def _write_all(self, records: list[Encoded | _Outcome]) -> list[_Outcome]:
+        outcomes = await asyncio.gather(*map(self._write, records))
+        for index, record in enumerate(records):
+            if outcomes[index] == "still_wrong":  # a broker refuses a whole batch because of one record
+                outcomes[index] = await self._write(record)
+        return outcomes
+
+    async def _write(self, record: Encoded | _Outcome) -> _Outcome:
+        if isinstance(record, str):
+            return record
+        topic, value, key, headers, partition, timestamp_ms = record
+        try:
+            await self._producer.send(
+                topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms
+            )
+        except _STILL_WRONG:
+            return "still_wrong"
+        return "sent"
+
+    async def _keep(self, letter: RawRecord) -> None:
+        """Append a dead letter again. That of a sink has the timestamp of its record."""
+        timestamp_ms = letter.timestamp if letter.timestamp >= 0 else None
         await self._producer.send(
-            topic, value, key=key, headers=headers, partition=partition, timestamp_ms=timestamp_ms
+            letter.topic, letter.value, key=letter.key, headers=letter.headers, timestamp_ms=timestamp_ms
         )

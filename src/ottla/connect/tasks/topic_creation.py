@@ -1,24 +1,34 @@
 """Creates the topics of a connector: those of a source by its rules (KIP-158), and that for dead letters."""
 
+import asyncio
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple
 
 from ottla.client.admin import Admin
+from ottla.client.cluster import Cluster
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.settings import Configurable, setting, with_prefix
 from ottla.connect.config.connector_config import Configured, SourceConfig
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.tasks.clients import admin_settings
-from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.steps import Interrupted, Steps
 from ottla.protocol.config_exception import ConfigException
-from ottla.protocol.errors import AuthorizationFailed, InvalidConfiguration, UnknownTopicOrPartition
+from ottla.protocol.errors import (
+    AuthorizationFailed,
+    ErrorCode,
+    InvalidConfiguration,
+    UnknownTopicOrPartition,
+)
 from ottla.protocol.java_regex import compile_java
 
 _PREFIX: Final = "topic.creation."
 _SIZES: Final = ("partitions", "replication.factor")
 _DEAD_LETTERS_FACTOR: Final = "errors.deadletterqueue.topic.replication.factor"
+_WATCH_INTERVAL_S: Final = 1.0
+_UNKNOWN_TOPIC: Final = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
 def _check_size(number: int) -> None:
@@ -85,18 +95,34 @@ def _rule(name: str, keys: Mapping[str, str]) -> Rule:
 
 
 class TopicCreation:
-    """Creates the missing topics of one task."""
+    """Creates the missing topics of one task. `in` tells which ones the brokers must not create."""
 
     def __init__(self, configured: Configured, worker: WorkerConfig, steps: Steps) -> None:
         """Raises ConfigException."""
         self._settings, self._steps = admin_settings(configured, worker), steps
         self._rules = creation_rules(configured) if worker.topic_creation_enable else []
+        own = configured.config.offsets_storage_topic if isinstance(configured.config, SourceConfig) else None
+        self._compacted = (*worker.internal_topics, own)
         if topic := configured.config.errors_deadletterqueue_topic_name:
             factor = configured.config.errors_deadletterqueue_topic_replication_factor
             is_chosen = _DEAD_LETTERS_FACTOR in configured.properties
             self._rules.insert(
                 0, Rule(1, factor if is_chosen else None, {}, [re.compile(re.escape(topic))], [])
             )
+
+    def __contains__(self, topic: object) -> bool:
+        return topic in self._compacted or any(each.matches(str(topic)) for each in self._rules)
+
+    async def watch(self, cluster: Cluster) -> None:
+        """Create the topics that a producer misses after their deletion. Raises ConnectError."""
+        while True:
+            await asyncio.sleep(_WATCH_INTERVAL_S)
+            missing = [name for name, each in cluster.view.topics.items() if each.error == _UNKNOWN_TOPIC]
+            for topic in missing:
+                if topic in self._compacted:
+                    raise ConnectError(f"The offsets can't be stored: The topic {topic} does not exist.")
+                with suppress(Interrupted):
+                    await self.ensure(topic)
 
     async def ensure(self, topic: str) -> None:
         """Create a topic if it is missing and has a rule. Raises ConnectError, and InvalidTopic."""

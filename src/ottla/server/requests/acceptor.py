@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
+from ottla.net.listening import stop_listening
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.requests.admission import Admission
 from ottla.server.requests.connection import Connection
@@ -237,10 +238,6 @@ def _evict(pipeline: Pipeline, connection: Connection) -> bool:
 async def _close(servers: list[asyncio.AbstractServer | TlsListener]) -> None:
     for server in servers:
         if isinstance(server, asyncio.Server):
-            # asyncio's own loop needs two iterations to turn an accepted socket into a connection, and leaks
-            # the socket if its server closes before that.
-            for bound in server.sockets:
-                server.get_loop().remove_reader(bound.fileno())
-            await asyncio.sleep(0)
-            await asyncio.sleep(0)
-        server.close()
+            await stop_listening(server)
+        else:
+            server.close()

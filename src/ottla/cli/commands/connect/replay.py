@@ -1,5 +1,6 @@
 """`ottla connect replay`: send the dead letters of a connector again."""
 
+from collections import Counter
 from functools import partial
 from urllib.parse import quote
 
@@ -18,11 +19,27 @@ def run(arguments: list[str]) -> int:
 
 
 async def _replay(name: str, client: RestClient) -> int:
-    counts = await client.call("POST", f"/ottla/connectors/{quote(name, safe='')}/replay")
+    """A request ends after some seconds, and says with `ends` how to continue."""
+    counts, ends = Counter[str](), None
+    try:
+        while True:
+            part = await client.call(
+                "POST", f"/ottla/connectors/{quote(name, safe='')}/replay", {"ends": ends}
+            )
+            ends = part.pop("ends")
+            counts.update(part)
+            if ends is None:
+                return 0
+            print(f"Dead letters so far: {counts.total()}", flush=True)
+    finally:
+        if counts:
+            _print(counts)
+
+
+def _print(counts: Counter[str]) -> None:
     print(f"Sent again: {counts['sent']}")
     if counts["still_wrong"]:
         print(f"Still wrong, and kept for the next replay: {counts['still_wrong']}")
     if counts["skipped"]:
         reasons = "they have no content or no topic of the connector, or only their source can read them"
         print(f"Skipped, because {reasons}: {counts['skipped']}")
-    return 0

@@ -55,10 +55,22 @@ def _parser() -> argparse.ArgumentParser:
     return parser
 
 
+def properties_of(arguments: list[str], folder: Path) -> dict[str, str]:
+    """Return the keys of a worker that runs with these arguments in a folder. Raises ConfigException."""
+    return _properties(_parser().parse_args(arguments), folder)
+
+
 def _set_up(options: argparse.Namespace) -> Setup:
-    properties = dict(_DEFAULTS) if options.file is None else read_properties(options.file)
+    config = DistributedConfig.configured(_properties(options, Path()))
+    if options.file is None and config.allowed_paths == [_FILES]:
+        Path(_FILES).mkdir(exist_ok=True)
+    return config, []
+
+
+def _properties(options: argparse.Namespace, folder: Path) -> dict[str, str]:
+    properties = dict(_DEFAULTS) if options.file is None else read_properties(str(folder / options.file))
     if options.command_config is not None:
-        login = read_properties(options.command_config)
+        login = read_properties(str(folder / options.command_config))
         prefixes = ("", "producer.", "consumer.", "admin.")
         properties |= {prefix + key: text for prefix in prefixes for key, text in login.items()}
     given = {
@@ -72,10 +84,7 @@ def _set_up(options: argparse.Namespace) -> Setup:
         if not equals:
             raise ConfigException(f"--override needs KEY=VALUE, not '{override}'.")
         properties[key] = text
-    config = DistributedConfig.configured(properties)
-    if options.file is None and config.allowed_paths == [_FILES]:
-        Path(_FILES).mkdir(exist_ok=True)
-    return config, []
+    return properties
 
 
 def _announce(url: str) -> None:

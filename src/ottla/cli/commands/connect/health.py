@@ -1,0 +1,60 @@
+"""Checks the Connect worker of a container for `ottla health`."""
+
+import asyncio
+import ssl
+from collections.abc import Mapping
+from contextlib import aclosing
+from http import HTTPStatus
+from pathlib import Path
+from typing import Final
+
+from ottla.cli.commands.connect.start import properties_of
+from ottla.cli.shared.connect.files import read_properties
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.net.tls.contexts import client_context
+from ottla.protocol.config_exception import ConfigException, invalid
+from ottla.web.listeners import Listener, parse_listener
+from ottla.web.peers import Peers, PeerUnreachable
+from ottla.web.tls import tls_settings
+
+_TIMEOUT_S: Final = 4
+
+
+def ask_worker(arguments: list[str], folder: Path) -> tuple[bool, str]:
+    """Ask `/health` of the worker that runs as `ottla ARGUMENTS` in a folder.
+
+    Returns whether it is healthy, and a sentence. Raises ConfigException.
+    """
+    if arguments[0] == "connect":
+        properties = properties_of(arguments[2:], folder)
+    else:
+        properties = read_properties(str(folder / arguments[1]))
+    config = WorkerConfig.configured(properties)
+    url = _listener(config).url
+    try:
+        status = asyncio.run(_ask(url, config.properties))
+    except PeerUnreachable as error:
+        return False, str(error)
+    return status == HTTPStatus.OK, f"the Connect worker at {url} answered /health with {status}"
+
+
+def _listener(config: WorkerConfig) -> Listener:
+    try:
+        listener = parse_listener(next(iter(config.listeners), ""))
+    except ValueError as error:
+        raise invalid("listeners", ",".join(config.listeners), str(error)) from None
+    if not listener.port:
+        raise ConfigException("The Connect worker has no fixed port in listeners.")
+    return listener._replace(host="localhost") if listener.is_wildcard else listener
+
+
+async def _ask(url: str, properties: Mapping[str, str]) -> int:
+    def context() -> ssl.SSLContext:
+        """Show the worker's own certificate. Do not check it: it may not be for localhost."""
+        own = client_context(tls_settings(properties, "listeners.https."))
+        own.check_hostname = False
+        own.verify_mode = ssl.CERT_NONE
+        return own
+
+    async with aclosing(Peers(context)) as peers:
+        return (await peers.call("GET", url, "/health", timeout_s=_TIMEOUT_S, headers={})).status

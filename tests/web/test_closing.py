@@ -1,0 +1,39 @@
+"""A service that has ended leaves nothing open, and its callers learn why they get no response."""
+
+import asyncio
+import socket
+import ssl
+from contextlib import aclosing, suppress
+
+import pytest
+
+from ottla.web.listeners import Listener
+from ottla.web.peers import Peers, PeerUnreachable
+from ottla.web.server import serving
+from ottla.web.service import Service
+
+SERVICE = Service(name="The service", listeners=[Listener("http", "127.0.0.1", 0)])
+
+
+@pytest.mark.parametrize("iterations", range(6))
+def test_a_connection_is_closed_at_any_step_of_its_acceptance(iterations: int) -> None:
+    async def connect_and_end(client: socket.socket) -> None:
+        async with serving(SERVICE, []) as [listener]:
+            client.connect((listener.host, listener.port))
+            for _ in range(iterations):
+                await asyncio.sleep(0)
+        with suppress(ConnectionResetError):
+            assert await asyncio.to_thread(client.recv, 1) == b""
+
+    with socket.socket() as client:
+        client.settimeout(5)
+        asyncio.run(connect_and_end(client))
+
+
+def test_a_refused_connection_is_explained_in_plain_words() -> None:
+    async def call() -> None:
+        async with aclosing(Peers(ssl.create_default_context)) as peers:
+            await peers.call("GET", "https://127.0.0.1:1", "/", timeout_s=10, headers={})
+
+    with pytest.raises(PeerUnreachable, match=r"1 does not respond: Connection refused\.$"):
+        asyncio.run(call())
