@@ -24,6 +24,7 @@ import pytest
 from hypothesis import settings
 
 from tests.docs.engine import missing_docker
+from tests.support import postgres
 from tests.support.oracle.apache_kafka import LATEST, jars
 from tests.support.paths import FRAMEWORKS, ROOT
 
@@ -147,6 +148,8 @@ def _why_missing(need: str) -> str | None:
     if need.startswith("kafka"):
         version = need.removeprefix("kafka").lstrip("-") or LATEST
         return _why_missing("java") or _why_not_made(jars(version) / "complete")
+    if need == "postgres":
+        return None if postgres.programs() else "PostgreSQL is not installed"
     if need == "docker":
         return missing_docker()
     if need in ("gssapi", "rocksdict"):

@@ -114,6 +114,25 @@ async def test_a_wrong_record_ends_the_task_and_the_commit_stops_before_it(
 
 
 @in_loop
+async def test_a_refused_record_has_its_dead_letter_before_the_sink_gets_the_next(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    """The sink may store its offsets with the next record."""
+    letters, counts = kafka.topic(), []
+
+    class Counting(Choosy):
+        async def write(self, records: Sequence[SinkRecord]) -> None:
+            await super().write(records)
+            counts.append(len(await read(kafka, letters)))
+
+    kafka.produce(kafka_topic, b"refused", b"b")
+    keys = {**keys_of(kafka_topic), **TOLERANT, "errors.deadletterqueue.topic.name": letters}
+    async with running(runner(kafka.bootstrap, Counting(), keys)):
+        await until(lambda: counts)
+    assert counts == [1]
+
+
+@in_loop
 async def test_wrong_records_become_dead_letters_with_kafkas_headers(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"a", b"wrong", b"rejected", b"refused", b"wrong" * 1_000, b"b", key=b"k")
     sink, letters = Choosy(), kafka.topic(max_message_bytes=3_000)

@@ -35,6 +35,8 @@ EXTRAS: Final[list[Extra]] = [
     Extra("io.confluent.connect.mqtt.MqttSinkConnector", "connectors.mqtt.sink.MqttSinkConnector", "mqtt"),
     # HL7 v2
     # SQL
+    Extra("io.confluent.connect.jdbc.JdbcSourceConnector", "connectors.sql.source.SqlSource", "sql"),
+    Extra("io.confluent.connect.jdbc.JdbcSinkConnector", "connectors.sql.sink.SqlSink", "sql"),
     # Change capture
     # HTTP and FHIR
     # Object storage

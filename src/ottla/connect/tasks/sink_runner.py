@@ -121,8 +121,8 @@ class SinkRunner(BaseRunner, RebalanceListener):
         try:
             await self._deliver(batch)
         except Interrupted:
-            assigned = set(self._consumer.assignment)
-            first = {TopicPartition(each.topic, each.partition): each.offset for each in reversed(batch)}
+            assigned, rest = set(self._consumer.assignment), batch[len(batch) - self._undelivered :]
+            first = {TopicPartition(each.topic, each.partition): each.offset for each in reversed(rest)}
             for partition, offset in first.items():
                 if partition in assigned:
                     self._consumer.seek(partition, offset)
@@ -134,10 +134,8 @@ class SinkRunner(BaseRunner, RebalanceListener):
         records, wrong = await self._decode(batch)
         fatal = wrong.pop() if wrong and not self._wrong_records.is_tolerated(wrong[-1][1]) else None
         await self._report(batch, wrong)  # before the sink can store offsets beyond these records
-        if records and (refused := await self._write(batch, records)):
-            if not self._wrong_records.is_tolerated(refused[0][1]):
-                fatal, refused = refused[0], []
-            await self._report(batch, refused)
+        if records:
+            fatal = await self._write(batch, records) or fatal
         self._offsets.mark_written(batch if fatal is None else batch[: fatal[0]])
         if fatal is not None:
             await self._report(batch, [fatal])
@@ -161,13 +159,42 @@ class SinkRunner(BaseRunner, RebalanceListener):
                 records.append(record)
         return records, wrong
 
-    async def _write(self, batch: list[RawRecord], records: list[SinkRecord]) -> _Wrong:
-        """Give records to the sink. Returns the errors of those that it refuses, in their order."""
-        refused = await self._write_or_find_wrong(records)
-        if not refused:
-            return []
-        indexes = {(each.topic, each.partition, each.offset): index for index, each in enumerate(batch)}
-        wrong = {}
+    async def _write(
+        self, batch: list[RawRecord], records: list[SinkRecord]
+    ) -> tuple[int, StageError] | None:
+        """Give records to the sink. Returns the first error that is not tolerated."""
+        try:
+            with self._changing_sink():
+                refused = await self._steps.of_connector(
+                    "the sink's write", partial(self._attempt_write, records)
+                )
+        except DataError as error:
+            if len(records) > 1:
+                return await self._write_one_by_one(batch, records)
+            refused = [(records[0], error)]
+        self.progress.records += len(records) - len(refused)
+        wrong = self._located(batch, refused) if refused else []
+        if wrong and not self._wrong_records.is_tolerated(wrong[0][1]):
+            return wrong[0]
+        await self._report(batch, wrong)
+        return None
+
+    async def _write_one_by_one(
+        self, batch: list[RawRecord], records: list[SinkRecord]
+    ) -> tuple[int, StageError] | None:
+        """Each dead letter is durable before the next record, with which the sink may store its offsets."""
+        indexes, start = _indexes(batch), 0
+        for record in records:
+            if fatal := await self._write(batch, [record]):
+                return fatal
+            end = indexes[record.original_topic, record.original_partition, record.offset] + 1
+            self._offsets.mark_written(batch[start:end])
+            self._undelivered, start = len(batch) - end, end
+        return None
+
+    def _located(self, batch: list[RawRecord], refused: list[tuple[SinkRecord, DataError]]) -> _Wrong:
+        """Return the errors of the records that the sink refuses, in their order."""
+        indexes, wrong = _indexes(batch), {}
         for record, cause in refused:
             index = indexes.get((record.original_topic, record.original_partition, record.offset))
             if index is None:
@@ -175,24 +202,6 @@ class SinkRunner(BaseRunner, RebalanceListener):
                 raise ConnectError("`reject` works only during the `write` that got the record.")
             wrong[index] = StageError(Stage.TASK_PUT, self._sink.class_name, cause)
         return sorted(wrong.items(), key=itemgetter(0))
-
-    async def _write_or_find_wrong(self, records: list[SinkRecord]) -> list[tuple[SinkRecord, DataError]]:
-        try:
-            with self._changing_sink():
-                refused = await self._steps.of_connector(
-                    "the sink's write", partial(self._attempt_write, records)
-                )
-        except DataError as error:
-            if len(records) == 1:
-                return [(records[0], error)]
-            refused = []
-            for record in records:
-                refused += await self._write_or_find_wrong([record])
-                if refused and self._configured.config.errors_tolerance == "none":
-                    break
-            return refused
-        self.progress.records += len(records) - len(refused)
-        return refused
 
     async def _attempt_write(self, records: list[SinkRecord]) -> list[tuple[SinkRecord, DataError]]:
         rejected: list[tuple[SinkRecord, DataError]] = []
@@ -324,6 +333,10 @@ def subscription(config: SinkConfig) -> list[str] | re.Pattern[str]:
             f"('topics.regex={expression}') consumed by the connector"
         )
     return pattern
+
+
+def _indexes(batch: list[RawRecord]) -> dict[tuple[str, int, int], int]:
+    return {(each.topic, each.partition, each.offset): index for index, each in enumerate(batch)}
 
 
 def _checked(stored: object) -> Mapping[TopicPartition, int]:

@@ -106,6 +106,8 @@ class SinkDriver(Driver):
                 return
             for record in records:
                 await self._write([record])
+                if self._rejected and self._configured.config.errors_tolerance == "none":
+                    return
 
     async def _call(self, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
         while True:

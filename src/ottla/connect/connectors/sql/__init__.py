@@ -1,0 +1,1 @@
+"""Tables of SQL databases as source and sink, through SQLAlchemy."""

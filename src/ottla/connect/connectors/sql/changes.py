@@ -1,0 +1,91 @@
+"""Decides what a record does to a table."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final, Literal, NamedTuple
+
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.connectors.sql import debezium
+
+Action = Literal["insert", "upsert", "update", "patch", "delete"]
+"""`patch` is an upsert that lacks unchanged columns, so it may insert only if the update finds no row."""
+KAFKA_COLUMNS: Final = ("__connect_topic", "__connect_partition", "__connect_offset")
+_KAFKA_SCHEMAS: Final = (Schema(Type.STRING), Schema(Type.INT32), Schema(Type.INT64))
+_NO_SCHEMAS: Final[Mapping[str, Schema]] = {}
+
+
+class Change(NamedTuple):
+    """One row to write."""
+
+    topic: str
+    action: Action
+    values: dict[str, Any]
+    """By field, also those of the key."""
+    key: tuple[str, ...]
+    schemas: Mapping[str, Schema]
+    """Of the fields that have one."""
+    is_event: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class Planner:
+    """The settings of the sink that concern single records."""
+
+    mode: Action
+    pk_mode: str
+    pk_fields: Sequence[str]
+    fields: Sequence[str]
+    deletes: bool
+    placeholders: tuple[Any, ...]
+
+    def change(self, record: SinkRecord) -> Change:
+        """Raises DataError."""
+        value, schema = record.value, record.value_schema
+        is_event = isinstance(value, dict) and debezium.is_event(value)
+        if is_event:
+            if value["op"] not in ("c", "r", "u", "d"):
+                raise DataError("The event is no insert, update or delete. Drop it with a transformation.")
+            value, schema = value["after"], schema and schema.fields.get("after")
+        if value is None and not self.deletes:
+            raise DataError("The record deletes a row. Set delete.enabled=true, or drop such records.")
+        if value is not None and not isinstance(value, dict):
+            raise DataError(
+                "The value must be a struct or a JSON object. Check value.converter, or use HoistField."
+            )
+        key, schemas = self._key(record, value)
+        if value is None:
+            return Change(record.topic, "delete", key, tuple(key), schemas, is_event)
+        if schema is not None:
+            schemas = {**schema.fields, **schemas} if schemas else schema.fields
+        if self.fields:
+            value = {name: each for name, each in value.items() if name in self.fields}
+        known = {name: each for name, each in value.items() if each not in self.placeholders}
+        action = "patch" if self.mode == "upsert" and len(known) < len(value) else self.mode
+        return Change(record.topic, action, key | known | key, tuple(key), schemas, is_event)
+
+    def _key(self, record: SinkRecord, value: Any) -> tuple[dict[str, Any], Mapping[str, Schema]]:
+        match self.pk_mode:
+            case "none":
+                return {}, _NO_SCHEMAS
+            case "kafka":
+                names = self.pk_fields or KAFKA_COLUMNS
+                place = (record.original_topic, record.original_partition, record.offset)
+                return dict(zip(names, place, strict=True)), dict(zip(names, _KAFKA_SCHEMAS, strict=True))
+            case "record_value":
+                return self._select(value, "value"), _NO_SCHEMAS
+        schema = record.key_schema
+        if isinstance(record.key, dict):
+            return self._select(record.key, "key"), schema.fields if schema else _NO_SCHEMAS
+        if record.key is None:
+            raise DataError("The record has no key, which pk.mode=record_key needs.")
+        if len(self.pk_fields) != 1:
+            raise ConnectError("The key of a record has no fields. Name its one column in pk.fields.")
+        return {self.pk_fields[0]: record.key}, {self.pk_fields[0]: schema} if schema else _NO_SCHEMAS
+
+    def _select(self, fields: dict[str, Any], part: str) -> dict[str, Any]:
+        key = {name: fields.get(name) for name in self.pk_fields or fields}
+        if not key or None in key.values():
+            raise DataError(f"The {part} of the record lacks a field of the primary key. Check pk.fields.")
+        return key

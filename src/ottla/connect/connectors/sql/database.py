@@ -1,0 +1,151 @@
+"""The connection of a task to its database, and the settings that source and sink share."""
+
+import sqlite3
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from datetime import UTC, tzinfo
+from pathlib import Path
+from typing import Any, Final, Literal
+from zoneinfo import ZoneInfo
+
+import sqlalchemy as sa
+from sqlalchemy import exc
+
+from ottla.connect.api.connector import Task
+from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.settings import HIDDEN, Configurable, Secret, setting
+from ottla.connect.connectors.sql.errors import translated
+from ottla.connect.connectors.sql.libpq import connection_error, connection_options
+from ottla.connect.connectors.sql.urls import Address, parse_url
+from ottla.ottla_command import install_command
+from ottla.protocol.config_exception import invalid
+
+_DIALECTS: Final = {
+    "PostgreSqlDatabaseDialect": "postgresql",
+    "SqliteDatabaseDialect": "sqlite",
+    "MySqlDatabaseDialect": "mysql",
+}
+
+
+def time_zone(name: str) -> tzinfo:
+    """Raises ValueError."""
+    try:
+        return UTC if name == "UTC" else ZoneInfo(name)
+    except (KeyError, ValueError, OSError):
+        raise ValueError("Use a name such as UTC or Europe/Madrid") from None
+
+
+class DatabaseKeys(Configurable):
+    """The settings of the connection."""
+
+    connection_url: str = setting(importance="HIGH")
+    """`jdbc:postgresql://HOST:PORT/DATABASE`, `jdbc:mysql://HOST:PORT/DATABASE` or `jdbc:sqlite:FILE`."""
+    connection_user: str | None = setting(default=None, importance="HIGH")
+    """The user of the database."""
+    connection_password: Secret | None = setting(default=None, importance="HIGH")
+    """The password of that user."""
+    dialect_name: Literal[
+        "", "PostgreSqlDatabaseDialect", "SqliteDatabaseDialect", "MySqlDatabaseDialect"
+    ] = setting(default="", importance="LOW")
+    """If it is set, the URL must be that of such a database."""
+    db_timezone: str = setting(default="UTC", check=time_zone)
+    """The time zone of the values in columns that have none."""
+
+    def address(self) -> Address:
+        """Raises ConfigException."""
+        try:
+            address = parse_url(self.connection_url)
+        except ValueError as error:
+            raise invalid("connection.url", HIDDEN, str(error)) from None
+        if _DIALECTS.get(self.dialect_name, address.dialect) != address.dialect:
+            raise invalid("dialect.name", self.dialect_name, "connection.url names another kind of database")
+        if self.connection_user:
+            address.options["user"] = self.connection_user
+        if self.connection_password:
+            address.options["password"] = self.connection_password.value
+        return address
+
+
+class Database:
+    """One connection, which is opened on demand, and again after it has failed."""
+
+    def __init__(self, address: Address, task: Task, *, is_source: bool) -> None:
+        for path in address.files:
+            if not task.allows(path):
+                raise ConnectError(
+                    f"connection.url names {path}, which is not in the worker's allowed.paths."
+                )
+        self.dialect, self._is_source = address.dialect, is_source
+        self._engine = _engine(address, is_source)
+        self._connection: sa.Connection | None = None
+
+    @contextmanager
+    def transaction(self) -> Iterator[sa.Connection]:
+        """Commit at the end of the block. Raises Retry, DataError or ConnectError for its errors."""
+        connection = self._connection = self._connection or self._connect()
+        try:
+            with connection.begin():
+                yield connection
+        except exc.SQLAlchemyError as error:
+            meaning = translated(error, self.dialect)
+            if self._is_source and getattr(getattr(error, "orig", None), "sqlstate", None) == "25006":
+                meaning = ConnectError("The query of a source must not write.")
+            if not isinstance(meaning, DataError):
+                self.close()
+            raise meaning from None
+        except (UnicodeError, OverflowError) as error:
+            self.close()
+            raise DataError(
+                f"The driver of the database can't send a value: {type(error).__name__}."
+            ) from None
+
+    def close(self) -> None:
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            with suppress(exc.DBAPIError):  # it is broken already
+                connection.close()
+
+    def _connect(self) -> sa.Connection:
+        try:
+            return self._engine.connect()
+        except exc.DBAPIError as error:
+            if self.dialect == "postgresql":
+                raise connection_error(error.orig or error) from None
+            meaning = translated(error, self.dialect)
+            kind = Retry if isinstance(meaning, Retry) else ConnectError
+            raise kind(f"{meaning} Check connection.url and the login.") from None
+
+
+def _engine(address: Address, is_source: bool) -> sa.Engine:
+    options: dict[str, Any] = {"poolclass": sa.NullPool, "hide_parameters": True}
+    if address.dialect == "sqlite":
+        path = Path(address.database).absolute()
+        return sa.create_engine("sqlite://", creator=lambda: _open_sqlite(path, is_source), **options)
+    url = sa.URL.create(address.driver, database=address.database or None)
+    try:
+        if address.dialect == "mysql":
+            return sa.create_engine(url, connect_args=_mysql_arguments(address, is_source), **options)
+        from ottla.connect.connectors.sql import postgres_session  # psycopg is optional
+    except ModuleNotFoundError as error:
+        extra = "mysql" if address.dialect == "mysql" else "postgres"
+        raise ConnectError(f"The package {error.name} is missing. Run: {install_command(extra)}") from None
+    arguments = connection_options(address.options)
+    engine = sa.create_engine(url, connect_args=arguments, use_native_hstore=False, **options)
+    prepare = postgres_session.prepare_source if is_source else postgres_session.prepare_sink
+    sa.event.listen(engine, "connect", lambda connection, _: prepare(connection))
+    return engine
+
+
+def _open_sqlite(path: Path, is_source: bool) -> sqlite3.Connection:
+    connection = sqlite3.connect(f"{path.as_uri()}?mode={'rw' if is_source else 'rwc'}", uri=True)
+    connection.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)  # a statement must not reach other files
+    return connection
+
+
+def _mysql_arguments(address: Address, is_source: bool) -> dict[str, Any]:
+    arguments: dict[str, Any] = {**address.options, "port": int(address.options["port"])}
+    if roots := arguments.pop("sslrootcert", None):
+        arguments |= {"ssl_ca": roots, "ssl_verify_cert": True, "ssl_verify_identity": True}
+    strict = "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"  # else values are cut silently
+    command = "SET SESSION TRANSACTION READ ONLY" if is_source else strict
+    return arguments | {"init_command": command, "read_timeout": 600, "write_timeout": 600}

@@ -1,0 +1,61 @@
+"""What the sink knows about Debezium's events: the envelope, the placeholder, and the logical types."""
+
+from base64 import b64encode
+from collections.abc import Callable, Mapping
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from typing import Any, Final
+
+import sqlalchemy as sa
+
+PLACEHOLDER: Final = "__debezium_unavailable_value"
+EPOCH: Final = datetime(1970, 1, 1)  # noqa: DTZ001  # for columns without a time zone
+_ENVELOPE: Final = frozenset(("op", "source", "before", "after"))
+
+
+def is_event(value: Mapping[Any, Any]) -> bool:
+    """Return whether a value is a whole event of change capture, and not a row."""
+    return "op" in value and value.keys() >= _ENVELOPE
+
+
+def placeholders(text: str) -> tuple[Any, ...]:
+    """Return what stands for an unchanged large value in fields of each type, with and without a schema."""
+    data = text.encode()
+    encoded = b64encode(data).decode()
+    return text, data, encoded, [text], [data], [encoded], list(data), {text: text}
+
+
+def time_of_day(since_midnight: timedelta) -> time:
+    """Raises ValueError."""
+    if since_midnight.days:
+        raise ValueError("It is not a time of a day.")
+    return (EPOCH + since_midnight).time()
+
+
+def _variable_decimal(value: Mapping[str, Any]) -> Decimal:
+    return Decimal(f"{int.from_bytes(value['value'], signed=True)}E{-value['scale']}")
+
+
+def _timestamp(per_ms: int) -> Callable[[int], datetime]:
+    return lambda number: EPOCH + timedelta(microseconds=number * 1000 // per_ms)
+
+
+def _time(per_ms: int) -> Callable[[int], time]:
+    return lambda number: time_of_day(timedelta(microseconds=number * 1000 // per_ms))
+
+
+_UNITS: Final = {"": 1, "Micro": 1000, "Nano": 1_000_000}
+LOGICAL_TYPES: Final[Mapping[str | None, tuple[sa.types.TypeEngine[Any], Callable[[Any], Any]]]] = {
+    "io.debezium.time.Date": (sa.Date(), lambda days: date(1970, 1, 1) + timedelta(days)),
+    **{
+        f"io.debezium.time.{name}Timestamp": (sa.DateTime(), _timestamp(unit))
+        for name, unit in _UNITS.items()
+    },
+    **{f"io.debezium.time.{name}Time": (sa.Time(), _time(unit)) for name, unit in _UNITS.items()},
+    "io.debezium.time.ZonedTimestamp": (sa.DateTime(timezone=True), str),
+    "io.debezium.time.MicroDuration": (sa.Interval(), lambda number: timedelta(microseconds=number)),
+    "io.debezium.data.VariableScaleDecimal": (sa.Numeric(), _variable_decimal),
+    "io.debezium.data.Json": (sa.JSON(), str),
+    "io.debezium.data.Uuid": (sa.Uuid(), str),
+}
+"""By the name of a schema: the type of a new column, and the function that decodes a value."""

@@ -1,0 +1,45 @@
+"""What all connections to PostgreSQL have in common."""
+
+import os
+from collections.abc import Mapping
+from typing import Final
+
+from ottla.connect.api.errors import ConnectError, Retry
+
+_NO_FILE: Final = f"{os.devnull}/none"
+_DEFAULTS: Final = {
+    "application_name": "ottla",
+    "client_encoding": "UTF8",
+    "connect_timeout": "10",
+    # Without these, a connection whose packets vanish would wait for hours.
+    "keepalives_idle": "15",
+    "keepalives_interval": "5",
+    "keepalives_count": "3",
+    "tcp_user_timeout": "60000",
+    # The logins in the home of the worker's user do not belong to a connector.
+    "passfile": _NO_FILE,
+    "sslcert": _NO_FILE,
+    "gssencmode": "disable",
+}
+_LASTING: Final = ("authentication failed", "does not exist", "pg_hba.conf", "no password", "certificate")
+_PASSING_STATES: Final = ("08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03")
+"""Connections, deadlocks, resources, shutdowns, I/O, locks, a former primary, a timeout."""
+
+
+def connection_options(options: Mapping[str, str]) -> dict[str, str]:
+    """Return the arguments of libpq, with the defaults of connectors."""
+    roots = {"sslrootcert": "system"} if options.get("sslmode") == "verify-full" else {}
+    return {**_DEFAULTS, **roots, **options}
+
+
+def connection_error(error: BaseException) -> ConnectError:
+    """Return the error for a failed attempt to connect. Its text can't have the content of a record."""
+    reason = " ".join(str(error).partition("\n")[0].split())
+    if any(each in reason for each in (*_LASTING, "invalid ", "permission denied", "must be superuser")):
+        return ConnectError(f"PostgreSQL refuses the connection: {reason}")
+    return Retry(f"PostgreSQL is not available: {reason}")
+
+
+def is_passing(sqlstate: str | None) -> bool:
+    """Return whether the same statement can succeed later. Without a state, the connection has failed."""
+    return sqlstate is None or sqlstate.startswith(_PASSING_STATES)

@@ -1,0 +1,89 @@
+"""The sink's offsets in a table of its database, which are written in the transaction of their rows."""
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+import sqlalchemy as sa
+from sqlalchemy import exc
+
+from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.connectors.sql.database import Database
+from ottla.connect.connectors.sql.tables import TableName, reflect
+from ottla.protocol.ids import TopicPartition
+
+Offsets = Mapping[TopicPartition, int]
+
+
+class OffsetTable:
+    """Has the next offset of each partition of a connector."""
+
+    def __init__(self, database: Database, name: TableName, connector: str) -> None:
+        self._database, self._name, self._connector = database, name, connector
+        self._table = sa.Table(
+            name.name,
+            sa.MetaData(),
+            sa.Column("connector", sa.String(255), primary_key=True),
+            sa.Column("topic", sa.String(255), primary_key=True),
+            sa.Column("kafka_partition", sa.Integer, primary_key=True, autoincrement=False),
+            sa.Column("next_offset", sa.BigInteger, nullable=False),
+            schema=name.schema,
+        )
+        self._expected: dict[TopicPartition, int] = {}
+        """What the table has, unless another task or a commit without a response has changed it."""
+
+    def load(self, partitions: Sequence[TopicPartition]) -> Offsets:
+        """Return the stored offsets of newly assigned partitions. Creates the table if it is missing."""
+        with suppress(ConnectError):  # another task may create it at the same time
+            self._create()
+        self._create()
+        with self._database.transaction() as connection:
+            stored = self._read(connection)
+        for partition in partitions:
+            self._expected[partition] = stored.get(partition, -1)
+        return {each: stored[each] for each in partitions if each in stored}
+
+    def advance(self, connection: sa.Connection, ends: Offsets) -> Offsets:
+        """Lock and store offsets. Returns for some partitions the offset below which all is written already.
+
+        Offsets may also go back, because a topic can be created again.
+        """
+        for partition in sorted(ends):
+            self._update(connection, partition, self._table.c.next_offset)
+        stored = self._read(connection)
+        written = {each: stored[each] for each in ends if stored.get(each, -1) > self._expected.get(each, -1)}
+        for partition, end in ends.items():
+            if partition not in stored:
+                self._insert(connection, partition, end)
+            elif end > written.get(partition, -1):
+                self._update(connection, partition, end)
+        return written
+
+    def confirm(self, ends: Offsets, written: Offsets) -> None:
+        """Note that the transaction of `advance` is committed."""
+        self._expected |= {each: end for each, end in ends.items() if end >= written.get(each, -1)}
+
+    def _create(self) -> None:
+        with self._database.transaction() as connection:
+            if reflect(connection, self._name) is None:
+                self._table.create(connection)
+
+    def _read(self, connection: sa.Connection) -> dict[TopicPartition, int]:
+        rows = connection.execute(sa.select(self._table).where(self._table.c.connector == self._connector))
+        return {TopicPartition(topic, partition): offset for _, topic, partition, offset in rows}
+
+    def _update(self, connection: sa.Connection, partition: TopicPartition, offset: object) -> None:
+        update = sa.update(self._table).filter_by(**self._key(partition))
+        connection.execute(update.values(next_offset=offset))
+
+    def _insert(self, connection: sa.Connection, partition: TopicPartition, offset: int) -> None:
+        try:
+            connection.execute(sa.insert(self._table).values(**self._key(partition), next_offset=offset))
+        except exc.IntegrityError:
+            raise Retry(f"Another task has written to {self._name} at the same time.") from None
+
+    def _key(self, partition: TopicPartition) -> dict[str, object]:
+        return {
+            "connector": self._connector,
+            "topic": partition.topic,
+            "kafka_partition": partition.partition,
+        }

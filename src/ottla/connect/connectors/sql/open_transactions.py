@@ -1,0 +1,63 @@
+"""Asks a database for the transactions that may still commit rows below a position. It needs no privilege."""
+
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy import exc
+
+from ottla.connect.connectors.sql.barrier import OpenTransactions
+
+_RUNNING: Final = """
+    SELECT DISTINCT l.virtualtransaction || ' of process ' || l.pid
+    FROM pg_locks l JOIN pg_stat_activity a USING (pid)
+    WHERE a.datname = current_database() AND a.usesysid IS NOT NULL AND l.pid <> pg_backend_pid()
+"""
+_WRITING: Final = " AND l.locktype = 'relation' AND l.mode NOT IN ('AccessShareLock', 'RowShareLock')"
+_ON_TABLE: Final = """
+    AND (
+        (SELECT relkind <> 'r' OR relhassubclass OR relispartition
+            FROM pg_class WHERE oid = to_regclass(:name))
+        OR l.relation = to_regclass(:name)
+        OR l.relation = to_regclass(pg_get_serial_sequence(:name, :id))
+        OR pg_get_serial_sequence(:name, :id) IS NULL AND l.relation IN (SELECT seqrelid FROM pg_sequence)
+    )
+"""
+"""A transaction can also take an id from the sequence, and insert its row later."""
+_PREPARED: Final = "SELECT transaction::text FROM pg_prepared_xacts WHERE database = current_database()"
+
+
+def shows_open_transactions(connection: sa.Connection) -> bool:
+    """A standby of PostgreSQL does not know the transactions of its primary."""
+    if connection.dialect.name == "postgresql":
+        return not connection.scalar(sa.text("SELECT pg_is_in_recovery()"))
+    return connection.dialect.name == "sqlite"
+
+
+def open_transactions(
+    connection: sa.Connection, quoted_table: str | None, id_column: str | None
+) -> OpenTransactions:
+    """Return those that can hold an id of `id_column`, or without that column a timestamp.
+
+    A timestamp is usually the start of its transaction, so one that has not written yet counts too.
+    """
+    if connection.dialect.name == "postgresql":
+        query = _RUNNING + (_WRITING if id_column else "") + (_ON_TABLE if id_column and quoted_table else "")
+        running = frozenset(connection.scalars(sa.text(query), {"name": quoted_table, "id": id_column}))
+        return OpenTransactions(running, frozenset(connection.scalars(sa.text(_PREPARED))))
+    if connection.dialect.name == "sqlite" and not id_column and _has_writer(connection):
+        return OpenTransactions(frozenset({"of the writer"}))
+    return OpenTransactions()  # SQLite has one writer at a time, so its ids are committed in order
+
+
+def _has_writer(connection: sa.Connection) -> bool:
+    connection.exec_driver_sql("PRAGMA busy_timeout = 100")
+    try:
+        connection.exec_driver_sql("BEGIN IMMEDIATE")
+        connection.exec_driver_sql("ROLLBACK")
+    except exc.OperationalError as error:
+        if not getattr(error.orig, "sqlite_errorname", "").startswith("SQLITE_BUSY"):
+            raise
+        return True
+    finally:
+        connection.exec_driver_sql("PRAGMA busy_timeout = 5000")
+    return False

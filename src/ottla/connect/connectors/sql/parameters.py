@@ -1,0 +1,158 @@
+"""Turns the value of a field into the parameter for a column. A value that would change is refused."""
+
+from base64 import b64decode
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, time, timedelta, tzinfo
+from decimal import Decimal
+from typing import Any, Final
+
+import msgspec
+import sqlalchemy as sa
+from sqlalchemy.dialects import postgresql
+
+from ottla.connect.api.schema import Schema
+from ottla.connect.connectors.sql.debezium import EPOCH, LOGICAL_TYPES, time_of_day
+
+Convert = Callable[[Any], Any]
+"""Gets each value except None. Raises one of `WRONG_VALUE`."""
+WRONG_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError)
+_JSON: Final = msgspec.json.Encoder(decimal_format="number")
+
+
+@dataclass(frozen=True)
+class Parameters:
+    """Creates the functions for the columns of one database."""
+
+    dialect: str
+    zone: tzinfo
+
+    def converter(self, column: Any, schema: Schema | None, *, is_event: bool) -> Convert:
+        """Return the function for a SQLAlchemy type."""
+        name = schema.name if schema else None
+        convert = self._of_column(column, schema, is_event)
+        if isinstance(column, sa.JSON) and name == "io.debezium.data.Json":
+            return str
+        if name in LOGICAL_TYPES and not isinstance(column, sa.Integer):
+            convert = _chain(LOGICAL_TYPES[name][1], convert)
+        return _chain(convert, _for_sqlite) if self.dialect == "sqlite" else convert
+
+    def _of_column(self, column: Any, schema: Schema | None, is_event: bool) -> Convert:
+        if isinstance(column, sa.ARRAY):
+            element = self.converter(column.item_type, schema and schema.value_schema, is_event=is_event)
+            return lambda value: _array(value, element)
+        if isinstance(column, sa.DateTime | sa.Time):
+            # Without a schema, the unit of a number is Connect's, or what Debezium uses for such a column.
+            precision = getattr(column, "precision", None)
+            is_micro = is_event and (precision is None or precision > 3)
+            unit = timedelta(microseconds=1 if is_micro else 1000)
+            if isinstance(column, sa.Time):
+                return lambda value: time_of_day(unit * value) if type(value) is int else value
+            return lambda value: self._timestamp(value, unit, has_zone=column.timezone)
+        if isinstance(column, sa.JSON):
+            return _json_or_text if is_event or schema is not None else _json
+        for kinds, convert in _SIMPLE:
+            if isinstance(column, kinds):
+                return convert
+        return _scalar if self.dialect == "sqlite" else _text
+
+    def _timestamp(self, value: Any, unit: timedelta, *, has_zone: bool) -> Any:
+        if type(value) in (int, float):
+            value = (EPOCH + unit * value).replace(tzinfo=UTC)
+        elif value in ("infinity", "-infinity"):
+            return value
+        elif type(value) is str or type(value) is date:
+            value = datetime.fromisoformat(str(value))
+        if not isinstance(value, datetime):
+            raise TypeError
+        if value.tzinfo is None:
+            return value.replace(tzinfo=self.zone) if has_zone else value
+        return value if has_zone else value.astimezone(self.zone).replace(tzinfo=None)
+
+
+def _chain(first: Convert, second: Convert) -> Convert:
+    return lambda value: second(first(value))
+
+
+def _array(value: Any, element: Convert) -> list[Any]:
+    if not isinstance(value, list):
+        raise TypeError
+    return [
+        None if each is None else _array(each, element) if isinstance(each, list) else element(each)
+        for each in value
+    ]
+
+
+def _integer(value: Any) -> int:
+    if type(value) is int:
+        return value
+    if isinstance(value, bytes) or (not isinstance(value, str) and int(value) != value):
+        raise ValueError
+    return int(value)
+
+
+def _number(value: Any) -> Any:
+    if type(value) is float:
+        return Decimal(repr(value))  # PostgreSQL would keep only 15 digits of a float
+    if type(value) not in (int, str, Decimal):
+        raise TypeError
+    return Decimal(value) if type(value) is str else value
+
+
+def _boolean(value: Any) -> bool:
+    return {"true": True, "false": False, 1: True, 0: False}[value.lower() if type(value) is str else value]
+
+
+def _binary(value: Any) -> bytes:
+    return value if type(value) is bytes else b64decode(value, validate=True)
+
+
+def _date(value: Any) -> date:
+    if type(value) is int:
+        return EPOCH.date() + timedelta(value)
+    return value.date() if isinstance(value, datetime) else date.fromisoformat(str(value))
+
+
+def _interval(value: Any) -> Any:
+    if type(value) is int:
+        value = timedelta(microseconds=value)
+    return value if isinstance(value, timedelta) else _text(value)
+
+
+def _json(value: Any) -> str:
+    return _JSON.encode(value).decode()
+
+
+def _json_or_text(value: Any) -> str:
+    """A source has read a column of JSON as text."""
+    return value if type(value) is str else _json(value)
+
+
+def _text(value: Any) -> str:
+    if type(value) is str:
+        return value
+    if isinstance(value, bytes):
+        return value.decode()
+    if isinstance(value, date | time):
+        return value.isoformat()
+    return _json(value).strip('"') if isinstance(value, timedelta) else _json(value)
+
+
+def _scalar(value: Any) -> Any:
+    return _json(value) if isinstance(value, dict | list) else value
+
+
+def _for_sqlite(value: Any) -> Any:
+    return str(value) if isinstance(value, Decimal | date | time) else value
+
+
+_SIMPLE: Final[tuple[tuple[Any, Convert], ...]] = (
+    (sa.String, _text),
+    (sa.Integer, _integer),
+    (sa.Float, float),
+    (sa.Numeric, _number),
+    (sa.Boolean, _boolean),
+    (sa.LargeBinary | sa.BINARY | sa.VARBINARY, _binary),
+    (sa.Date, _date),
+    (postgresql.INTERVAL, _interval),
+)

@@ -1,0 +1,53 @@
+"""Prepares psycopg's connections for the source and the sink."""
+
+from typing import Any, Final
+
+import psycopg
+from psycopg.abc import AdaptContext, Buffer
+from psycopg.adapt import Loader
+from psycopg.pq import Format
+from psycopg.types.string import TextLoader
+
+_AS_TEXT: Final = (
+    *("json", "jsonb", "uuid", "interval", "inet", "cidr", "timetz", "record"),
+    *(
+        f"{each}{kind}"
+        for each in ("int4", "int8", "num", "date", "ts", "tstz")
+        for kind in ("range", "multirange")
+    ),
+)
+_TEMPORAL: Final = ("date", "time", "timestamp", "timestamptz")
+
+
+class _TemporalLoader(Loader):
+    """Leaves a value such as `infinity` as text, so that only its record is wrong, and not the query."""
+
+    def __init__(self, oid: int, context: AdaptContext | None = None) -> None:
+        super().__init__(oid, context)
+        usual = psycopg.adapters.get_loader(oid, Format.TEXT)
+        assert usual is not None, "psycopg knows these types"
+        self._load = usual(oid, context).load
+
+    def load(self, data: Buffer) -> Any:
+        try:
+            return self._load(data)
+        except psycopg.DataError:
+            return bytes(data).decode()
+
+
+def prepare_source(connection: psycopg.Connection[Any]) -> None:
+    for name in _AS_TEXT:
+        connection.adapters.register_loader(name, TextLoader)
+    for name in _TEMPORAL:
+        connection.adapters.register_loader(name, _TemporalLoader)
+    connection.prepare_threshold = None  # a prepared `SELECT *` fails when its table changes
+    connection.execute("SET DateStyle = ISO; SET TimeZone = UTC")
+    connection.commit()
+    connection.read_only = True
+    connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
+
+
+def prepare_sink(connection: psycopg.Connection[Any]) -> None:
+    """The locks of a task whose machine has vanished must not stop the next task for hours."""
+    connection.execute("SET idle_in_transaction_session_timeout = '60s'")
+    connection.commit()

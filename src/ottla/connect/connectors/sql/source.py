@@ -1,0 +1,137 @@
+"""The connector `JdbcSourceConnector`."""
+
+from collections.abc import Generator, Mapping, Sequence
+from typing import Self
+from zlib import crc32
+
+import sqlalchemy as sa
+
+from ottla import __version__
+from ottla.client.ports import current_ports
+from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.connectors.sql.database import Database, time_zone
+from ottla.connect.connectors.sql.fields import Fields
+from ottla.connect.connectors.sql.source_keys import SourceKeys
+from ottla.connect.connectors.sql.table_reader import TableReader
+from ottla.connect.connectors.sql.tables import TableName
+from ottla.protocol.config_exception import ConfigException, invalid
+
+
+class SqlSource(Source, SourceKeys):
+    """Polls tables or a query for new and changed rows. It waits for rows that are committed out of order."""
+
+    class_name = "io.confluent.connect.jdbc.JdbcSourceConnector"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+    can_resume_exactly = True
+    poll_interval_ms = 100
+
+    @classmethod
+    def configured(cls, properties: Mapping[str, str]) -> Self:
+        source = super().configured(properties)
+        is_required = properties.get("exactly.once.support", "").strip().lower() == "required"
+        if is_required and "incrementing" not in source.mode:
+            raise invalid(
+                "mode", source.mode, "Exactly-once delivery needs a mode with an incrementing column"
+            )
+        return source
+
+    def __post_init__(self) -> None:
+        self.address()
+        if sum(map(bool, (self.query, self.table_whitelist, self.table_blacklist))) > 1:
+            raise ConfigException("Set only one of query, table.whitelist and table.blacklist.")
+        if self.query and not self.topic_prefix:
+            raise invalid("topic.prefix", "", "With query, it must be the name of the topic")
+        if "timestamp" in self.mode and not self.timestamp_column_name:
+            raise invalid("timestamp.column.name", "", f"mode={self.mode} needs it")
+
+    def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
+        return [{}] * (1 if self.query else min(tasks_max, len(self.table_whitelist) or tasks_max))
+
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        names = {"incrementing", "timestamp", "timestamp_nanos"}
+        if not offset.keys() <= names or any(type(each) is not int for each in offset.values()):
+            raise ConnectError("An offset has the numbers incrementing, timestamp and timestamp_nanos.")
+
+    def open(self) -> None:
+        self._database = Database(self.address(), self.task, is_source=True)
+        self._fields = Fields(
+            dialect=self._database.dialect,
+            zone=time_zone(self.db_timezone),
+            numeric_mapping=self.numeric_mapping,
+            timestamp_granularity=self.timestamp_granularity,
+        )
+        self._readers: dict[TableName | None, TableReader] = {}
+        self._listing_due_s = 0.0
+        self._round: Generator[list[SourceRecord], None, None] | None = None
+
+    def poll(self) -> list[SourceRecord]:
+        """A query stays open between calls, so that a large table needs little memory."""
+        batches, self._round = self._round or self._read_due_tables(), None
+        records = next(batches, [])
+        if records:
+            self._round = batches
+        return records
+
+    def close(self) -> None:
+        try:
+            if self._round is not None:
+                self._round.close()
+        except Retry:
+            pass  # the connection was broken already
+        finally:
+            self._database.close()
+
+    def _read_due_tables(self) -> Generator[list[SourceRecord], None, None]:
+        now_s = current_ports().wall_s
+        if now_s() >= self._listing_due_s:
+            known = self._readers
+            self._readers = {
+                table: known.get(table) or TableReader(table, self, self._fields)
+                for table in self._own_tables()
+            }
+            self._listing_due_s = now_s() + self.table_poll_interval_ms / 1000
+        for reader in self._readers.values():
+            if now_s() >= reader.due_s:
+                try:
+                    yield from self._read(reader, now_s())
+                except ConnectError as error:
+                    self._listing_due_s = 0  # the table may be gone
+                    kind = Retry if isinstance(error, Retry) else ConnectError
+                    raise kind(f"The source can't read {reader.name}. {error}") from None
+                reader.due_s = 0 if reader.barrier else now_s() + self.query_interval_ms / 1000
+
+    def _read(self, reader: TableReader, now_s: float) -> Generator[list[SourceRecord], None, None]:
+        offset = self.task.offset(reader.partition)
+        with self._database.transaction() as connection:
+            if offset is None and self.timestamp_initial is not None and "timestamp" in self.mode:
+                offset = reader.first_offset(connection)
+                self.blocking.advance(reader.partition, offset)
+            yield from reader.read(connection, offset or {}, now_s)
+
+    def _own_tables(self) -> Sequence[TableName | None]:
+        """The share of a task does not depend on which other tables exist, so no table changes its task."""
+        if self.query:
+            return [None]
+        if self.table_whitelist:
+            tables = list(dict.fromkeys(map(self._named, self.table_whitelist)))
+            return tables[self.task.id :: self.task.count]
+        schema, types = self.schema_pattern or None, {each.upper() for each in self.table_types}
+        with self._database.transaction() as connection:
+            inspector = sa.inspect(connection)
+            names = inspector.get_table_names(schema) if types != {"VIEW"} else []
+            names += inspector.get_view_names(schema) if "VIEW" in types else []
+            schema = schema or inspector.default_schema_name
+        unwanted = set(map(self._named, self.table_blacklist))
+        return [
+            self._named(name, is_qualified=False)
+            for name in sorted(names)
+            if unwanted.isdisjoint({TableName(None, name), TableName(schema, name)})
+            and crc32(name.encode()) % self.task.count == self.task.id
+        ]
+
+    def _named(self, text: str, *, is_qualified: bool = True) -> TableName:
+        *schemas, name = text.split(".") if is_qualified else [text]
+        return TableName(schemas[-1] if schemas else self.schema_pattern or None, name)

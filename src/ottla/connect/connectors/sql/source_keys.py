@@ -1,0 +1,53 @@
+"""The settings of `JdbcSourceConnector`."""
+
+from typing import Literal
+
+from ottla.connect.api.settings import setting
+from ottla.connect.connectors.sql.database import DatabaseKeys
+
+
+def _check_types(types: list[str]) -> None:
+    if not types or not {each.upper() for each in types} <= {"TABLE", "PARTITIONED TABLE", "VIEW"}:
+        raise ValueError("Use TABLE, VIEW, or both")
+
+
+class SourceKeys(DatabaseKeys):
+    """What the source reads, and how."""
+
+    mode: Literal["bulk", "incrementing", "timestamp", "timestamp+incrementing"] = setting(importance="HIGH")
+    """How new rows are found: by a growing id, by the time of their last change, or by both. `bulk` reads
+    all rows each time."""
+    topic_prefix: str = setting(default="", importance="HIGH")
+    """The topic of a table is this text and the table's name. With `query`, it is the whole name."""
+    table_whitelist: list[str] = setting(default=[])
+    """The tables to read, as `TABLE` or `SCHEMA.TABLE`. Default: all in the schema."""
+    table_blacklist: list[str] = setting(default=[])
+    """The tables to leave out."""
+    table_types: list[str] = setting(default=["TABLE"], check=_check_types, importance="LOW")
+    """`TABLE`, `VIEW`, or both. It does not limit `table.whitelist`."""
+    schema_pattern: str = ""
+    """The name of the schema. Default: that of the connection."""
+    query: str = ""
+    """A `SELECT` to read instead of tables. It may have its own `WHERE`."""
+    incrementing_column_name: str = ""
+    """The column with the growing id. Default: the primary key, if that is one column."""
+    timestamp_column_name: list[str] = setting(default=[])
+    """The column with the time of the last change. Of several, the first that is not null counts."""
+    timestamp_initial: int | None = setting(default=None, at_least=-1, at_most=253_402_214_400_000)
+    """Where to start without an offset, in milliseconds since 1970. -1: now. Default: at the oldest row."""
+    timestamp_delay_interval_ms: int | None = setting(default=None, at_least=0, at_most=2**40)
+    """How long a new row waits, so that rows before it can still be committed. Default: 0 if the database
+    shows its open transactions, and else 30,000."""
+    validate_non_null: bool = True
+    """Whether the task fails if the id or all timestamps of a table may be null. Such rows are never read."""
+    query_interval_ms: int = setting(default=5000, key="poll.interval.ms", type="INT", at_least=0)
+    """The pause after a table has been read."""
+    table_poll_interval_ms: int = setting(default=60_000, at_least=0, importance="LOW")
+    """How often the task looks for new tables."""
+    batch_max_rows: int = setting(default=100, type="INT", at_least=1, importance="LOW")
+    """The most rows that are fetched together."""
+    numeric_mapping: Literal["none", "precision_only", "best_fit", "best_fit_eager_double"] = "none"
+    """`none`: a `NUMERIC` is a Decimal. `precision_only`: up to 18 digits without a fraction are an integer.
+    `best_fit`: with a fraction they are a float. `best_fit_eager_double`: all fractions are floats."""
+    timestamp_granularity: Literal["connect_logical", "micros_long", "nanos_long"] = "connect_logical"
+    """`connect_logical` has only milliseconds. The others are numbers since 1970."""

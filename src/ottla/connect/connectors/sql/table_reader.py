@@ -1,0 +1,216 @@
+"""Reads the new rows of one table, or of the query."""
+
+import logging
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final
+
+import sqlalchemy as sa
+
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.connectors.sql.barrier import Barrier
+from ottla.connect.connectors.sql.fields import Fields
+from ottla.connect.connectors.sql.open_transactions import open_transactions, shows_open_transactions
+from ottla.connect.connectors.sql.parameters import WRONG_VALUE
+from ottla.connect.connectors.sql.positions import Condition, Order
+from ottla.connect.connectors.sql.source_keys import SourceKeys
+from ottla.connect.connectors.sql.tables import TableName, reflect
+
+_log: Final = logging.getLogger("ottla.connect")
+_BLIND_DELAY_MS: Final = 30_000
+_ROUNDING: Final = timedelta(seconds=1)
+"""A column may keep only whole seconds, so a later transaction can still get a timestamp this old."""
+_WARNING_S: Final = 60
+_EVERYTHING: Final[sa.ColumnClause[Any]] = sa.literal_column("*")
+_CLOCKS: Final = {
+    "postgresql": "SELECT extract(epoch FROM clock_timestamp())",
+    "mysql": "SELECT unix_timestamp(now(6))",
+    "sqlite": "SELECT (julianday('now') - 2440587.5) * 86400",
+}
+
+
+class TableReader:
+    """Its methods run in a transaction of the caller."""
+
+    def __init__(self, table: TableName | None, keys: SourceKeys, fields: Fields) -> None:
+        self._table, self._keys, self._fields = table, keys, fields
+        self.name = "the query" if table is None else f"the table {table}"
+        self.partition: Position = (
+            {"query": "query"} if table is None else {"protocol": "1", "table": str(table)}
+        )
+        self.due_s = 0.0
+        self.barrier: Barrier | None = None
+        self._warned_s = 0.0
+        self._order: Order | None = None
+        self._topic = keys.topic_prefix + ("" if table is None else table.name)
+        self._from: Any
+        if table is None:
+            query = keys.query.rstrip("; \n").replace(":", r"\:")
+            self._from = sa.text(f"({query}\n) AS ottla_query")
+        else:
+            self._from = sa.table(table.name, schema=table.schema)
+
+    def read(self, connection: sa.Connection, offset: Position, now_s: float) -> Iterator[list[SourceRecord]]:
+        """Yield the rows after the offset that are safe to read. Afterwards, `barrier` says if more wait."""
+        if self._keys.mode == "bulk":
+            yield from self._batches(connection, None, [])
+            return
+        order = self._order = self._order or self._find_order(connection)
+        if self.barrier is None:
+            self.barrier = self._new_barrier(connection, order, offset, now_s)
+        if self.barrier is not None and self._is_passed(connection, order, self.barrier, now_s):
+            position, self.barrier = self.barrier.position, None
+            yield from self._batches(connection, order, [*order.after(offset), order.up_to(position)])
+
+    def first_offset(self, connection: sa.Connection) -> Position:
+        """Return the offset for `timestamp.initial`."""
+        order = self._order = self._order or self._find_order(connection)
+        initial_ms = self._keys.timestamp_initial or 0
+        moment = _clock(connection) if initial_ms == -1 else datetime.fromtimestamp(initial_ms / 1000, UTC)
+        return order.offset_at(moment, self._fields.zone)
+
+    def _select(self, *columns: Any) -> Any:
+        return sa.select(*columns).select_from(self._from)
+
+    def _find_order(self, connection: sa.Connection) -> Order:
+        keys, columns = self._keys, self._columns(connection)
+        id_name = None
+        if "incrementing" in keys.mode:
+            id_name = keys.incrementing_column_name or self._primary_key(connection)
+        timestamps = keys.timestamp_column_name if "timestamp" in keys.mode else []
+        order = Order(
+            self._fields.dialect, {each["name"]: each["type"] for each in columns}, timestamps, id_name
+        )
+        required = {each["name"] for each in columns if not each["nullable"] or each.get("primary_key")}
+        for names in (order.timestamp_names, [order.id_name] if order.id_name else []):
+            if self._table and keys.validate_non_null and names and required.isdisjoint(names):
+                raise ConnectError(
+                    f"The column {names[0]} may be null, and such rows would never be read. "
+                    "Make it NOT NULL, or set validate.non.null=false."
+                )
+        return order
+
+    def _primary_key(self, connection: sa.Connection) -> str:
+        if self._table is not None:
+            key = sa.inspect(connection).get_pk_constraint(self._table.name, self._table.schema)
+            if len(key["constrained_columns"]) == 1:
+                return key["constrained_columns"][0]
+        raise ConnectError("Set incrementing.column.name.")
+
+    def _new_barrier(
+        self, connection: sa.Connection, order: Order, offset: Position, now_s: float
+    ) -> Barrier | None:
+        delay_ms = self._keys.timestamp_delay_interval_ms
+        if delay_ms is None:
+            delay_ms = 0 if shows_open_transactions(connection) else _BLIND_DELAY_MS
+        conditions = order.after(offset)
+        if order.timestamp_names:
+            self._check_timestamps(connection, order)
+            latest = _clock(connection) - max(_ROUNDING, timedelta(milliseconds=delay_ms))
+            conditions.append(order.not_later_than(latest, self._fields.zone))
+            delay_ms = 0
+        position = connection.scalar(self._select(sa.func.max(order.terms[0])).where(*conditions))
+        if position is None:
+            return None
+        self._warned_s = now_s + delay_ms / 1000
+        return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
+
+    def _check_timestamps(self, connection: sa.Connection, order: Order) -> None:
+        unreadable = order.unreadable()
+        if unreadable is not None and connection.scalar(self._select(1).where(unreadable).limit(1)):
+            raise ConnectError(f"Each {order.timestamp_names[0]} must be a text such as 2026-01-31 12:00:00.")
+
+    def _is_passed(self, connection: sa.Connection, order: Order, barrier: Barrier, now_s: float) -> bool:
+        if not any(barrier.waiting_for):
+            return now_s >= barrier.earliest_s
+        if barrier.is_passed(self._open_transactions(connection, order), now_s):
+            return True
+        if now_s >= self._warned_s + _WARNING_S:
+            self._warned_s = now_s
+            names = ", ".join(sorted(barrier.waiting_for.running | barrier.waiting_for.prepared))
+            _log.warning("New rows of %s wait for the end of these transactions: %s", self.name, names)
+        return False
+
+    def _open_transactions(self, connection: sa.Connection, order: Order) -> Any:
+        quote = connection.dialect.identifier_preparer.quote_identifier
+        name = self._table and ".".join(quote(each).replace("%%", "%") for each in self._table if each)
+        return open_transactions(connection, name, None if order.timestamp_names else order.id_name)
+
+    def _columns(self, connection: sa.Connection) -> list[Any]:
+        """Lock the table against changes of its columns, and describe them."""
+        with connection.execute(self._select(_EVERYTHING).where(sa.false())) as result:
+            described = list(result.cursor.description)
+        if self._table is not None and (columns := reflect(connection, self._table)):
+            return columns
+        return [{"name": each[0], "type": _type_of(connection, each), "nullable": True} for each in described]
+
+    def _batches(
+        self, connection: sa.Connection, order: Order | None, conditions: list[Condition]
+    ) -> Iterator[list[SourceRecord]]:
+        columns = self._columns(connection)
+        names, terms = [each["name"] for each in columns], order.terms if order else []
+        if len(set(names)) < len(names):
+            raise ConnectError("Two columns have the same name. Rename one with AS.")
+        schema, conversions = self._describe(columns)
+        selected: list[Any] = [sa.column(sa.quoted_name(name, quote=True)) for name in names]
+        labels = [term.label(f"ottla_{at}") for at, term in enumerate(terms)]
+        query = self._select(*selected, *labels).where(*conditions).order_by(*terms)
+        size, width = self._keys.batch_max_rows, len(names)
+        with connection.execute(query.execution_options(yield_per=size)) as result:
+            rows = result.fetchmany(size)
+            while rows:
+                following = result.fetchmany(size)
+                places: list[Any] = [row[width:] for row in (*rows, *following[:1])] + [None]
+                yield [
+                    SourceRecord(
+                        topic=self._topic,
+                        value=_value(names, row, conversions),
+                        value_schema=schema,
+                        source_partition=self.partition,
+                        # Of rows with the same position, only the last may move the offset.
+                        source_offset=order.offset(place) if order and place != next_place else None,
+                    )
+                    for row, place, next_place in zip(rows, places, places[1:], strict=False)
+                ]
+                rows = following
+
+    def _describe(self, columns: list[Any]) -> tuple[Schema | None, list[tuple[str, Any]]]:
+        if any(each["type"] is None for each in columns):
+            return None, []
+        schemas, conversions = {}, []
+        for column in columns:
+            schema, convert = self._fields.of(column["type"])
+            schemas[column["name"]] = schema.as_optional() if column["nullable"] else schema
+            if convert is not None:
+                conversions.append((column["name"], convert))
+        return Schema(Type.STRUCT, name=self._table and self._table.name, fields=schemas), conversions
+
+
+def _value(names: list[str], row: Sequence[Any], conversions: list[tuple[str, Any]]) -> dict[str, Any]:
+    value = dict(zip(names, row, strict=False))
+    for name, convert in conversions:
+        if value[name] is not None:
+            with suppress(*WRONG_VALUE):
+                value[name] = convert(value[name])
+    return value
+
+
+def _clock(connection: sa.Connection) -> datetime:
+    return datetime.fromtimestamp(float(connection.scalar(sa.text(_CLOCKS[connection.dialect.name]))), UTC)
+
+
+def _type_of(connection: sa.Connection, described: Any) -> Any:
+    """Return SQLAlchemy's type for a column of a query. Only PostgreSQL tells it exactly."""
+    if connection.dialect.name != "postgresql":
+        return None
+    name = connection.scalar(sa.text("SELECT format_type(:oid, NULL)"), {"oid": described.type_code})
+    kind = getattr(connection.dialect, "ischema_names", {}).get(name.removesuffix("[]"), sa.types.NullType)
+    element: Any
+    if kind is sa.NUMERIC:
+        element = kind(described.precision, described.scale)
+    else:
+        element = kind(timezone=True) if "with time zone" in name else kind()
+    return sa.ARRAY(element) if name.endswith("[]") else element

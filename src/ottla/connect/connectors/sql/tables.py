@@ -1,0 +1,129 @@
+"""Finds, creates and extends the tables of the sink."""
+
+import warnings
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+import sqlalchemy as sa
+from sqlalchemy import exc
+from sqlalchemy.schema import CreateColumn, CreateTable
+
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.connectors.sql.changes import Change
+from ottla.connect.connectors.sql.database import Database
+from ottla.connect.connectors.sql.new_columns import SqlType, column_type
+from ottla.connect.converters.values.wrong_value import WrongValue
+
+_NAME_BYTES_MAX: Final = 63
+"""PostgreSQL cuts longer names silently."""
+_COLUMNS_MAX: Final = 1000
+
+
+class TableName(NamedTuple):
+    """A table, in a schema or else in the default schema of the connection."""
+
+    schema: str | None
+    name: str
+
+    def __str__(self) -> str:
+        return f"{self.schema}.{self.name}" if self.schema else self.name
+
+
+def reflect(connection: sa.Connection, table: TableName) -> list[Any] | None:
+    """Return SQLAlchemy's descriptions of the columns, or None if the table does not exist."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", exc.SAWarning)  # about types that it does not know
+        try:
+            return list(sa.inspect(connection).get_columns(table.name, table.schema))
+        except exc.NoSuchTableError:
+            return None
+
+
+def find_column(field: str, columns: Mapping[str, Any]) -> str | None:
+    """Return the column with the name of a field, or else one whose name differs only in its case."""
+    if field in columns:
+        return field
+    return next((each for each in columns if each.lower() == str(field).lower()), None)
+
+
+class Tables:
+    """Remembers the columns of tables. Each change of a table has a transaction of its own."""
+
+    def __init__(self, database: Database, *, creates: bool, evolves: bool, folds_names: bool) -> None:
+        self._database, self._creates, self._evolves = database, creates, evolves
+        self._folds_names = folds_names
+        self._known: dict[TableName, dict[str, SqlType]] = {}
+
+    def forget(self) -> None:
+        self._known.clear()
+
+    def columns_for(self, table: TableName, change: Change) -> dict[str, SqlType] | None:
+        """Return the columns of a table that is ready for a change. None: the row to delete has no table."""
+        columns = self._known.get(table)
+        if columns is not None and not self._missing(change, columns):
+            return columns
+        columns = self._read(table)
+        if columns is None and not self._creates:
+            raise ConnectError(f"The table {table} does not exist. Create it, or set auto.create=true.")
+        if columns is None and change.action == "delete":
+            return None
+        if columns is None or self._missing(change, columns):
+            self._define(table, change, columns)
+        return self._known[table]
+
+    def _read(self, table: TableName) -> dict[str, SqlType] | None:
+        with self._database.transaction() as connection:
+            found = reflect(connection, table)
+        if found is None:
+            return None
+        self._known[table] = {each["name"]: each["type"] for each in found}
+        return self._known[table]
+
+    def _missing(self, change: Change, columns: Mapping[str, SqlType]) -> list[str]:
+        """A null without a schema has no type, so its column is created with the first other value."""
+        return [
+            name
+            for name, value in change.values.items()
+            if (value is not None or name in change.schemas) and find_column(name, columns) is None
+        ]
+
+    def _define(self, table: TableName, change: Change, columns: dict[str, SqlType] | None) -> None:
+        missing = self._missing(change, columns or {})
+        if columns is not None and not self._evolves:
+            raise WrongValue(
+                f"The table {table} has no column for the field. Add one, set auto.evolve=true, or leave "
+                "the field out with fields.whitelist."
+            ).within(missing[0])
+        if not 0 < len(missing) <= _COLUMNS_MAX - len(columns or ()):
+            raise DataError(f"The table {table} must have 1 to {_COLUMNS_MAX} columns.")
+        if len({str(name).lower() for name in missing}) < len(missing):
+            raise DataError("The names of two fields differ only in their case. Rename one of them.")
+        new = [self._column(name, change, is_new_table=columns is None) for name in missing]
+        try:
+            self._execute(sa.Table(table.name, sa.MetaData(), *new, schema=table.schema), columns is None)
+        except ConnectError:
+            if self._read(table) is None or self._known[table].keys() == (columns or {}).keys():
+                raise
+            self.columns_for(table, change)  # another task has changed the table at the same time
+        else:
+            self._read(table)
+
+    def _column(self, name: str, change: Change, *, is_new_table: bool) -> sa.Column[Any]:
+        if not (isinstance(name, str) and name.isprintable() and 0 < len(name.encode()) <= _NAME_BYTES_MAX):
+            raise DataError(f"The name of a column must have 1 to {_NAME_BYTES_MAX} printable bytes.")
+        is_key = is_new_table and name in change.key
+        sql_type = column_type(
+            change.schemas.get(name), change.values[name], self._database.dialect, is_key=is_key
+        )
+        name = name.lower() if self._folds_names else name
+        return sa.Column(name, sql_type, primary_key=is_key, autoincrement=False, quote=True)
+
+    def _execute(self, table: sa.Table, is_new: bool) -> None:
+        with self._database.transaction() as connection:
+            if is_new:
+                connection.execute(CreateTable(table))
+                return
+            name = connection.dialect.identifier_preparer.format_table(table)
+            for column in table.columns:
+                definition = CreateColumn(column).compile(dialect=connection.dialect)
+                connection.exec_driver_sql(f"ALTER TABLE {name} ADD COLUMN {definition}")

@@ -1,0 +1,129 @@
+from typing import Any
+
+import pytest
+
+from ottla.connect import ConfigException, ConnectError, DataError
+from ottla.connect.connectors.sql.debezium import PLACEHOLDER
+from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.testing import SinkDriver, check_sink
+from tests.connect.connectors.sql.conftest import Sqlite
+
+BY_KEY = {"insert_mode": "upsert", "pk_mode": "record_key", "delete_enabled": True, "auto_create": True}
+
+
+def event(op: str, after: object) -> dict[str, Any]:
+    return {"before": None, "after": after, "source": {}, "op": op}
+
+
+def test_json_without_a_schema_creates_and_extends_a_table(db: Sqlite) -> None:
+    with SinkDriver(SqlSink, db.config(auto_create=True, auto_evolve=True)) as sink:
+        sink.write({"bed": 7, "note": None}, {"bed": 7.5, "note": "ok"}, {"bed": 8, 'a %:"': {"b": [1]}})
+    assert db.execute("select * from test") == [(7, None, None), (7.5, "ok", None), (8, None, '{"b":[1]}')]
+
+
+def test_upserts_and_deletes_of_one_batch_keep_their_order(db: Sqlite) -> None:
+    with SinkDriver(SqlSink, db.config(**BY_KEY, pk_fields="bed")) as sink:
+        sink.write(None, {"bpm": 1}, {"bpm": 2}, None, {"bpm": 3}, key=7)
+        sink.write({"bpm": 1}, None, key=8)
+    assert db.execute("select bed, bpm from test") == [(7, 3)]
+
+
+def test_events_of_change_capture_are_applied_without_their_placeholders(db: Sqlite) -> None:
+    db.execute("create table test (id integer primary key, bpm, report text not null)")
+    with SinkDriver(SqlSink, db.config(**BY_KEY)) as sink:
+        sink.write(event("r", {"id": 1, "bpm": 1, "report": "long"}), key={"id": 1})
+        sink.write(event("u", {"id": 1, "bpm": 2, "report": PLACEHOLDER}), key={"id": 1})
+        sink.write(event("c", {"id": 2, "bpm": 1, "report": ""}), event("d", None), None, key={"id": 2})
+    assert db.execute("select * from test") == [(1, 2, "long")]
+
+
+def test_update_never_inserts(db: Sqlite) -> None:
+    db.execute("create table test (ID integer primary key, BPM)", "insert into test values (1, 0)")
+    with SinkDriver(SqlSink, db.config(insert_mode="update", pk_mode="record_value", pk_fields="id")) as sink:
+        sink.write({"id": 1, "bpm": 5}, {"id": 2, "bpm": 6})
+    assert db.execute("select * from test") == [(1, 5)]
+
+
+def test_the_place_in_kafka_as_key_makes_repeats_harmless(db: Sqlite) -> None:
+    config = db.config(insert_mode="upsert", pk_mode="kafka", auto_create=True, fields_whitelist="bpm")
+    with SinkDriver(SqlSink, config) as sink:
+        sink.write({"bpm": 5, "name": "x"})
+        sink.restart()
+        sink.write()
+    assert db.execute("select * from test") == [("test", 0, 0, 5)]
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [
+        {"bpm": -1},
+        {"bpm": 1.5},
+        {"bpm": "hush"},
+        {"bpm": 2**70},
+        {"other": 1},
+        {},
+        "hush",
+        None,
+        {"bpm": 1, "BPM": 2},
+    ],
+)
+def test_a_wrong_record_affects_only_itself(db: Sqlite, wrong: object) -> None:
+    db.execute("create table test (bpm integer check (bpm > 0))")
+    with SinkDriver(SqlSink, db.config(errors_tolerance="all")) as sink:
+        sink.write({"bpm": 1}, wrong, {"bpm": 2})
+        assert sink.wrong_offsets == [1]
+    assert db.execute("select * from test") == [(1,), (2,)]
+
+
+def test_stored_offsets_do_not_pass_a_record_that_fails_the_task(db: Sqlite) -> None:
+    db.execute("create table test (bpm integer check (bpm > 0))")
+    with SinkDriver(SqlSink, db.config(offsets_table="offsets")) as sink, pytest.raises(DataError):
+        sink.write({"bpm": 1}, {"bpm": -1}, {"bpm": 2})
+    assert db.execute("select next_offset from offsets") == [(1,)]
+
+
+def test_with_stored_offsets_each_record_is_inserted_once(db: Sqlite) -> None:
+    def prepare() -> dict[str, object]:
+        db.path.unlink(missing_ok=True)
+        return db.config(auto_create=True, offsets_table="offsets")
+
+    check_sink(
+        SqlSink,
+        prepare,
+        [{"n": 1}, {"n": 2}],
+        lambda: [{"n": n} for (n,) in db.execute("select * from test")],
+    )
+
+
+def test_two_tasks_that_both_own_a_partition_insert_each_record_once(db: Sqlite) -> None:
+    config = db.config(auto_create=True, offsets_table="offsets")
+    with SinkDriver(SqlSink, config) as old, SinkDriver(SqlSink, config) as new:
+        old.write({"n": 0}, {"n": 1})
+        new.write({"n": 0})
+        new.write({"n": 1}, {"n": 2})
+        old.write({"n": 2}, {"n": 3})
+    assert db.execute("select * from test") == [(0,), (1,), (2,), (3,)]
+
+
+def test_a_table_that_was_dropped_is_created_again(db: Sqlite) -> None:
+    with SinkDriver(
+        SqlSink, db.config(auto_create=True, table_name_format="of_${topic}", topics="a.b")
+    ) as sink:
+        sink.write({"n": 1})
+        db.execute('drop table "of_a.b"')
+        sink.write({"n": 2})
+    assert db.execute('select * from "of_a.b"') == [(2,)]
+
+
+def test_a_missing_table_is_not_the_fault_of_a_record(db: Sqlite) -> None:
+    with (
+        SinkDriver(SqlSink, db.config(errors_tolerance="all")) as sink,
+        pytest.raises(ConnectError, match=r"auto\.create"),
+    ):
+        sink.write({"n": 1})
+
+
+@pytest.mark.parametrize("keys", [{"insert_mode": "upsert"}, {"delete_enabled": True}])
+def test_settings_that_need_a_key_are_refused_without_one(db: Sqlite, keys: dict[str, object]) -> None:
+    with pytest.raises(ConfigException, match=r"pk\.mode"):
+        SinkDriver(SqlSink, db.config(**keys))

@@ -1,0 +1,114 @@
+import sqlite3
+from contextlib import closing
+from datetime import UTC, datetime
+
+import pytest
+
+from ottla.connect import ConnectError
+from ottla.connect.connectors.sql.barrier import Barrier, OpenTransactions
+from ottla.connect.connectors.sql.source import SqlSource
+from ottla.testing import SourceDriver, check_source
+from tests.connect.connectors.sql.conftest import Sqlite
+
+TABLE = "create table results (id integer primary key, changed timestamp not null)"
+NOON = "2020-01-01 12:00:00"
+
+
+def source_of(db: Sqlite, mode: str, **keys: object) -> SourceDriver:
+    return SourceDriver(
+        SqlSource, db.config(mode=mode, poll_interval_ms=0, timestamp_column_name="changed", **keys)
+    )
+
+
+def ids(source: SourceDriver, count: int | None = None) -> list[int]:
+    return [record.value["id"] for record in source.read(count)]
+
+
+@pytest.mark.parametrize("mode", ["incrementing", "timestamp+incrementing"])
+def test_it_resumes_exactly(db: Sqlite, mode: str) -> None:
+    db.execute(
+        TABLE, f"insert into results values (-5, '{NOON}'), (2, '2020-01-01T12:00:00Z'), (3, '{NOON}')"
+    )
+    config = db.config(mode=mode, timestamp_column_name="changed", batch_max_rows=2)
+    noon = datetime(2020, 1, 1, 12, tzinfo=UTC)
+    check_source(SqlSource, lambda: config, [{"id": each, "changed": noon} for each in (-5, 2, 3)])
+
+
+def test_a_restart_among_rows_with_the_same_timestamp_loses_none(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (1, '{NOON}'), (2, '{NOON}'), (3, '{NOON}')")
+    with source_of(db, "timestamp", batch_max_rows=2) as source:
+        source.read(2)
+        source.restart()
+        assert ids(source) == [1, 2, 3]
+        source.restart()
+        assert ids(source) == []
+
+
+def test_a_changed_row_is_read_again_with_its_new_column(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (1, '{NOON}')")
+    with source_of(db, "timestamp", topic_prefix="lab.") as source:
+        source.read()
+        db.execute(
+            "alter table results add unit text", "update results set changed = '2020-01-02', unit = 'g'"
+        )
+        assert [(each.topic, each.value["unit"]) for each in source.read()] == [("lab.results", "g")]
+
+
+def test_an_open_writer_holds_back_later_timestamps(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (1, '{NOON}')")
+    with source_of(db, "timestamp") as source, closing(sqlite3.connect(db.path)) as writer:
+        writer.execute("insert into results values (2, '2020-01-01 11:00:00')")
+        assert ids(source) == []
+        writer.commit()
+        assert ids(source) == [2, 1]
+
+
+def test_a_query_may_have_its_own_condition(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (1, '{NOON}'), (2, '{NOON}')")
+    query = "select id from results where id > 1 and changed like '% 12:00%' and 'a' != ':b';"
+    with source_of(
+        db, "incrementing", query=query, incrementing_column_name="id", topic_prefix="t"
+    ) as source:
+        assert ids(source) == [2]
+
+
+def test_bulk_reads_all_rows_each_time(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (1, '{NOON}')")
+    with source_of(db, "bulk") as source:
+        assert ids(source, 2) == [1, 1]
+
+
+def test_rows_before_the_initial_timestamp_are_left_out(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (1, '1999-01-01'), (2, '{NOON}')")
+    with source_of(db, "timestamp", timestamp_initial=10**12) as source:
+        assert ids(source) == [2]
+
+
+def test_new_tables_are_found_unless_they_are_excluded(db: Sqlite) -> None:
+    db.execute("create table a (id integer primary key)", "insert into a values (1)")
+    with source_of(db, "incrementing", table_blacklist="main.a", table_poll_interval_ms=0) as source:
+        assert ids(source) == []
+        db.execute("create table b (id integer primary key)", "insert into b values (2)")
+        assert ids(source) == [2]
+
+
+def test_a_value_of_the_wrong_type_affects_only_its_row(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (1, 'never'), (2, '{NOON}')")
+    with source_of(db, "incrementing", errors_tolerance="all") as source:
+        assert (ids(source), len(source.wrong_records)) == ([2], 1)
+
+
+@pytest.mark.parametrize(
+    ("column", "advice"),
+    [("changed timestamp", "NOT NULL"), ("other", "no column"), ("changed not null default 1e12", "a text")],
+)
+def test_a_table_whose_rows_could_be_missed_fails_the_task(db: Sqlite, column: str, advice: str) -> None:
+    db.execute(f"create table results (id, {column})", "insert into results (id) values (1)")
+    with source_of(db, "timestamp") as source, pytest.raises(ConnectError, match=advice):
+        source.read()
+
+
+def test_a_barrier_follows_a_transaction_that_is_prepared() -> None:
+    barrier = Barrier(7, 0, OpenTransactions(frozenset("a")))
+    assert not barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("A")), 0)
+    assert barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("C")), 0)

@@ -1,0 +1,44 @@
+from pathlib import Path
+
+import pytest
+
+from ottla.connect.connectors.sql.urls import parse_url
+
+
+def test_options_of_jdbc_become_those_of_libpq() -> None:
+    address = parse_url(
+        "jdbc:postgresql://a,[::1]:6/lab?user=u&password=p%26&ssl=true&targetServerType=master"
+    )
+    assert address.database == "lab"
+    assert address.options == {
+        "host": "a,::1",
+        "port": "5432,6",
+        "user": "u",
+        "password": "p&",
+        "sslmode": "verify-full",
+        "target_session_attrs": "primary",
+    }
+
+
+def test_the_files_of_a_url_are_known() -> None:
+    assert parse_url("postgresql://h/lab?sslkey=/k&sslrootcert=system").files == [Path("/k")]
+    assert parse_url("sqlite:////data/lab.db").files == [Path("/data/lab.db")]
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "jdbc:postgresql://h/lab?passfile=/hush",
+        "jdbc:postgresql://h/lab?socketFactory=hush",
+        "jdbc:postgresql://h/lab?host=/hush",
+        "jdbc:postgresql://%2Fhush/lab",
+        "jdbc:postgresql://u:hush/x@h/lab",
+        "jdbc:mysql://h/lab?local_infile=hush",
+        "jdbc:sqlite:file:hush?mode=rwc",
+        "jdbc:sqlite::memory:",
+        "jdbc:oracle:thin:u/hush@h",
+    ],
+)
+def test_a_url_that_could_reach_files_or_code_is_refused_without_its_values(url: str) -> None:
+    with pytest.raises(ValueError, match=r"^(?!.*hush)"):
+        parse_url(url)

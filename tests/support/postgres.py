@@ -1,0 +1,131 @@
+"""A PostgreSQL server for tests. They need the mark `needs("postgres")`."""
+
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from itertools import count
+from pathlib import Path
+from typing import Any, Final
+
+from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
+
+USER: Final = "ottla"
+PASSWORD: Final = "s3cret-of-the-database"
+_SETTINGS: Final = (
+    "listen_addresses=127.0.0.1",
+    "unix_socket_directories=",
+    "wal_level=logical",
+    "fsync=off",
+    "max_prepared_transactions=2",
+    "max_replication_slots=50",
+    "shared_buffers=32MB",
+)
+
+
+def programs() -> Path | None:
+    """Return the folder with `initdb` and `postgres`. Debian does not put it into PATH."""
+    found = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+    return Path(found).resolve().parent if found else None
+
+
+@dataclass
+class Database:
+    """One database of the server."""
+
+    port: int
+    name: str
+
+    def connect(self, **options: Any) -> Any:
+        import psycopg  # conftest.py imports this module
+
+        login = {"host": "127.0.0.1", "port": self.port, "user": USER, "password": PASSWORD}
+        return psycopg.connect(**{"dbname": self.name, **login, **options})
+
+    def execute(self, statement: str, *parameters: Any) -> list[tuple[Any, ...]]:
+        """Run statements in one transaction of a new connection, and return the rows of the first."""
+        with self.connect(autocommit=True) as connection:
+            cursor = connection.execute(statement, parameters or None)
+            return list(cursor.fetchall()) if cursor.description else []
+
+    def jdbc_keys(self, port: int | None = None) -> dict[str, str]:
+        """Return the keys with which the SQL connectors connect."""
+        url = f"jdbc:postgresql://127.0.0.1:{port or self.port}/{self.name}"
+        return {"connection.url": url, "connection.user": USER, "connection.password": PASSWORD}
+
+
+class Postgres:
+    """A server that requires a password. It keeps its data and its port when it is killed."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory, self._numbers = directory, count()
+        (self.port,) = free_ports(1)
+        self._process: subprocess.Popen[bytes] | None = None
+        (directory / "password").write_text(PASSWORD)
+        if os.geteuid() == 0:
+            shutil.chown(directory, "nobody")
+        options = [
+            "-U",
+            USER,
+            "--pwfile=password",
+            "-A",
+            "password",
+            "-E",
+            "UTF8",
+            "--no-locale",
+            "--no-sync",
+        ]
+        assert self._run("initdb", *options).wait() == 0, self.log
+
+    @property
+    def log(self) -> str:
+        return (self.directory / "log").read_text()
+
+    def database(self) -> Database:
+        """Create an empty database."""
+        name = f"test_{next(self._numbers)}"
+        Database(self.port, "postgres").execute(f"create database {name}")
+        return Database(self.port, name)
+
+    def start(self) -> None:
+        import psycopg
+
+        def is_ready() -> bool:
+            if self._process is None or self._process.poll() is not None:  # old processes were still ending
+                self._process = self._run(
+                    "postgres", f"--port={self.port}", *(f"--{each}" for each in _SETTINGS)
+                )
+            with suppress(psycopg.OperationalError):
+                return bool(Database(self.port, "postgres").execute("select 1"))
+            return False
+
+        wait_until(is_ready, "PostgreSQL", interval_s=0.05, details=lambda: self.log[-2_000:])
+
+    def kill(self) -> None:
+        """End all its processes without a checkpoint, as a crash does."""
+        if self._process is not None:
+            self._process.send_signal(signal.SIGQUIT)
+            self._process.wait()
+
+    def _run(self, program: str, *arguments: str) -> "subprocess.Popen[bytes]":
+        user = "nobody" if os.geteuid() == 0 else None  # the server refuses to run as root
+        with (self.directory / "log").open("ab") as log:
+            command = [f"{programs()}/{program}", "-D", "data", *arguments]
+            return subprocess.Popen(command, cwd=self.directory, stdout=log, stderr=log, user=user)
+
+
+@contextmanager
+def postgres_server() -> Iterator[Postgres]:
+    """Start a server. Its folder is not below pytest's, which the server's user could not enter."""
+    with tempfile.TemporaryDirectory(prefix="postgres-", dir="/tmp") as directory:
+        server = Postgres(Path(directory))
+        try:
+            server.start()
+            yield server
+        finally:
+            server.kill()

@@ -1,0 +1,152 @@
+"""The SQL connectors with PostgreSQL, without a worker."""
+
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Any
+
+import pytest
+
+from ottla.connect import ConnectError, DataError
+from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.sql.source import SqlSource
+from ottla.testing import SinkDriver, SourceDriver
+from tests.support.postgres import Database
+
+pytestmark = pytest.mark.needs("postgres")
+RESULTS = "create table results (id serial primary key, changed timestamptz not null default now())"
+OLD = "insert into results (changed) values (now() - interval '1 minute')"
+DROP_CONNECTIONS = (
+    "select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'ottla'"
+)
+
+
+def config(database: Database, keys: dict[str, object]) -> dict[str, object]:
+    return {**database.jdbc_keys(), **{key.replace("_", "."): value for key, value in keys.items()}}
+
+
+def source_of(database: Database, mode: str = "incrementing", **keys: object) -> SourceDriver:
+    keys |= {"mode": mode, "poll_interval_ms": 0, "timestamp_column_name": "changed"}
+    return SourceDriver(SqlSource, config(database, keys), timeout_ms=30_000)
+
+
+def sink_of(database: Database, **keys: object) -> SinkDriver:
+    return SinkDriver(SqlSink, config(database, keys), timeout_ms=30_000)
+
+
+def ids(source: SourceDriver, count: int | None = None) -> list[int]:
+    return [record.value["id"] for record in source.read(count)]
+
+
+@pytest.mark.parametrize("mode", ["incrementing", "timestamp", "timestamp+incrementing"])
+def test_a_row_that_is_committed_after_a_later_one_is_read(database: Database, mode: str) -> None:
+    database.execute(RESULTS)
+    with source_of(database, mode) as source, database.connect() as slow:
+        slow.execute(OLD)
+        database.execute(OLD)
+        assert ids(source) == []
+        slow.commit()
+        assert ids(source, 2) == [1, 2]
+
+
+def test_an_id_that_is_taken_early_and_prepared_is_waited_for(database: Database) -> None:
+    database.execute(RESULTS)
+    with source_of(database) as source, database.connect(autocommit=True) as slow:
+        slow.execute("begin; select nextval('results_id_seq')")
+        database.execute(OLD)
+        assert ids(source) == []
+        slow.execute("insert into results values (1); prepare transaction 'slow'")
+        assert ids(source) == []
+        slow.execute("commit prepared 'slow'")
+        assert ids(source, 2) == [1, 2]
+
+
+def test_a_user_who_may_only_select_waits_for_writers_of_its_table_alone(database: Database) -> None:
+    database.execute(f"{RESULTS}; create table other (id serial); {OLD}")
+    database.execute("create user reader password 'reader'; grant select on results to reader")
+    keys = {"connection_user": "reader", "connection_password": "reader", "table_whitelist": "public.results"}
+    with source_of(database, **keys) as source, database.connect() as slow:
+        slow.execute("insert into other default values; select * from results")
+        assert ids(source) == [1]
+        slow.execute(OLD)
+        database.execute(OLD)
+        assert ids(source) == []
+
+
+@pytest.mark.parametrize("keys", [{}, {"query": "select * from kinds", "topic_prefix": "t"}])
+def test_all_types_arrive_in_a_copy_of_their_table(database: Database, keys: dict[str, Any]) -> None:
+    database.execute("""
+        create table kinds as select 1 id, 2::int2 a, 3::int8 b, 1.5::real c, 0.1::float8 d,
+            61.50::numeric(5,2) e, 1.234 f, true g, 'é'::varchar(3) h, '\\x00ff'::bytea i, date
+            '1950-01-02' j, time '03:04:05.678' k, timestamp '2026-01-02T03:04:05.678' l,
+            timestamptz '2026-01-02T03:04:05+01' m, '{"a": [1]}'::jsonb n, gen_random_uuid() o,
+            array[1, null] p, array['a,"'] q, interval '1 month 2 s' r, '::1'::inet s, array[1.5] t,
+            null::date u, int4range(1, 5) v;
+        create table test (like kinds)
+    """)
+    with source_of(database, "bulk", **(keys or {"table_whitelist": "kinds"})) as source:
+        (record,) = source.read(1)
+    assert (record.value["e"], record.value["m"]) == (
+        Decimal("61.50"),
+        datetime(2026, 1, 2, 2, 4, 5, tzinfo=UTC),
+    )
+    for table in ("test", "created"):
+        schemas = {"value_converter_schemas_enable": True, "value_converter": "JsonConverter"}
+        with sink_of(database, topics=table, auto_create=True, **schemas) as sink:
+            sink.write(record.value, schema=record.value_schema)
+    assert database.execute("select test::text from test") == database.execute(
+        "select kinds::text from kinds"
+    )
+    assert database.execute("select e, p from created") == [(Decimal("61.50"), [1, None])]
+
+
+def test_a_row_that_python_has_no_value_for_affects_only_itself(database: Database) -> None:
+    database.execute(f"{RESULTS}; insert into results values (1, 'infinity'), (2, now())")
+    with source_of(database, errors_tolerance="all") as source:
+        assert (ids(source), len(source.wrong_records)) == ([2], 1)
+
+
+def test_the_source_continues_after_a_lost_connection(database: Database) -> None:
+    database.execute(f"{RESULTS}; insert into results select generate_series(1, 50)")
+    with source_of(database, batch_max_rows=2) as source:
+        first = ids(source, 3)
+        database.execute(DROP_CONNECTIONS)
+        assert first + ids(source, 47) == list(range(1, 51))
+
+
+def test_a_query_can_not_write(database: Database) -> None:
+    database.execute(RESULTS)
+    keys = {"query": "select setval('results_id_seq', 9) id", "topic_prefix": "t"}
+    with source_of(database, "bulk", **keys) as source, pytest.raises(ConnectError, match="must not write"):
+        source.read()
+    assert database.execute("select nextval('results_id_seq')") == [(1,)]
+
+
+def test_json_without_a_schema_keeps_fractions_and_nested_values(database: Database) -> None:
+    keys = {"auto_create": True, "auto_evolve": True, "insert_mode": "upsert", "pk_mode": "record_value"}
+    with sink_of(database, **keys, pk_fields="Bed", offsets_table="offsets") as sink:
+        sink.write({"Bed": 1, "°C": 37}, {"Bed": 1, "°C": 37.2})
+        database.execute(DROP_CONNECTIONS)
+        sink.write({"Bed": 2, "%(a)s :b": {"c": [1.5]}})
+    assert database.execute("select * from test") == [(1, Decimal("37.2"), None), (2, None, {"c": [1.5]})]
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [{"name": "hush hush"}, {"name": "hush"}, {"name": "\0"}, {"seen": "hush"}, {"id": "hush"}, {"n": 2**40}],
+)
+def test_a_refused_row_is_a_wrong_record_whose_error_has_no_content(
+    database: Database, wrong: object
+) -> None:
+    database.execute("""
+        create table test (
+            name varchar(4) unique deferrable initially deferred, seen timestamp, id uuid, n int
+        );
+        insert into test values ('hush')
+    """)
+    with sink_of(database) as sink, pytest.raises(DataError, match=r"^(?!.*hush)"):
+        sink.write(wrong)
+
+
+def test_a_wrong_password_fails_the_task_and_is_not_shown(database: Database) -> None:
+    with pytest.raises(ConnectError, match=r"^(?!.*hush).*refuses.*password authentication failed"):
+        sink_of(database, connection_password="hush")
