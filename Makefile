@@ -9,6 +9,7 @@ KAFKA_OLDEST := build/kafka/4.0.2
 NODE_MODULES := tests/system/clients/node/node_modules
 GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks
+JAVA_PEERS := $(patsubst tools/%/pom.xml,build/%/complete,$(wildcard tools/peers/*/pom.xml))
 COMPILED := build/compiled/complete
 PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
@@ -70,14 +71,14 @@ chaos: $(VENV)/test $(COMPILED) $(KAFKA)/complete
 fuzz: $(VENV)/test $(COMPILED)
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-bench: $(VENV)/test $(COMPILED) $(KAFKA)/complete $(FRAMEWORKS)/frameworks
+bench: $(VENV)/test $(COMPILED) $(KAFKA)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
 	@$(RUN) -m bench $(ARGS)
 
 # Check the performance budgets (bench/budgets.toml), in two minutes.
 budgets: $(VENV)/test $(COMPILED)
 	@$(RUN) -m bench.budgets $(ARGS)
 
-proof: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks
+proof: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
 	$(RUN) $(PYTEST) -n 3 --proof $(ARGS)
 
 # Update the lock files to the latest versions of all packages, with hashes.
@@ -132,6 +133,12 @@ build/kafka/%/complete: tools/kafka/pom.xml
 	  rm -rf $(@D) && mvn -q -B -f $< dependency:copy-dependencies -Dkafka.version=$* -DoutputDirectory=$(CURDIR)/$(@D) \
 	    && touch $@; \
 	else echo "Maven or Java is missing: tests with Apache Kafka are skipped"; fi
+
+# The Java programs that connectors are compared with.
+build/peers/%/complete: tools/peers/%/pom.xml
+	@if command -v mvn >/dev/null 2>&1 && command -v java >/dev/null 2>&1; then \
+	  rm -rf $(@D) && mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$(@D) && touch $@; \
+	else echo "Maven or Java is missing: tests with $* are skipped"; fi
 
 # The test driver of Kafka Streams, to compare topologies with.
 build/kafka/streams-test-utils/complete:

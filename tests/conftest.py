@@ -78,7 +78,8 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
         "needs(*tools): run only if these tools are installed"
-        " (kafka, kafka-VERSION, java, kcat, go, node, docker, frameworks, krb5kdc, gssapi, rocksdict)",
+        " (kafka, kafka-VERSION, peer-NAME,"
+        " java, kcat, go, node, docker, frameworks, krb5kdc, gssapi, rocksdict)",
     )
     config.addinivalue_line("markers", "integration: run by `make integration`, not by `make test`")
     config.addinivalue_line("markers", "proof: takes long, run only by `make proof`")
@@ -154,6 +155,8 @@ def _why_missing(need: str) -> str | None:
         return missing_docker()
     if need in ("gssapi", "rocksdict"):
         return None if importlib.util.find_spec(need) else f"the Python package {need} is not installed"
+    if need.startswith("peer-"):
+        return _why_missing("java") or _why_not_made(ROOT / "build/peers" / need[5:] / "complete")
     if need == "frameworks":
         return _why_not_made(FRAMEWORKS / need)
     if shutil.which(need) is None:

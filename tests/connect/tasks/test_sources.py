@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin
-from ottla.connect import ConfigException, ConnectError, Retry, Source, SourceRecord, TaskStopped
+from ottla.connect import ConfigException, ConnectError, DataError, Retry, Source, SourceRecord, TaskStopped
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.tasks.replay import Replayed, replay
 from ottla.testing import Kafka
@@ -496,3 +496,26 @@ async def test_a_task_does_not_let_the_brokers_create_the_topic_of_its_offsets(
     exact.worker["task.shutdown.graceful.timeout.ms"] = "500"
     with pytest.raises(ConnectError, match=f"The topic {exact.offsets_topic} does not exist"):
         await exact.runner(Lines().of(kafka_topic, ["a"])).run()
+
+
+@pytest.mark.parametrize("is_exact", [False, True])
+@pytest.mark.parametrize(
+    "wrong", ["x" * 2_000_000, "x" * 20_000, "wrong"], ids=["producer", "broker", "converter"]
+)
+@in_loop
+async def test_an_offered_record_that_is_wrong_returns_to_its_source(
+    kafka: Kafka, wrong: object, *, is_exact: bool
+) -> None:
+    topic = await asyncio.to_thread(lambda: kafka.topic(max_message_bytes=10_000))
+    delivery, done = await asyncio.to_thread(Delivery, kafka, is_exact=is_exact), asyncio.Event()
+
+    class Offering(Source):
+        async def run(self) -> None:
+            await self.task.offer(line(topic, "a", 1))
+            with pytest.raises(DataError):
+                await self.task.offer(line(topic, wrong, 2))
+            done.set()
+
+    async with running(delivery.runner(Offering())):
+        await done.wait()
+    assert (await values(kafka, topic), await delivery.line()) == (["a"], 1)

@@ -43,6 +43,10 @@ class BlockingTask:
         """Write a record, and return when it can't be lost any more."""
         self._call(self._task.send, record)
 
+    def offer(self, record: SourceRecord) -> None:
+        """Like `send`, but raise DataError if the record is wrong."""
+        self._call(self._task.offer, record)
+
     def advance(self, partition: Position, offset: Position | None) -> None:
         """Move an offset without a record. None deletes the offset."""
         self._call(self._task.advance, partition, offset)

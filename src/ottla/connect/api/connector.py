@@ -55,6 +55,12 @@ class SourceTask(Task, Protocol):
     async def send(self, record: SourceRecord) -> None:
         """Write a record, and return when it can't be lost any more. Concurrent calls share requests."""
 
+    async def offer(self, record: SourceRecord) -> None:
+        """Like `send`, but raise DataError if the record is wrong, so that you can refuse it to its sender.
+
+        The task then neither fails nor writes a dead letter, and does not store the record's offset.
+        """
+
     async def advance(self, partition: Position, offset: Position | None) -> None:
         """Move an offset without a record. None deletes the offset."""
 

@@ -35,6 +35,10 @@ class GuardedTask:
         self._check_thread()
         return self._task.send(record)
 
+    def offer(self, record: SourceRecord) -> Coroutine[Any, Any, None]:
+        self._check_thread()
+        return self._task.offer(record)
+
     def advance(self, partition: Position, offset: Position | None) -> Coroutine[Any, Any, None]:
         self._check_thread()
         return self._task.advance(partition, offset)

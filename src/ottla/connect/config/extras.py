@@ -34,6 +34,10 @@ EXTRAS: Final[list[Extra]] = [
     ),
     Extra("io.confluent.connect.mqtt.MqttSinkConnector", "connectors.mqtt.sink.MqttSinkConnector", "mqtt"),
     # HL7 v2
+    Extra("ottla.connect.MllpSource", "connectors.hl7.source.MllpSource"),
+    Extra("ottla.connect.MllpSink", "connectors.hl7.sink.MllpSink"),
+    Extra("ottla.connect.Hl7Converter", "connectors.hl7.converter.Hl7Converter"),
+    Extra("ottla.connect.ExtractHl7Fields", "connectors.hl7.extract_fields.ExtractHl7Fields"),
     # SQL
     Extra("io.confluent.connect.jdbc.JdbcSourceConnector", "connectors.sql.source.SqlSource", "sql"),
     Extra("io.confluent.connect.jdbc.JdbcSinkConnector", "connectors.sql.sink.SqlSink", "sql"),

@@ -74,11 +74,14 @@ class SourceRunner(BaseRunner):
         self._check_running()
         await self._writer.enqueue(record, on_durable)
 
-    async def send(self, record: SourceRecord) -> None:
+    async def offer(self, record: SourceRecord) -> None:
+        await self.send(record, is_offered=True)
+
+    async def send(self, record: SourceRecord, *, is_offered: bool = False) -> None:
         self._check_running()
         if self._writer.is_in_block:
             raise ConnectError("`send` would wait forever inside `transaction`. Use `enqueue` there.")
-        await self._writer.send(record)
+        await self._writer.send(record, is_offered=is_offered)
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._check_running()

@@ -65,6 +65,8 @@ class Outgoing(Submitted):
     """Whether its batch has no other record, so that an error is its own."""
     number: int = 0
     """Its place in the order of the source."""
+    is_offered: bool = False
+    """Whether the source gets the error if the record is wrong."""
 
     def __call__(self, result: RecordMetadata | Exception) -> None:
         writer = self.writer
@@ -126,15 +128,19 @@ class SourceWriter:
         self.accept((record,), on_durable)
         await self._make_room(_size(record))
 
-    async def send(self, record: SourceRecord) -> None:
+    async def send(self, record: SourceRecord, *, is_offered: bool = False) -> None:
         self._check_not_overrun()
         durable: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self.accept((record,), partial(_complete, durable))
+        outgoing = self._inbox[-1]
+        outgoing.is_offered = is_offered
         self._sends[durable] = None
         try:
             await self._wait_or_abandon(durable, _size(record))
         finally:
             del self._sends[durable]
+        if is_offered and outgoing.error is not None:
+            raise DataError(f"The record has failed in {outgoing.error}")
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._check_not_overrun()
@@ -278,6 +284,9 @@ class SourceWriter:
         try:
             return await self._steps.retry_stage(error, place, partial(self._pipeline.encode, record))
         except StageError as final:
+            if outgoing.is_offered and final.is_wrong_record:
+                self._return_to_source(outgoing, final)
+                return None
             self._parts.wrong_records.tolerate(place, final, record)
             outgoing.error = final
             return (
@@ -330,6 +339,9 @@ class SourceWriter:
     async def _replace(self, outgoing: Outgoing, cause: Exception) -> None:
         """Write the dead letter of a refused record, or drop the record. Raises ConnectError."""
         assert outgoing.encoded is not None, "it is not written yet"
+        if outgoing.is_offered:
+            self._return_to_source(outgoing, StageError(Stage.KAFKA_PRODUCE, _PRODUCER, cause))
+            return
         dead_letters, place = self._parts.dead_letters, place_in_source(outgoing.partition, outgoing.offset)
         if outgoing.error is None:
             outgoing.error = error = StageError(Stage.KAFKA_PRODUCE, _PRODUCER, cause)
@@ -347,6 +359,13 @@ class SourceWriter:
         else:
             outgoing.is_acknowledged, outgoing.encoded = True, None
             self.has_acknowledgements.set()
+
+    def _return_to_source(self, outgoing: Outgoing, error: StageError) -> None:
+        outgoing.error, outgoing.encoded = error, None
+        outgoing.has_offset, outgoing.is_acknowledged = False, True
+        self.progress.wrong_records += 1
+        self.progress.last_error = f"A record was refused to its sender. It has failed in {error}"
+        self.has_acknowledgements.set()
 
     # --- acknowledging ---------------------------------------------------------------------------
 

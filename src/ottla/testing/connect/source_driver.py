@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from ottla.connect.api.calling import poll_source, run_source
 from ottla.connect.api.connector import Source
-from ottla.connect.api.errors import Retry, TaskStopped
+from ottla.connect.api.errors import DataError, Retry, TaskStopped
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset, decode_offset, encode_key, encode_offset
@@ -81,6 +81,14 @@ class SourceDriver(Driver):
         durable = asyncio.Event()
         self._accept(record, durable.set)
         await durable.wait()
+
+    async def offer(self, record: SourceRecord) -> None:
+        try:
+            self._pipeline.encode(record)
+        except StageError as error:
+            if error.is_wrong_record:
+                raise DataError(f"The record has failed in {error}") from None
+        await self.send(record)
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._buffer.append(_Buffered(None, self._note(SourceOffset(partition, offset))))

@@ -17,8 +17,13 @@ from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.settings import not_empty, setting
 from ottla.connect.connectors.folder.formats import SKIP, Csv, JsonLines, Lines
+from ottla.connect.connectors.folder.hl7_reader import Hl7Reader
 from ottla.connect.connectors.folder.reader import Reader
 from ottla.connect.connectors.folder.tracker import TrackedFile, Tracker, is_unchanged
+from ottla.connect.connectors.hl7.json_form import to_json
+from ottla.connect.connectors.hl7.message import Message
+from ottla.connect.connectors.hl7.patient_key import PatientKey
+from ottla.protocol.config_exception import ConfigException
 
 
 def _check_encoding(name: str) -> None:
@@ -36,7 +41,7 @@ def _check_delimiter(text: str) -> None:
         raise ValueError("It must be one character, or the word tab")
 
 
-class FolderSource(Source):
+class FolderSource(Source, PatientKey):
     """Reads each file of a folder once, and follows files that grow or are rotated. It changes no file.
 
     Each record has the header `file.name`. Subfolders, links and names that begin with a dot are left out.
@@ -53,9 +58,9 @@ class FolderSource(Source):
     """The topic that gets the records."""
     pattern: str = "*"
     """The names of the files to read, such as `*.csv`. A file that is renamed is still read to its end."""
-    format: Literal["lines", "json", "csv"] = "lines"
+    format: Literal["lines", "json", "csv", "hl7"] = "lines"
     """`lines`: each line is a text. `json`: each line is JSON. `csv`: each row is a struct of texts, and the
-    first row has the names of its fields."""
+    first row has the names of its fields. `hl7`: each message of HL7 v2 is a record."""
     csv_delimiter: str = setting(default=",", check=_check_delimiter)
     """The character between the fields of a row, or `tab`."""
     encoding: str = setting(default="utf-8", check=_check_encoding)
@@ -64,6 +69,10 @@ class FolderSource(Source):
     """A last line without a line break is read when its file has not changed for this time. -1: never."""
     record_max_bytes: int = setting(default=1_000_000, at_least=1024, at_most=2**28)
     """A longer line is a wrong record."""
+
+    def __post_init__(self) -> None:
+        if self.format == "hl7" and codecs.lookup(self.encoding).name.startswith("utf-16"):
+            raise ConfigException("format=hl7 does not support UTF-16. Change the key encoding.")
 
     def open(self) -> None:
         csv.field_size_limit(max(csv.field_size_limit(), self.record_max_bytes))
@@ -131,14 +140,22 @@ class FolderSource(Source):
     def _records(self, file: TrackedFile, descriptor: int, *, is_finished: bool) -> list[SourceRecord]:
         format_, records = self._new_format(), []
         headers = (Header("file.name", file.printable_name, Schema(Type.STRING)),)
-        reader = Reader(descriptor, format_, encoding=self.encoding, record_bytes_max=self.record_max_bytes)
+        reader = (
+            Hl7Reader(descriptor, encoding=self.encoding, record_bytes_max=self.record_max_bytes)
+            if self.format == "hl7"
+            else Reader(descriptor, format_, encoding=self.encoding, record_bytes_max=self.record_max_bytes)
+        )
         for piece in reader.read(file.position, is_in_line=file.is_in_line, is_finished=is_finished):
             file.advance(piece.data, is_in_line=piece.is_in_line)
             if piece.rejection is not None or piece.value is not SKIP:
+                key, value = None, piece.value
+                if isinstance(value, Message):
+                    key, value = self.key_of(value), to_json(value)
                 records.append(
                     SourceRecord(
                         topic=self.topic,
-                        value=piece.value if piece.rejection is None else piece.data,
+                        key=key,
+                        value=value if piece.rejection is None else piece.data,
                         value_schema=format_.schema if piece.rejection is None else None,
                         headers=headers,
                         source_partition=file.partition,
@@ -151,4 +168,4 @@ class FolderSource(Source):
     def _new_format(self) -> Lines:
         if self.format == "csv":
             return Csv("\t" if self.csv_delimiter == "tab" else self.csv_delimiter)
-        return JsonLines() if self.format == "json" else Lines()
+        return JsonLines() if self.format in ("json", "hl7") else Lines()

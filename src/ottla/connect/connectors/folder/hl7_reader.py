@@ -1,0 +1,49 @@
+"""Reads the next messages of a file of HL7 v2, with or without the segments of batches."""
+
+import os
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from ottla.connect.connectors.folder.reader import Piece
+from ottla.connect.connectors.hl7.errors import Hl7Error
+from ottla.connect.connectors.hl7.message import Message
+
+_BOUNDARY: Final = re.compile(
+    rb"(?<=[\r\n\x0b\x1c])(?:\xef\xbb\xbf)?(?:(?:MSH|FHS|BHS|BTS|FTS)[^\w \r\n]|[BF]TS[\r\n])"
+)
+_BOUNDARY_BYTES_MAX: Final = 8
+_ENVELOPE: Final = re.compile(rb"(?:\xef\xbb\xbf)?(?:(?:FHS|BHS|BTS|FTS)(?:[^\w \r\n][^\r\n]*)?)?")
+_BLANKS: Final = b"\r\n \t\0\x1a\x0b\x1c"
+_TOO_LONG: Final = "This is a part of a message that is longer than record.max.bytes."
+
+
+class Hl7Reader:
+    """An open file. A message ends before the next MSH, before a trailer, or with the finished file."""
+
+    def __init__(self, descriptor: int, *, encoding: str, record_bytes_max: int) -> None:
+        self._descriptor, self._encoding, self._bytes_max = descriptor, encoding, record_bytes_max
+
+    def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[Piece]:
+        """Return the pieces from `position` on. The value of each is a `Message`."""
+        data = os.pread(self._descriptor, self._bytes_max, position)
+        is_full, ends = len(data) == self._bytes_max, [each.start() for each in _BOUNDARY.finditer(data)]
+        if is_full and not ends:
+            yield Piece(data[:-_BOUNDARY_BYTES_MAX], rejection=_TOO_LONG, is_in_line=True)
+            return
+        if is_finished and not is_full and data:
+            ends.append(len(data))
+        for start, end in zip([0, *ends], ends, strict=False):
+            piece = data[start:end]
+            yield Piece(piece, rejection=_TOO_LONG) if is_in_line and not start else self._parse(piece)
+
+    def _parse(self, data: bytes) -> Piece:
+        if _ENVELOPE.fullmatch(data.strip(_BLANKS)):
+            return Piece(data)
+        message, _, rest = data.rpartition(b"\x1c")  # a log of MLLP has its frames
+        if not message or rest.strip(_BLANKS):
+            message = data
+        try:
+            return Piece(data, Message.parse(message.removesuffix(b"\x0b"), self._encoding))
+        except Hl7Error as error:
+            return Piece(data, rejection=str(error))

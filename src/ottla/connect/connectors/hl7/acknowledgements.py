@@ -1,0 +1,86 @@
+"""Decides which acknowledgements a message gets, and writes and reads them (HL7 2.5.1, section 2.9)."""
+
+import re
+from typing import Final, Literal, NamedTuple
+
+from ottla.connect.connectors.hl7.delimiters import STANDARD
+from ottla.connect.connectors.hl7.errors import Hl7Error
+from ottla.connect.connectors.hl7.message import Message, Segment
+
+Mode = Literal["requested", "both", "original"]
+CODES: Final = ("AA", "AE", "AR", "CA", "CE", "CR")
+_CONDITIONS: Final = ("AL", "NE", "ER", "SU")
+_FAULTS_OF_MESSAGE: Final = re.compile(r"10[0-4]|20[0-5]")
+"""In table 0357. The other codes are faults of the receiver."""
+_FIRST_LINE: Final = re.compile(rb"MSH[!-~][^\r\n]*")
+_UNKNOWN: Final = Message([Segment(["MSH", "|", "^~\\&"])], STANDARD)
+
+
+class Acknowledgement(NamedTuple):
+    """What a receiver has answered."""
+
+    code: str
+    control_id: str
+    fault: str | None
+    """The code of table 0357 in ERR, if it says that the message is wrong."""
+
+    @property
+    def is_positive(self) -> bool:
+        return self.code in ("AA", "CA")
+
+
+def header_of(data: bytes) -> Message:
+    """Return as much of MSH as can be read in any bytes. Its fields give the same bytes again."""
+    line = _FIRST_LINE.search(data, 0, 4096)
+    if line is None:
+        return _UNKNOWN
+    separator = line[0][3:4]
+    try:
+        return Message.parse(separator.join(line[0].split(separator)[:17]))
+    except Hl7Error:
+        return _UNKNOWN
+
+
+def codes_for(message: Message, mode: Mode, *, is_accepted: bool) -> list[str]:
+    """Return the codes of the acknowledgements that the sender has asked for in MSH-15 and MSH-16."""
+    accept, application = message.header.field(15), message.header.field(16)
+    commit_code, application_code = ("CA", "AA") if is_accepted else ("CR", "AR")
+    if mode == "original" or (accept not in _CONDITIONS and application not in _CONDITIONS):
+        return [application_code]
+    unwanted = ("NE", "ER" if is_accepted else "SU")
+    codes = [commit_code] * (accept not in unwanted) + [application_code] * (application not in unwanted)
+    return codes if mode == "both" and is_accepted and application in _CONDITIONS else codes[:1]
+
+
+def acknowledge(message: Message, code: str, error: Hl7Error | None, *, time: str, control_id: str) -> bytes:
+    """Return an acknowledgement in the delimiters and the character set of its message."""
+    field, delimiters = message.header.field, message.delimiters
+    join, version = delimiters.component.join, field(12) or "2.5.1"
+    event = [*field(9).split(delimiters.component), ""][1]
+    is_old = version.startswith(("2.1", "2.2", "2.3", "2.4"))
+    type_ = join(["ACK", event] if is_old else ["ACK", event, "ACK"]) if event else "ACK"
+    header = ["MSH", field(1), field(2), field(5), field(6), field(3), field(4), time, "", type_, control_id]
+    header += [field(11) or "P", version, *([""] * 5 + [field(18)] if field(18) else [])]
+    segments = [header, ["MSA", code, field(10)]]
+    if error is not None:
+        text = delimiters.escape(str(error)) if delimiters.escape_character else ""
+        segments[1].append(text[:80].rpartition(" ")[0] if len(text) > 80 else text)
+        condition = join([str(error.code), "", "HL70357"])
+        place = join(["", "", "", str(error.code)])
+        segments.append(["ERR", place] if is_old else ["ERR", "", "", condition, "E", "", "", "", text])
+    return Message(list(map(Segment, segments)), delimiters, message.encoding).to_bytes()
+
+
+def read_acknowledgement(data: bytes) -> Acknowledgement | None:
+    """Return None for other bytes. Texts that are not in the declared character set do no harm."""
+    header = header_of(data)
+    separator = re.escape(header.delimiters.field.encode())
+    lines = re.findall(rb"(?<=[\r\n])(?:MSA|ERR)%b[^\r\n]*" % separator, data)
+    message = Message.parse(
+        b"\r".join([b"MSH" + header.delimiters.characters.encode(header.encoding), *lines])
+    )
+    if (code := message.get("MSA-1").strip()) not in CODES:
+        return None
+    fault = message.get("ERR-3") or message.get("ERR-1.4")
+    control_id = message.get("MSA-2").strip()
+    return Acknowledgement(code, control_id, fault if _FAULTS_OF_MESSAGE.fullmatch(fault) else None)

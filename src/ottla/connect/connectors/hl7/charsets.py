@@ -1,0 +1,65 @@
+"""The character sets of MSH-18 (HL7's table 0211)."""
+
+import codecs
+import re
+from typing import Final
+
+from ottla.connect.connectors.hl7.errors import TABLE_VALUE_NOT_FOUND, Hl7Error
+
+_WIDE: Final = {"BIG5": "big5", "GB18030": "gb18030", "GB180302000": "gb18030", "ISOIR87": "iso2022_jp"}
+"""In these sets, the second byte of a character can look like a delimiter."""
+_CODECS: Final = {
+    **{f"{iso}8859{part}": f"iso8859-{part}" for part in (*range(1, 10), 13, 15) for iso in ("", "ISO")},
+    **{f"{name}{page}": f"cp{page}" for page in range(1250, 1259) for name in ("CP", "WINDOWS")},
+    **dict.fromkeys(("UNICODEUTF8", "UTF8", "UNICODE"), "utf-8"),
+    **_WIDE,
+    "ISOIR100": "iso8859-1",
+    "ISOIR14": "iso2022_jp",
+    "ISOIR159": "iso2022_jp_1",
+    "KSX1001": "euc_kr",
+}
+_ASCII: Final = ("", "ASCII", "USASCII", "ISOIR6")
+_PUNCTUATION: Final = re.compile("[ /_-]")
+_REPETITIONS: Final = re.compile(r"[\w /-]+", re.ASCII)
+
+
+def declared_encoding(header: str) -> str | None:
+    """Return Python's name for the character set of an MSH segment, or None for ASCII. Raises Hl7Error.
+
+    The segment may be decoded as Latin-1.
+    """
+    fields = header.split(header[3], 40)[17:]
+    if not any(fields):
+        return None
+    names = [[_PUNCTUATION.sub("", name).upper() for name in _REPETITIONS.findall(each)] for each in fields]
+    if wide := [name for field in names for name in field if name in _WIDE]:
+        return _WIDE[wide[0]]
+    name = next((each for each in names[0] if each not in _ASCII), None)
+    if name is not None and name not in _CODECS:
+        text = "MSH-18 names a character set that is not supported. Use UNICODE UTF-8 or 8859/1."
+        raise Hl7Error(text, TABLE_VALUE_NOT_FOUND)
+    return name and _CODECS[name]
+
+
+def decode(data: bytes, declared: str | None, default: str) -> tuple[str, str]:
+    """Return the text of a message, and an encoding that gives the same bytes again. Raises Hl7Error."""
+    encoding = declared or default
+    try:
+        text = data.decode(encoding)
+        if encoding == "utf-8" or text.encode(encoding) == data:
+            return text, encoding
+    except UnicodeError:
+        if declared is None and default == "utf-8":
+            return data.decode("iso8859-1"), "iso8859-1"
+    raise Hl7Error(f"The message is not {encoding}. Name its character set in MSH-18.")
+
+
+def check_encoding(name: str) -> None:
+    """Raise ValueError unless HL7 can be written in this encoding."""
+    try:
+        is_like_ascii = "MSH|^&.\r\x0b".encode(name) == b"MSH|^&.\r\x0b"
+        if is_like_ascii and not re.search("escape|idna|utf-7", codecs.lookup(name).name):
+            return
+    except (LookupError, ValueError):
+        pass
+    raise ValueError("Use an encoding such as utf-8, iso8859-15 or cp1252")

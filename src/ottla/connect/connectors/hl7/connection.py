@@ -1,0 +1,40 @@
+"""One connection that speaks MLLP."""
+
+import asyncio
+import socket
+
+from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
+
+_READ_BYTES = 2**16
+
+
+class Connection:
+    """Its methods raise OSError."""
+
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, bytes_max: int) -> None:
+        self._reader, self._writer, self._decoder = reader, writer, FrameDecoder(bytes_max)
+        self.peer = str((writer.get_extra_info("peername") or ["an unknown address"])[0])
+        if not writer.is_closing():  # a feed can be quiet for hours, and a firewall would forget it
+            writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+
+    @property
+    def is_closed(self) -> bool:
+        return self._reader.at_eof() or self._writer.is_closing()
+
+    async def receive(self, pause_s_max: float | None = None) -> Frame | None:
+        """Return the next frame, or None at the end. Raises Hl7Error, and TimeoutError in a stalled frame."""
+        while (frame := self._decoder.next_frame()) is None:
+            async with asyncio.timeout(pause_s_max if self._decoder.is_in_frame else None):
+                data = await self._reader.read(_READ_BYTES)
+            if not data:
+                return None
+            self._decoder.feed(data)
+        return frame
+
+    async def send(self, frames: bytes) -> None:
+        self._writer.write(frames)
+        await self._writer.drain()
+
+    def close(self) -> None:
+        """Close at once. With TLS, an orderly end would wait for the peer."""
+        self._writer.transport.abort()

@@ -1,0 +1,27 @@
+"""The converter for topics that hold the original bytes of HL7 messages."""
+
+from typing import Any
+
+from ottla import __version__
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.schema import Schema
+from ottla.connect.api.settings import setting
+from ottla.connect.connectors.hl7.charsets import check_encoding
+from ottla.connect.connectors.hl7.json_form import as_message, to_json
+from ottla.connect.connectors.hl7.message import Message
+
+
+class Hl7Converter(Converter):
+    """Kafka has the bytes of an HL7 v2 message. Connectors and transformations see its JSON."""
+
+    class_name = "ottla.connect.Hl7Converter"
+    plugin_version = __version__
+
+    encoding: str = setting(default="utf-8", check=check_encoding)
+    """The encoding of messages whose MSH-18 is empty or `ASCII`. With `utf-8`, other bytes are Latin-1."""
+
+    def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
+        return None if value is None else as_message(value).to_bytes()
+
+    def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
+        return None, None if data is None else to_json(Message.parse(data, self.encoding))

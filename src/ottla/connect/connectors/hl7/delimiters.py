@@ -1,0 +1,56 @@
+"""The delimiters of a message (MSH-1 and MSH-2), and the escape sequences that stand for them."""
+
+import re
+from functools import lru_cache
+from typing import Final
+
+from ottla.connect.connectors.hl7.errors import Hl7Error
+
+_CONTROLS: Final = "\r\x0b\x1c"
+"""They would end a segment or a frame."""
+
+
+class Delimiters:
+    r"""The characters such as `|^~\&`. Old senders omit the last ones, and HL7 2.7 adds `#`."""
+
+    def __init__(self, characters: str) -> None:
+        """Raises Hl7Error."""
+        is_wrong = any(each.isalnum() or each.isspace() or not each.isprintable() for each in characters)
+        if is_wrong or not 3 <= len(set(characters)) == len(characters) <= 6:
+            raise Hl7Error("MSH-1 and MSH-2 must be different delimiters, such as |^~\\&.")
+        self.characters = characters
+        self.field, self.component, self.repetition = tuple(characters[:3])
+        self.escape_character, self.subcomponent = characters[3:4], characters[4:5]
+        self._meanings = {**dict(zip("FSRETP", characters, strict=False)), ".br": "\n"}
+        mark = self.escape_character
+        names = {each: name for name, each in self._meanings.items() if name != "P"}
+        names |= {each: f"X{ord(each):02X}" for each in _CONTROLS}
+        self._escapes = {ord(each): f"{mark}{name}{mark}" for each, name in names.items()}
+        self._sequence = re.compile(
+            rf"{re.escape(mark)}([FSRETPHN]|[XZCM][0-9A-Za-z]+|\.[a-z]{{2}}[ +\-0-9]*){re.escape(mark)}"
+        )
+
+    def unescape(self, text: str, encoding: str) -> str:
+        r"""Return the text that a value means. Sequences without a character, such as `\H\`, stay."""
+        if not self.escape_character or self.escape_character not in text:
+            return text
+        return self._sequence.sub(lambda found: self._meaning(found[1], encoding) or found[0], text)
+
+    def escape(self, text: str) -> str:
+        """Return a text as a value. Raises Hl7Error."""
+        escaped = text.translate(self._escapes)
+        if not self.escape_character and escaped != text:
+            raise Hl7Error("A value contains a delimiter, and MSH-2 has no escape character.")
+        return escaped
+
+    def _meaning(self, name: str, encoding: str) -> str | None:
+        if name[0] != "X":
+            return self._meanings.get(name)
+        try:
+            return bytes.fromhex(name[1:]).decode(encoding).lstrip("\0")  # HAPI writes CR as X000d
+        except ValueError:
+            return None
+
+
+delimiters_of: Final = lru_cache(maxsize=64)(Delimiters)
+STANDARD: Final = delimiters_of("|^~\\&")

@@ -1,0 +1,78 @@
+"""The frames of MLLP, the Minimal Lower Layer Protocol: 0x0B, a message, 0x1C and 0x0D."""
+
+import re
+from typing import Final, NamedTuple
+
+from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, VALUE_TOO_LONG, Hl7Error
+
+_START: Final = b"\x0b"
+_MARK: Final = re.compile(b"\x0b|\x1c[\r\n]")
+_BETWEEN: Final = re.compile(b"[\r\n \t\0]*")
+_HEAD_BYTES: Final = 4096
+
+
+class Frame(NamedTuple):
+    """A message, or the beginning of a broken one."""
+
+    data: bytes
+    error: Hl7Error | None = None
+
+
+def framed(data: bytes) -> bytes:
+    """Raises Hl7Error if the receiver would cut the message."""
+    if _MARK.search(data):
+        raise Hl7Error("The message contains a byte that begins or ends a frame of MLLP.")
+    return b"\x0b%b\x1c\r" % data
+
+
+class FrameDecoder:
+    """Finds the frames of one connection. Of a frame above `bytes_max`, it keeps only the beginning."""
+
+    def __init__(self, bytes_max: int) -> None:
+        self._bytes_max = bytes_max
+        self._input, self._body = bytearray(), bytearray()
+        self._size: int | None = None
+        """The length of the current frame so far. None between frames."""
+
+    @property
+    def is_in_frame(self) -> bool:
+        return self._size is not None
+
+    def feed(self, data: bytes) -> None:
+        self._input += data
+
+    def next_frame(self) -> Frame | None:
+        """Return None if more bytes are needed. Raises Hl7Error if the peer does not speak MLLP."""
+        if self._size is None and not self._start():
+            return None
+        assert self._size is not None, "a frame has started"
+        mark = _MARK.search(self._input)
+        end = mark.start() if mark else len(self._input) - self._input.endswith(b"\x1c")
+        is_cut = mark is not None and mark[0] == _START
+        self._size += end
+        self._body += self._input[:end]
+        if is_too_long := self._size > self._bytes_max:
+            del self._body[_HEAD_BYTES:]
+        del self._input[: mark.end() if mark and not is_cut else end]
+        if mark is None:
+            return None
+        data, self._body, self._size = bytes(self._body), bytearray(), None
+        if is_too_long:
+            return Frame(
+                data, Hl7Error(f"The message is larger than {self._bytes_max} bytes.", VALUE_TOO_LONG)
+            )
+        if is_cut:
+            error = Hl7Error("The frame does not end with 0x1C 0x0D.", SEGMENT_SEQUENCE_ERROR)
+            return Frame(data, error)
+        return Frame(data)
+
+    def _start(self) -> bool:
+        blanks = _BETWEEN.match(self._input)
+        del self._input[: blanks.end() if blanks else 0]
+        if not self._input:
+            return False
+        if not self._input.startswith(_START):
+            raise Hl7Error("The bytes are no frame of MLLP, which begins with 0x0B.", SEGMENT_SEQUENCE_ERROR)
+        del self._input[0]
+        self._size = 0
+        return True

@@ -1,0 +1,170 @@
+"""A message as JSON that people can read, and that gives the same bytes again.
+
+Empty parts are left out, except the last one, which keeps the delimiters before it.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ottla.connect.connectors.hl7.charsets import check_encoding, declared_encoding
+from ottla.connect.connectors.hl7.delimiters import STANDARD, Delimiters, delimiters_of
+from ottla.connect.connectors.hl7.errors import Hl7Error
+from ottla.connect.connectors.hl7.message import BLANKS, Message, Segment
+from ottla.connect.connectors.hl7.names import NO_NAMES, SEGMENT_NAMES, Name, Names
+
+_UNNAMED: Final = Name("")
+_GAPS_MAX: Final = 2**22
+"""How many empty parts the numbers in the JSON of one message can imply."""
+_NOT_PARTS: Final = ("segment", "end", "spelling", "field_separator", "encoding_characters")
+_SEGMENT_NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")
+_SHAPE: Final = 'The value is no HL7 message. Its JSON has the form {"segments": [{"segment": "MSH", ...}]}.'
+
+
+def to_json(message: Message) -> dict[str, Any]:
+    """Return the JSON of a message, as dicts, lists and texts."""
+    form, end = _Form(message.delimiters, message.encoding), message.header.end
+    result: dict[str, Any] = {"segments": [form.read_segment(each, end) for each in message.segments]}
+    if end != "\r":
+        result["end"] = end
+    if message.start:
+        result["start"] = message.start
+    if message.encoding != _implied_encoding(message.header, message.start):
+        result["encoding"] = message.encoding
+    return result
+
+
+def from_json(value: Mapping[str, Any]) -> Message:
+    """Return the message for JSON, which a program may have made or changed. Raises Hl7Error."""
+    try:
+        header, start = value["segments"][0], value.get("start", "")
+        delimiters = delimiters_of(
+            header.get("field_separator", "|") + header.get("encoding_characters", STANDARD.characters[1:])
+        )
+        first = _Form(delimiters, "utf-8").write_segment(header, "\r")
+        encoding = value.get("encoding") or _implied_encoding(first, start)
+        check_encoding(encoding)
+        form = _Form(delimiters, encoding)
+        segments = [form.write_segment(each, value.get("end", "\r")) for each in value["segments"]]
+        names = [each.fields[0] for each in segments]
+        is_wrong = start.strip(f"\ufeff{BLANKS}") or not all(each.end for each in segments[:-1])
+        if is_wrong or names[0] != "MSH" or "MSH" in names[1:]:
+            raise Hl7Error(_SHAPE)
+    except (LookupError, TypeError, AttributeError, ValueError):
+        raise Hl7Error(_SHAPE) from None
+    return Message(segments, delimiters, encoding, start)
+
+
+def as_message(value: object) -> Message:
+    """Return the message in the value of a record: its JSON, its text or its bytes. Raises Hl7Error."""
+    if isinstance(value, bytes):
+        return Message.parse(value)
+    if isinstance(value, str):
+        return Message.from_text(value)
+    if isinstance(value, Mapping):
+        return from_json(value)
+    raise Hl7Error(_SHAPE)
+
+
+def _implied_encoding(header: Segment, start: str) -> str:
+    if start.startswith("\ufeff"):
+        return "utf-8"
+    return declared_encoding(header.fields[1].join(["MSH", *header.fields[2:]])) or "utf-8"
+
+
+class _Form:
+    """Converts the segments of one message. Level 0 has components, and level 1 has subcomponents."""
+
+    def __init__(self, delimiters: Delimiters, encoding: str) -> None:
+        self._delimiters, self._encoding, self._gaps = delimiters, encoding, 0
+        self._levels = (delimiters.component, delimiters.subcomponent or "\r")  # no value has a CR
+        self._escape = delimiters.escape_character or "\r"
+        self._is_special = re.compile(f"[\n\x0b\x1c{re.escape(delimiters.characters[1:5])}]").search
+        self._may_differ = re.compile(f"[\n\x0b\x1c{re.escape(self._escape)}]").search
+
+    def read_segment(self, segment: Segment, usual_end: str) -> dict[str, Any]:
+        fields, spelling = segment.fields, {}
+        result: dict[str, Any] = {"segment": fields[0]}
+        names, first, last = SEGMENT_NAMES.get(fields[0], NO_NAMES).by_number, 1, len(fields) - 1
+        if fields[0] == "MSH":
+            result["field_separator"], result["encoding_characters"], first = fields[1], fields[2], 3
+        for number, field in enumerate(fields[first:], first):
+            if not field and number < last:
+                continue
+            name = names.get(number, _UNNAMED)
+            key = name.key or str(number)
+            if name.parts is None and not name.is_list and not self._is_special(field):
+                result[key] = field
+                continue
+            result[key] = value = self._read_field(field, name)
+            if self._may_differ(field) and (self._escape == "\r" or self._write_field(value, name) != field):
+                spelling[key] = field
+        if spelling:
+            result["spelling"] = spelling
+        if segment.end != usual_end:
+            result["end"] = segment.end
+        return result
+
+    def _read_field(self, field: str, name: Name) -> Any:
+        if name.is_list and not field:
+            return []
+        values = [self._read(each, name.parts, 0) for each in field.split(self._delimiters.repetition)]
+        return values if name.is_list or len(values) > 1 else values[0]
+
+    def _read(self, text: str, names: Names | None, level: int) -> Any:
+        component, subcomponent = self._levels
+        if names is None and subcomponent not in text and (level or component not in text):
+            return self._delimiters.unescape(text, self._encoding) if self._escape in text else text
+        parts, known = text.split(self._levels[level]) if text else [], (names or NO_NAMES).by_number
+        return {
+            known[number].key if number in known else str(number): self._read(part, None, 1)
+            for number, part in enumerate(parts, 1)
+            if part or number == len(parts)
+        }
+
+    def write_segment(self, value: Mapping[str, Any], usual_end: str) -> Segment:
+        segment, end, spelling = value["segment"], value.get("end", usual_end), value.get("spelling", {})
+        if not _SEGMENT_NAME.fullmatch(segment) or end.strip(BLANKS) or end[:1] not in "\r\n":
+            raise Hl7Error(_SHAPE)
+        names, fields = SEGMENT_NAMES.get(segment, NO_NAMES), {}
+        for key, field in value.items():
+            if key not in _NOT_PARTS:
+                name = names.by_number.get(number := _number(key, names), _UNNAMED)
+                is_spelled = key in spelling and self._is_spelling_of(spelling[key], field, name)
+                fields[number] = spelling[key] if is_spelled else self._write_field(field, name)
+        if segment == "MSH":
+            fields |= {1: self._delimiters.field, 2: self._delimiters.characters[1:]}
+        return Segment([segment, *self._in_order(fields)], end)
+
+    def _is_spelling_of(self, text: str, value: Any, name: Name) -> bool:
+        """Return whether a field still has the value that it had, and can't begin another field."""
+        return (
+            "\r" not in text and self._delimiters.field not in text and self._read_field(text, name) == value
+        )
+
+    def _write_field(self, value: Any, name: Name) -> str:
+        values = value if isinstance(value, list) else [value]
+        return self._delimiters.repetition.join([self._write(each, name.parts, 0) for each in values])
+
+    def _write(self, value: Any, names: Names | None, level: int) -> str:
+        if value is None or type(value) in (str, int, float):
+            return "" if value is None else self._delimiters.escape(str(value))
+        if self._levels[level] == "\r":
+            raise Hl7Error("A value has subcomponents, and MSH-2 has no delimiter for them.")
+        known = names or NO_NAMES
+        parts = {_number(key, known): self._write(part, None, level + 1) for key, part in value.items()}
+        return self._levels[level].join(self._in_order(parts))
+
+    def _in_order(self, parts: Mapping[int, str]) -> list[str]:
+        last = max(parts, default=0)
+        self._gaps += last - len(parts)
+        if self._gaps > _GAPS_MAX:
+            raise Hl7Error("The numbers of the fields are too large.")
+        return [parts.get(number, "") for number in range(1, last + 1)]
+
+
+def _number(key: str, names: Names) -> int:
+    number = names.numbers.get(key) or (int(key) if key.isdecimal() else 0)
+    if not number:
+        raise Hl7Error("The JSON has a key that is neither the name nor the number of a field.")
+    return number

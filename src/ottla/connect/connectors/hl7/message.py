@@ -1,0 +1,159 @@
+"""Parses a message of HL7 v2, and writes it back byte for byte. It knows no message types."""
+
+import codecs
+import re
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from typing import Final, NamedTuple, Self
+
+from ottla.connect.connectors.hl7.charsets import declared_encoding, decode
+from ottla.connect.connectors.hl7.delimiters import Delimiters, delimiters_of
+from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
+
+BLANKS: Final = "\r\n \t\0\x1a"
+_HEADER: Final = re.compile(rb"(\xef\xbb\xbf)?([\r\n \t]*)(MSH[!-~][^\r\n]*)")
+_PATH: Final = re.compile(
+    r"([A-Z][A-Z0-9]{2})(?:\[([1-9]\d*)\])?-([1-9]\d*)(?:\[([1-9]\d*)\])?(?:\.([1-9]\d*))?(?:\.([1-9]\d*))?"
+)
+_NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")
+_LINE_END: Final = re.compile(f"([\r\n][{BLANKS}]*)")
+
+
+class FieldPath(NamedTuple):
+    """The place of a value, such as `PID-5.1` or `OBX[2]-5[1].1.1`. All numbers begin with 1."""
+
+    segment: str
+    occurrence: int
+    field: int
+    repetition: int
+    component: int
+    subcomponent: int
+
+
+@lru_cache(maxsize=1024)
+def parse_path(text: str) -> FieldPath:
+    """Raises ValueError."""
+    if (found := _PATH.fullmatch(text)) is None:
+        raise ValueError("A field has a name such as PID-7, PID-5.1, PID-3[2].4.1 or OBX[2]-5")
+    return FieldPath(found[1], *(int(each or 1) for each in found.groups()[1:]))
+
+
+class Segment(NamedTuple):
+    """One line of a message."""
+
+    fields: list[str]
+    """With their delimiters and escapes. `fields[0]` is the name, and `fields[3]` of PID is PID-3."""
+    end: str = "\r"
+
+    def field(self, number: int) -> str:
+        return self.fields[number] if number < len(self.fields) else ""
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Message:
+    r"""A message whose first segment is MSH.
+
+    Example:
+        ```python
+        message = Message.parse(b"MSH|^~\\&|LAB\rPID|||7||Doe^Jane\r")
+        assert message.get("PID-5.2") == "Jane"
+        ```
+    """
+
+    segments: list[Segment]
+    delimiters: Delimiters
+    encoding: str = "utf-8"
+    start: str = ""
+    """A byte order mark and blank lines before MSH."""
+
+    @classmethod
+    def parse(cls, data: bytes, default_encoding: str = "utf-8") -> Self:
+        """Raises Hl7Error.
+
+        Args:
+            default_encoding: Applies if MSH-18 is empty or ASCII. With `utf-8`, other bytes are Latin-1.
+        """
+        if (header := _HEADER.match(data)) is None:
+            raise Hl7Error("The message does not begin with the segment MSH.", SEGMENT_SEQUENCE_ERROR)
+        declared = "utf-8" if header[1] else declared_encoding(header[3].decode("latin-1"))
+        text, encoding = decode(data, declared, codecs.lookup(default_encoding).name)
+        start, found, rest = text.partition("MSH")
+        segments = _split(found + rest)
+        return cls(segments, delimiters_of("".join(segments[0].fields[1:3])), encoding, start)
+
+    @classmethod
+    def from_text(cls, text: str) -> Self:
+        """Parse a text, whose bytes are those of its MSH-18, or UTF-8. Raises Hl7Error."""
+        header = _HEADER.match(text[:4096].encode(errors="replace"))
+        declared = header and not header[1] and declared_encoding(header[3].decode("latin-1"))
+        return cls.parse(_encode(text, declared or "utf-8"))
+
+    @property
+    def header(self) -> Segment:
+        return self.segments[0]
+
+    def all(self, name: str) -> list[Segment]:
+        """Return the segments with this name."""
+        return [each for each in self.segments if each.fields[0] == name]
+
+    def get(self, path: str) -> str:
+        """Return the text at a `FieldPath`, or "". A number that the path omits is 1, as in HAPI."""
+        name, occurrence, number, repetition, component, subcomponent = parse_path(path)
+        segments = self.all(name)
+        field = segments[occurrence - 1].field(number) if occurrence <= len(segments) else ""
+        if name == "MSH" and number <= 2:
+            return field
+        return self.value(_part(field, self.delimiters.repetition, repetition), component, subcomponent)
+
+    def value(self, repetition: str, component: int = 1, subcomponent: int = 1) -> str:
+        """Return the text in a part of one repetition of a field."""
+        text = _part(repetition, self.delimiters.component, component)
+        return self.delimiters.unescape(
+            _part(text, self.delimiters.subcomponent, subcomponent), self.encoding
+        )
+
+    def with_header_field(self, number: int, field: str) -> Self:
+        """Return a copy with another field in MSH."""
+        fields = self.header.fields + [""] * (number + 1 - len(self.header.fields))
+        fields[number] = field
+        return replace(self, segments=[Segment(fields, self.header.end), *self.segments[1:]])
+
+    def to_text(self) -> str:
+        join, (header, end) = self.delimiters.field.join, self.header
+        lines = [join(fields) + end for fields, end in self.segments[1:]]
+        return "".join([self.start, join(["MSH", *header[2:]]), end, *lines])
+
+    def to_bytes(self) -> bytes:
+        """Raises Hl7Error if the character set lacks a character."""
+        return _encode(self.to_text(), self.encoding)
+
+
+def _split(text: str) -> list[Segment]:
+    """Return the segments. A line feed without a segment after it belongs to its field."""
+    separator, parts = text[3], [*_LINE_END.split(text), ""]
+    lines: list[list[str]] = []
+    for line, end in zip(parts[::2], parts[1::2], strict=True):
+        if _NAME.match(line) and line[3:4] in (separator, ""):
+            lines.append([line, end])
+        elif line and (len(lines) == 1 or "\r" in lines[-1][-1]):
+            reason = f"Line {len(lines) + 1} is no segment. In a value, write a line break as \\.br\\."
+            raise Hl7Error(reason, SEGMENT_SEQUENCE_ERROR)
+        elif line:
+            lines[-1] += line, end
+    segments = [Segment("".join(line[:-1]).split(separator), line[-1]) for line in lines]
+    if any(each.fields[0] == "MSH" for each in segments[1:]):
+        raise Hl7Error("There are several messages. Send each by itself.", SEGMENT_SEQUENCE_ERROR)
+    segments[0].fields.insert(1, separator)
+    return segments
+
+
+def _part(text: str, delimiter: str, number: int) -> str:
+    parts = text.split(delimiter) if delimiter else [text]
+    return parts[number - 1] if number <= len(parts) else ""
+
+
+def _encode(text: str, encoding: str) -> bytes:
+    try:
+        return text.encode(encoding)
+    except UnicodeError:
+        raise Hl7Error(f"The message has a character that {encoding} lacks. Change MSH-18.") from None

@@ -1,0 +1,25 @@
+"""The key of a message, which keeps the messages of one patient in order."""
+
+from ottla.connect.api.settings import Configurable, setting
+from ottla.connect.connectors.hl7.message import Message, parse_path
+
+_NO_VALUE = ("", '""')
+
+
+class PatientKey(Configurable):
+    """The settings of sources that read HL7."""
+
+    hl7_key_authority: str | None = setting(default=None, importance="HIGH")
+    """The key is the id in PID-3 that this authority has assigned. Give its name or its universal id."""
+    hl7_key_fallback: list[str] = setting(
+        default=["PID-3", "PID-2", "MSH-4", "MSH-3"], check=lambda paths: list(map(parse_path, paths))
+    )
+    """Without such an id, the key is the first of these fields that has a value."""
+
+    def key_of(self, message: Message) -> str | None:
+        for segment in message.all("PID")[:1] if self.hl7_key_authority else ():
+            for each in segment.field(3).split(message.delimiters.repetition):
+                names = message.value(each, 4, 1), message.value(each, 4, 2)
+                if self.hl7_key_authority in names and message.value(each) not in _NO_VALUE:
+                    return message.value(each)
+        return next((key for key in map(message.get, self.hl7_key_fallback) if key not in _NO_VALUE), None)

@@ -1,0 +1,42 @@
+"""Recognizes a message that its sender sends again, because it has missed the acknowledgement."""
+
+from collections import OrderedDict
+from collections.abc import Iterable
+from hashlib import blake2b
+from typing import Final
+
+from ottla.connect.api.records import Position
+
+_REMEMBERED_MAX: Final = 100_000
+
+
+def digest_of(data: bytes) -> str:
+    """Identify a message by all its bytes, because different messages can have one control id."""
+    return blake2b(data, digest_size=16).hexdigest()
+
+
+def position_of(digest: str, now_ms: int) -> tuple[Position, Position]:
+    """Return a source partition and an offset. So the next task knows up to 256 of the last messages."""
+    return {"slot": digest[:2]}, {"digest": digest, "time": now_ms}
+
+
+class Repeats:
+    """The digests of the messages that Kafka has got within a window."""
+
+    def __init__(self, window_ms: int, offsets: Iterable[Position]) -> None:
+        self._window_ms = window_ms
+        stored = [(each["digest"], each["time"]) for each in offsets if is_offset(each)]
+        self._written_ms = OrderedDict(sorted(stored, key=lambda each: each[1]))
+
+    def is_repeat(self, digest: str, now_ms: int) -> bool:
+        return digest in self._written_ms and abs(now_ms - self._written_ms[digest]) < self._window_ms
+
+    def add(self, digest: str, now_ms: int) -> None:
+        self._written_ms[digest] = now_ms
+        self._written_ms.move_to_end(digest)
+        if len(self._written_ms) > _REMEMBERED_MAX:
+            self._written_ms.popitem(last=False)
+
+
+def is_offset(offset: Position) -> bool:
+    return isinstance(offset.get("digest"), str) and isinstance(offset.get("time"), int)

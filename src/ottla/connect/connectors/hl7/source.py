@@ -1,0 +1,193 @@
+"""The connector `MllpSource`."""
+
+import asyncio
+import logging
+from contextlib import AsyncExitStack, ExitStack, suppress
+from datetime import UTC, datetime
+from secrets import token_hex
+from typing import Final
+
+from ottla import __version__
+from ottla.client.ports import wall_ms
+from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import ConnectError, DataError, TaskStopped
+from ottla.connect.api.records import Header, Position, SourceRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import not_empty, setting
+from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, codes_for, header_of
+from ottla.connect.connectors.hl7.charsets import check_encoding
+from ottla.connect.connectors.hl7.connection import Connection
+from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
+from ottla.connect.connectors.hl7.frames import Frame
+from ottla.connect.connectors.hl7.json_form import to_json
+from ottla.connect.connectors.hl7.message import Message
+from ottla.connect.connectors.hl7.patient_key import PatientKey
+from ottla.connect.connectors.hl7.repeats import Repeats, digest_of, is_offset, position_of
+from ottla.connect.connectors.tls_keys import TlsServerKeys
+from ottla.web.listeners import Listener, bind
+from ottla.web.tls import listener_context
+
+_STRING: Final = Schema(Type.STRING)
+_HANDSHAKE_S: Final = 10
+_LOG_INTERVAL_MS: Final = 10_000
+_log = logging.getLogger("ottla.connect")
+
+
+class MllpSource(Source, PatientKey, TlsServerKeys):
+    """Receives HL7 v2 messages over MLLP, and acknowledges each when Kafka has it.
+
+    The value is the JSON of the message. The header `hl7.type` has a text such as `ADT^A01`.
+    """
+
+    class_name = "ottla.connect.MllpSource"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+
+    topic: str = setting(check=not_empty, importance="HIGH")
+    """The topic that gets the messages."""
+    host: str = setting(default="localhost", importance="HIGH")
+    """The address to listen at. With `0.0.0.0`, other machines can connect."""
+    port: int = setting(default=2575, at_least=1, at_most=65_535, type="INT", importance="HIGH")
+    """The port to listen at."""
+    encoding: str = setting(default="utf-8", check=check_encoding)
+    """The encoding of messages whose MSH-18 is empty or `ASCII`. With `utf-8`, other bytes are Latin-1."""
+    ack_mode: Mode = "requested"
+    """`requested`: the first acknowledgement that MSH-15 and MSH-16 ask for. `both`: all that they ask for.
+    `original`: always one, as if these fields were empty."""
+    duplicates_window_ms: int = setting(default=3_600_000, at_least=0)
+    """A message with the same bytes as one within this time is acknowledged, but not written. 0: none is."""
+    message_max_bytes: int = setting(default=1_048_576, at_least=1024, at_most=2**28)
+    """A larger message is refused. So is one whose record is too large for Kafka."""
+    max_connections: int = setting(default=100, at_least=1, type="INT")
+    """A further connection replaces the one that has waited for a message longest."""
+    receive_timeout_ms: int = setting(default=60_000, at_least=1)
+    """How long a sender may pause within a message. Between messages it may pause without limit."""
+
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        if not is_offset(offset):
+            raise ConnectError("The offsets only identify the last messages. You can delete them.")
+
+    async def open(self) -> None:
+        self._repeats = Repeats(self.duplicates_window_ms, (offset for _, offset in self.task.offsets()))
+        self._writing: dict[str, asyncio.Event] = {}
+        self._handlers: set[asyncio.Task[None]] = set()
+        self._idle: dict[Connection, None] = {}
+        """The connections that wait for a message, the oldest first."""
+        self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._logged_ms = self._refused_count = 0
+        async with AsyncExitStack() as stack:
+            await self._listen(stack)
+            self._listening = stack.pop_all()
+
+    async def run(self) -> None:
+        await self._failure
+
+    async def close(self) -> None:
+        await self._listening.aclose()
+        for handler in self._handlers:
+            handler.cancel()
+        await asyncio.gather(*self._handlers, return_exceptions=True)
+
+    async def _listen(self, stack: AsyncExitStack) -> None:
+        tls, listener = self.tls_settings(), Listener("mllp", self.host, self.port)
+        context = tls and listener_context(tls)
+        for each in await bind(listener, stack.enter_context(ExitStack())):
+            server = await asyncio.start_server(
+                self._accept, sock=each, ssl=context, ssl_handshake_timeout=_HANDSHAKE_S if tls else None
+            )
+            stack.callback(server.close)
+        if not listener.is_local and self.ssl_client_auth != "required":
+            lacks = "client certificates" if tls else "TLS and client certificates"
+            _log.warning("%s at %s is open to other machines without %s.", self._name, listener.url, lacks)
+
+    @property
+    def _name(self) -> str:
+        return f"The connector {self.task.connector}"
+
+    def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        connection = Connection(reader, writer, self.message_max_bytes)
+        if len(self._handlers) >= self.max_connections:
+            oldest = next(iter(self._idle), connection)
+            self._idle.pop(oldest, None)
+            oldest.close()
+            if oldest is connection:
+                return
+        self._idle[connection] = None
+        handler = asyncio.create_task(self._serve(connection))
+        self._handlers.add(handler)
+        handler.add_done_callback(lambda _: self._end(handler, connection))
+
+    def _end(self, handler: "asyncio.Task[None]", connection: Connection) -> None:
+        self._handlers.discard(handler)
+        self._idle.pop(connection, None)
+        connection.close()
+        if not handler.cancelled() and (error := handler.exception()) and not self._failure.done():
+            self._failure.set_exception(error)
+
+    async def _serve(self, connection: Connection) -> None:
+        """Handle one message after the other, so that their order holds."""
+        with suppress(OSError, TaskStopped):  # without an acknowledgement, the sender sends the message again
+            try:
+                while frame := await connection.receive(self.receive_timeout_ms / 1000):
+                    self._idle.pop(connection, None)
+                    message, error = await self._store(frame)
+                    self._idle[connection] = None
+                    await self._answer(connection, message, error)
+            except Hl7Error as error:  # a web page could hide a frame in a request, so nothing more is read
+                await self._answer(connection, header_of(b""), error)
+            except TimeoutError:
+                stalled = Hl7Error("The frame does not end with 0x1C 0x0D.", SEGMENT_SEQUENCE_ERROR)
+                await self._answer(connection, header_of(b""), stalled)
+
+    async def _store(self, frame: Frame) -> tuple[Message, Hl7Error | None]:
+        """Return the message or its header, and the reason if it is refused."""
+        await asyncio.sleep(0)  # a sender of many wrong frames must not keep the others waiting
+        if frame.error is not None:
+            return header_of(frame.data), frame.error
+        try:
+            message = Message.parse(frame.data, self.encoding)
+            await self._write_once(message, digest_of(frame.data))
+        except Hl7Error as error:
+            return header_of(frame.data), error
+        except DataError as error:
+            return message, Hl7Error(str(error))
+        return message, None
+
+    async def _write_once(self, message: Message, digest: str) -> None:
+        while digest in self._writing:  # the sender has timed out, and has connected again
+            await self._writing[digest].wait()
+        if self._repeats.is_repeat(digest, now_ms := wall_ms()):
+            return
+        partition, offset = position_of(digest, now_ms) if self.duplicates_window_ms else (None, None)
+        type_ = f"{message.get('MSH-9.1')}^{message.get('MSH-9.2')}".removesuffix("^")
+        record = SourceRecord(
+            topic=self.topic,
+            key=self.key_of(message),
+            value=to_json(message),
+            headers=(Header("hl7.type", type_, _STRING),),
+            source_partition=partition,
+            source_offset=offset,
+        )
+        self._writing[digest] = asyncio.Event()
+        try:
+            await self.task.offer(record)
+            self._repeats.add(digest, wall_ms())
+        finally:
+            self._writing.pop(digest).set()
+
+    async def _answer(self, connection: Connection, message: Message, error: Hl7Error | None) -> None:
+        now_ms = wall_ms()
+        codes = codes_for(message, self.ack_mode, is_accepted=error is None)
+        if error is not None:
+            self._log_refusal(connection, error, now_ms)
+        time = datetime.fromtimestamp(now_ms // 1000, UTC).strftime("%Y%m%d%H%M%S+0000")
+        for code in codes:
+            answer = acknowledge(message, code, error, time=time, control_id=token_hex(10))
+            await connection.send(b"\x0b%b\x1c\r" % answer.replace(b"\x1c", b""))
+
+    def _log_refusal(self, connection: Connection, error: Hl7Error, now_ms: int) -> None:
+        self._refused_count += 1
+        if abs(now_ms - self._logged_ms) >= _LOG_INTERVAL_MS:
+            self._logged_ms = now_ms
+            text = "%s has refused a message from %s (%d so far): %s"
+            _log.warning(text, self._name, connection.peer, self._refused_count, error)

@@ -1,0 +1,91 @@
+"""MllpSink against receivers that misbehave."""
+
+from collections.abc import Callable
+
+import pytest
+
+from ottla.connect.connectors.hl7.sink import MllpSink
+from ottla.testing import SinkDriver
+from tests.connect.connectors.hl7.samples import ack, admission, control_id, receiver
+
+CONFIG = {"host": "127.0.0.1", "value.converter": "Hl7Converter", "errors.tolerance": "all"}
+
+
+def deliver(
+    messages: list[bytes], answer: Callable[[bytes], bytes | None], *, closes: bool = False, **keys: object
+) -> tuple[list[bytes], list[int]]:
+    """Return what the receiver has got, and the offsets of the wrong records."""
+    received: list[bytes] = []
+
+    def note(message: bytes) -> bytes | None:
+        received.append(message)
+        return answer(message)
+
+    config = CONFIG | {key.replace("_", "."): value for key, value in keys.items()}
+    with receiver(note, closes=closes) as port, SinkDriver(MllpSink, {**config, "port": port}) as sink:
+        sink.write(*messages)
+    return received, sink.wrong_offsets
+
+
+def accept(message: bytes) -> bytes:
+    return ack(control_id(message))
+
+
+@pytest.mark.parametrize(
+    ("second", "ids", "wrong"),
+    [
+        (ack("2", "CA"), "123", []),
+        (ack("2", "AE"), "123", [1]),
+        (ack("2", "AR"), "1223", []),
+        (ack("2", "AR", "ERR|||200"), "123", [1]),
+        (ack("1") + ack("2", "AE"), "123", [1]),
+        (ack("1"), "1223", []),
+        (b"", "1223", []),
+        (None, "1223", []),
+        (b"HTTP/1.1 400", "1223", []),
+    ],
+)
+def test_only_its_own_acknowledgement_confirms_a_message(
+    second: bytes | None, ids: str, wrong: list[int]
+) -> None:
+    answers = [second]
+
+    def answer(message: bytes) -> bytes | None:
+        return answers.pop() if control_id(message) == "2" and answers else accept(message)
+
+    is_silent = second in (b"", ack("1"))
+    received, offsets = deliver(
+        list(map(admission, "123")), answer, ack_timeout_ms=300 if is_silent else 5000
+    )
+    assert ("".join(map(control_id, received)), offsets) == (ids, wrong)
+
+
+def test_a_second_answer_does_not_confirm_the_next_message_with_that_id() -> None:
+    def answer(message: bytes) -> bytes:
+        return ack("1", "CR") if b"Other" in message else ack("1", "CA") + ack("1")
+
+    assert deliver([admission(), admission(name="Other")], answer)[1] == [1]
+
+
+def test_a_refusal_without_an_id_belongs_to_the_message_of_a_new_connection() -> None:
+    assert deliver([admission()], lambda _: ack("", "AE"))[1] == [0]
+
+
+def test_a_timeout_can_make_a_message_wrong() -> None:
+    assert deliver([admission()], lambda _: b"", ack_timeout_ms=100, ack_timeout_action="reject")[1] == [0]
+
+
+def test_a_receiver_may_close_after_each_message() -> None:
+    messages = list(map(admission, "123"))
+    assert deliver(messages, accept, closes=True) == (messages, [])
+
+
+def test_segments_end_with_cr_and_each_message_asks_for_an_acknowledgement() -> None:
+    received, _ = deliver([admission(acks="NE|NE").replace(b"\r", b"\n")], accept)
+    assert received == [admission(acks="AL|NE")]
+
+
+@pytest.mark.parametrize("converter", ["StringConverter", "ByteArrayConverter"])
+def test_texts_and_bytes_are_sent_unless_they_would_break_the_frame(converter: str) -> None:
+    messages = [b"junk", admission(name="a\x0bb"), admission(name="Zoë")]
+    assert deliver(messages, accept, value_converter=converter) == (messages[2:], [0, 1])

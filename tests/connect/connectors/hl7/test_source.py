@@ -1,0 +1,147 @@
+"""MllpSource, and files of HL7 in the folder source."""
+
+import select
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from ottla.connect.connectors.folder.source import FolderSource
+from ottla.connect.connectors.hl7.json_form import from_json
+from ottla.connect.connectors.hl7.message import Message
+from ottla.connect.connectors.hl7.source import MllpSource
+from ottla.testing import SourceDriver, check_source
+from tests.connect.connectors.hl7.samples import admission, frame, read_frame
+from tests.support.oracle.ports import free_ports
+
+
+class Feed:
+    def __init__(self, source: SourceDriver, port: int) -> None:
+        self.source, self.port, self.connections = source, port, list[socket.socket]()
+
+    def send(self, data: bytes) -> socket.socket:
+        self.connections.append(socket.create_connection(("127.0.0.1", self.port), timeout=5))
+        self.connections[-1].sendall(data)
+        return self.connections[-1]
+
+
+@contextmanager
+def feed(**keys: object) -> Iterator[Feed]:
+    (port,) = free_ports(1)
+    config = {"topic": "adt", "port": port} | {key.replace("_", "."): value for key, value in keys.items()}
+    with SourceDriver(MllpSource, config) as source:
+        opened = Feed(source, port)
+        yield opened
+        for each in opened.connections:
+            each.close()
+
+
+def answer(connection: socket.socket) -> str:
+    message = Message.parse(read_frame(connection))
+    return f"{message.get('MSA-1')} {message.get('MSA-2')}".strip()
+
+
+def test_a_message_is_acknowledged_only_when_it_is_durable() -> None:
+    with feed(hl7_key_authority="NORTH") as adt:
+        sender = adt.send(frame(admission()))
+        assert answer(adt.send(frame(b"x"))) == "AR"
+        assert not select.select([sender], [], [], 0)[0]
+        (record,) = adt.source.read(1)
+        assert (record.key, record.headers[0].value) == ("p1", "ADT^A01")
+        assert from_json(record.value).to_bytes() == admission()
+        assert read_frame(sender).startswith(b"MSH|^~\\&|LAB|SOUTH|ADT|NORTH|20")
+
+
+@pytest.mark.parametrize(
+    ("mode", "acks", "codes"),
+    [
+        ("requested", "AL|AL", ["CA"]),
+        ("requested", "NE|AL", ["AA"]),
+        ("requested", "ER|NE", []),
+        ("both", "AL|SU", ["CA", "AA"]),
+        ("both", "AL|NE", ["CA"]),
+        ("original", "NE|NE", ["AA"]),
+    ],
+)
+def test_a_sender_gets_the_acknowledgements_that_it_asks_for(mode: str, acks: str, codes: list[str]) -> None:
+    with feed(ack_mode=mode) as adt:
+        sender = adt.send(frame(admission(1, acks=acks)) + frame(admission(2)))
+        adt.source.read(2)
+        assert [answer(sender) for _ in range(len(codes) + 1)] == [*(f"{each} 1" for each in codes), "AA 2"]
+
+
+@pytest.mark.parametrize(
+    ("data", "expected"),
+    [
+        (frame(b"private"), "AR"),
+        (b"\x0b" + admission(name="private"), "AR 1"),
+        (frame(admission(charset="private", acks="AL|NE")), "CR 1"),
+        (frame(admission(name="private" * 750_000)), "AR 1"),
+    ],
+    ids=["garbage", "cut", "charset", "large"],
+)
+def test_a_wrong_message_affects_only_itself(
+    data: bytes, expected: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    with feed() as adt:
+        sender = adt.send(data + frame(admission(2)))
+        assert len(adt.source.read(1)) == 1
+        assert [answer(sender), answer(sender)] == [expected, "AA 2"]
+    assert "has refused a message" in caplog.text
+    assert "private" not in caplog.text
+
+
+@pytest.mark.parametrize("data", [b"POST / HTTP/1.1\r\n\r\n" + frame(admission()), b"\x0bMSH|"])
+def test_another_protocol_and_a_stalled_frame_end_their_connection(data: bytes) -> None:
+    with feed(receive_timeout_ms=10) as adt:
+        sender = adt.send(data)
+        assert (answer(sender), read_frame(sender), adt.source.read()) == ("AR", b"", [])
+
+
+def test_a_message_that_its_converter_refuses_is_refused_to_its_sender() -> None:
+    with feed(value_converter="ByteArrayConverter", errors_tolerance="all") as adt:
+        assert answer(adt.send(frame(admission()))) == "AR 1"
+
+
+def test_only_a_message_with_the_same_content_is_a_repeat_also_after_a_restart() -> None:
+    with feed() as adt:
+        senders = [adt.send(frame(admission())) for _ in range(2)]
+        adt.source.read(1)
+        assert [answer(each) for each in senders] == ["AA 1", "AA 1"]
+        adt.source.restart()
+        adt.send(frame(admission()) + frame(admission(name="Other")))
+        assert from_json(adt.source.read(1)[0].value).get("PID-5") == "Other"
+
+
+def test_a_new_connection_replaces_the_oldest_idle_one() -> None:
+    with feed(max_connections=1) as adt:
+        idle = adt.send(frame(b"x"))
+        answer(idle)
+        assert (answer(adt.send(frame(b"x"))), read_frame(idle)) == ("AR", b"")
+
+
+@pytest.mark.parametrize("end", [b"\r", b"\r\n"])
+def test_the_messages_of_a_batch_file_are_read_exactly_once(tmp_path: Path, end: bytes) -> None:
+    messages = [admission(number).replace(b"\r", end) for number in range(5)]
+    envelope = b"\xef\xbb\xbfFHS|^~\\&\rBHS|^~\\&\r%bBTS|5\rFTS".replace(b"\r", end)
+    (tmp_path / "batch").write_bytes(envelope % b"".join(messages))
+    config = {"folder": tmp_path, "topic": "adt", "format": "hl7", "record.max.bytes": 1024}
+    with SourceDriver(FolderSource, {**config, "hl7.key.authority": "NORTH"}) as source:
+        records = source.read(5)
+    assert [from_json(each.value).to_bytes() for each in records] == messages
+    assert records[4].key == "p4"
+    check_source(FolderSource, lambda: config, [each.value for each in records])
+
+
+def test_a_wrong_message_of_a_file_affects_only_itself(tmp_path: Path) -> None:
+    wrong = [b"junk\r", admission(name="x" * 3000), admission(charset="?x")]
+    (tmp_path / "a").write_bytes(b"".join(each + admission(2) for each in wrong) + frame(admission(3)))
+    config = {"folder": tmp_path, "topic": "adt", "format": "hl7", "record.max.bytes": 1024}
+    with SourceDriver(FolderSource, {**config, "errors.tolerance": "all", "last.line.wait.ms": 0}) as source:
+        assert [from_json(each.value).to_bytes() for each in source.read(4)] == [
+            *[admission(2)] * 3,
+            admission(3),
+        ]
+        assert b"".join(each.value for each in source.wrong_records) == b"".join(wrong)
