@@ -71,15 +71,17 @@ class Device:
         self.client = Client(CallbackAPIVersion.VERSION2, session, **options)
         self.messages: queue.Queue[MQTTMessage] = queue.Queue()
         self.client.on_message = lambda _client, _data, message: self.messages.put(message)
+        self._acknowledged = threading.Semaphore(0)
+        self.client.on_publish = lambda *_: self._acknowledged.release()
         self.client.reconnect_delay_set(1, 1)
         self.client.connect("127.0.0.1", port)
         self.client.loop_start()
         wait_until(self.client.is_connected, interval_s=0.002)
 
     def publish(self, topic: str, payloads: Iterable[bytes], qos: int = 1, **options: Any) -> None:
-        """Return when the server has all messages."""
-        for sent in [self.client.publish(topic, each, qos, **options) for each in payloads]:
-            sent.wait_for_publish(_TIMEOUT_S)
+        """Return when the server has all messages, also after an outage."""
+        for _ in [self.client.publish(topic, each, qos, **options) for each in payloads]:
+            assert self._acknowledged.acquire(timeout=_TIMEOUT_S)
 
     def subscribe(self, topics: str) -> None:
         confirmed = threading.Event()
