@@ -191,6 +191,11 @@ class Sink(Connector):
     def task(self, task: SinkTask) -> None:
         self._task = task
 
+    @property
+    def flush_interval_ms(self) -> int | None:
+        """How often `flush` is called. None: as the worker's `offset.flush.interval.ms` says."""
+        return None
+
     def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
         """By default a sink has `tasks.max` equal tasks, which share the partitions of its topics."""
         return [{}] * tasks_max

@@ -76,7 +76,8 @@ class SinkRunner(BaseRunner, RebalanceListener):
     async def _consume(self) -> None:
         with suppress(Interrupted):
             await self._connect()
-            now_s, interval_s = asyncio.get_running_loop().time, self._worker.offset_flush_interval_ms / 1000
+            now_s = asyncio.get_running_loop().time
+            interval_s = (self._sink.flush_interval_ms or self._worker.offset_flush_interval_ms) / 1000
             due_s = now_s() + interval_s
             while not self._ended.is_set():
                 records = await self._consumer.poll(timeout_ms=max(1, int((due_s - now_s()) * 1000)))
