@@ -44,5 +44,6 @@ EXTRAS: Final[list[Extra]] = [
     # Change capture
     # HTTP and FHIR
     # Object storage
+    Extra("io.confluent.connect.s3.S3SinkConnector", "connectors.object_storage.sink.S3SinkConnector", "s3"),
     # Schema registry
 ]

@@ -1,0 +1,1 @@
+"""The sink for S3 and for folders."""

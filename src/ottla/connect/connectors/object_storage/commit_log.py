@@ -1,0 +1,125 @@
+"""Publishes the objects of one partition exactly once, also after a crash and beside a former owner.
+
+The folder of a partition has numbered commits. A writer takes these steps:
+
+1. It uploads its objects into that folder, where readers do not look.
+2. It creates the next commit, with the next offset and the final paths. Only one writer can create it.
+3. It copies the objects to their final paths, and deletes all but the commit.
+
+A new owner repeats step 3 of the last commit, and creates an empty commit, which fences the former owner.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Iterable, Mapping
+from typing import Final
+
+import msgspec
+
+from ottla.client.ports import current_ports
+from ottla.connect import ConnectError, Retry
+from ottla.connect.connectors.object_storage.store import Store
+
+_COMMIT: Final = ".commit"
+
+
+class Fenced(ConnectError):
+    """Another task has written a commit for the partition."""
+
+
+class Commit(msgspec.Struct, frozen=True):
+    """The content of a commit."""
+
+    id: str
+    offset: int | None
+    """The offset of the next record. None before the first record."""
+    paths: list[str]
+
+
+class CommitLog:
+    """The commits of one partition. After Retry, each method can be called again."""
+
+    def __init__(self, store: Store, folder: str) -> None:
+        self._store, self.folder = store, folder
+        self._number = 0
+        """The number of the last commit that is published."""
+        self._prepared: Commit | None = None
+
+    async def take_over(self) -> int | None:
+        """Become the owner, and return the offset of the next record."""
+        names = await self._store.names(self.folder)
+        self._number, offset = _last_number(names), None
+        if self._number:
+            last = await self._read(self._number)
+            await self._publish(self._number, last, names)
+            offset = last.offset
+        await self.prepare({}, offset)
+        try:
+            await self.complete()
+        except Fenced as error:
+            raise Retry(str(error)) from None
+        return offset
+
+    async def prepare(self, objects: Mapping[str, bytes], offset: int | None) -> None:
+        """Upload the contents of final paths (step 1). `complete` must succeed before the next call."""
+        commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects))
+        staged = zip(_staged_names(self._number + 1, commit), objects.values(), strict=True)
+        await finish_all(self._store.put(self._path(name), content) for name, content in staged)
+        self._prepared = commit
+
+    async def complete(self) -> None:
+        """Commit and publish the prepared objects, if there are any (steps 2 and 3). Raises Fenced."""
+        if (commit := self._prepared) is None:
+            return
+        number = self._number + 1
+        own = _commit_name(number)
+        is_created = await self._store.create(self._path(own), msgspec.json.encode(commit))
+        names = await self._store.names(self.folder)
+        if not is_created or _last_number(names) != number:  # a deleted number can be created again
+            raise Fenced(f"Another task also writes to {self.folder}. The next task continues after it.")
+        await self._publish(number, commit, names)
+        if obsolete := [self._path(name) for name in names if name != own and name < f"{number + 1:020}"]:
+            await self._store.delete(obsolete)
+        self._number, self._prepared = number, None
+
+    async def _read(self, number: int) -> Commit:
+        path = self._path(_commit_name(number))
+        content = await self._store.get(path)
+        if content is None:
+            raise Retry(f"Another task still writes to {self.folder}.")
+        try:
+            commit = msgspec.json.decode(content, type=Commit)
+        except msgspec.DecodeError:
+            raise ConnectError(f"{path} is damaged. Restore it, or choose another topics.dir.") from None
+        return commit
+
+    async def _publish(self, number: int, commit: Commit, names: list[str]) -> None:
+        """Copy the objects that are still staged. The others were deleted after their copy."""
+        present = set(names)
+        await finish_all(
+            self._store.copy(self._path(name), path)
+            for name, path in zip(_staged_names(number, commit), commit.paths, strict=True)
+            if name in present
+        )
+
+    def _path(self, name: str) -> str:
+        return f"{self.folder}/{name}"
+
+
+async def finish_all(calls: Iterable[Awaitable[object]]) -> None:
+    """Run calls concurrently to their ends. Then raise an error, and Retry only if there is no other."""
+    results = await asyncio.gather(*calls, return_exceptions=True)
+    if errors := [each for each in results if isinstance(each, BaseException)]:
+        raise min(errors, key=lambda error: isinstance(error, Retry))
+
+
+def _commit_name(number: int) -> str:
+    return f"{number:020}{_COMMIT}"
+
+
+def _staged_names(number: int, commit: Commit) -> list[str]:
+    return [f"{number:020}.{commit.id}.{index}.staged" for index in range(len(commit.paths))]
+
+
+def _last_number(names: list[str]) -> int:
+    numbers = (name.removesuffix(_COMMIT) for name in names if name.endswith(_COMMIT))
+    return max((int(each) for each in numbers if each.isdecimal()), default=0)

@@ -1,0 +1,72 @@
+"""The time of a record, and the folder for that time."""
+
+import re
+from datetime import UTC, date, datetime, timedelta, tzinfo
+from functools import lru_cache
+from typing import Any, Final
+
+from ottla.connect import DataError
+
+_TOKEN: Final = re.compile(r"'([^']*)'|([A-Za-z])\2*|.", re.DOTALL)
+_UNITS: Final = {"Y": "year", "y": "year", "M": "month", "d": "day", "H": "hour", "m": "minute"}
+_FOLDER: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._=+: -]+")
+_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_MS: Final = timedelta(milliseconds=1)
+_CACHED_FOLDERS_MAX: Final = 1_024
+
+
+def check_path(path: str) -> None:
+    """Raise ValueError unless a path stays below its beginning, and means the same in all stores."""
+    if not all(map(_FOLDER.fullmatch, path.split("/"))):
+        raise ValueError("Each folder needs a name of letters, digits and ._=+:- that is not . or ..")
+
+
+def format_time(pattern: str, time: datetime) -> str:
+    """Apply a pattern of Joda-Time such as `'year'=YYYY/MM`, with numbers only. Raises ValueError."""
+
+    def replace(token: re.Match[str]) -> str:
+        text, quoted, letter = token[0], token[1], token[2]
+        if letter is None:
+            return text if quoted is None else quoted
+        if letter not in _UNITS or text.startswith("MMM"):
+            raise ValueError("Use YYYY, MM, dd, HH and mm, and put other letters between single quotes")
+        number = getattr(time, _UNITS[letter])
+        return str(number % 100 if text in ("yy", "YY") else number).zfill(len(text))
+
+    return _TOKEN.sub(replace, pattern).strip("/")
+
+
+def check_pattern(pattern: str) -> None:
+    check_path(format_time(pattern, _EPOCH))
+
+
+class TimeFolders:
+    """Divides local time into periods of equal length, and names each after its beginning."""
+
+    def __init__(self, pattern: str, duration_ms: int, zone: tzinfo) -> None:
+        self._duration_ms, self._zone = duration_ms, zone
+        self._name = lru_cache(_CACHED_FOLDERS_MAX)(lambda ms: format_time(pattern, _EPOCH + ms * _MS))
+
+    def folder(self, time_ms: int) -> str:
+        """Raises DataError."""
+        try:
+            if offset := datetime.fromtimestamp(time_ms // 1000, self._zone).utcoffset():
+                time_ms += offset // _MS
+            return self._name(time_ms - time_ms % self._duration_ms)
+        except (OverflowError, ValueError, OSError):
+            raise DataError("The time of the record is not within the years 1 to 9999.") from None
+
+
+def time_in_field(value: Any, field: str) -> int:
+    """Return the time in a field such as `visit.start`. A time without a zone is in UTC. Raises DataError."""
+    try:
+        for name in field.split("."):
+            value = value[name]
+        if isinstance(value, int) and not isinstance(value, bool):
+            return value
+        time = datetime.fromisoformat(value.isoformat() if isinstance(value, date) else value)
+        return (time.replace(tzinfo=time.tzinfo or UTC) - _EPOCH) // _MS
+    except (KeyError, TypeError, ValueError):
+        raise DataError(
+            f"The field {field} must have milliseconds since 1970, or a time in ISO 8601."
+        ) from None

@@ -1,0 +1,179 @@
+import gzip
+import json
+from datetime import UTC, date, datetime, time
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+from uuid import uuid4
+
+import pytest
+from pyarrow import parquet
+
+from ottla.connect import (
+    DATE_SCHEMA,
+    TIME_SCHEMA,
+    TIMESTAMP_SCHEMA,
+    ConfigException,
+    ConnectError,
+    DataError,
+    Schema,
+    Type,
+    decimal_schema,
+)
+from ottla.connect.connectors.object_storage.sink import S3SinkConnector
+from ottla.testing import SinkDriver, check_sink
+
+PARTITIONERS = "io.confluent.connect.storage.partitioner"
+BY_FIELD = {"timestamp.extractor": "RecordField", "timestamp.field": "t"}
+PARQUET = {
+    "format.class": "io.confluent.connect.s3.format.parquet.ParquetFormat",
+    "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+    "value.converter.schemas.enable": "true",
+    "errors.tolerance": "all",
+}
+PULSE = Schema(Type.STRUCT, fields={"bpm": Schema(Type.INT32)})
+
+
+def new_sink(folder: Path, keys: dict[str, Any]) -> SinkDriver:
+    return SinkDriver(S3SinkConnector, {"store.folder": folder, "topics": "pulse"} | keys, timeout_ms=60_000)
+
+
+def objects(folder: Path) -> dict[str, list[Any]]:
+    root = folder / "topics/pulse"
+    return {
+        str(path.relative_to(root)): [json.loads(line) for line in path.read_bytes().splitlines()]
+        for path in sorted(root.rglob("*.json"))
+    }
+
+
+def test_objects_end_at_the_flush_size_and_at_a_flush(tmp_path: Path) -> None:
+    with new_sink(tmp_path, {"flush.size": 2}) as sink:
+        sink.write(0, 1, 2, "a\nb", {"bpm": 72})
+        assert list(objects(tmp_path).values()) == [[0, 1], [2, "a\nb"]]
+        sink.commit()
+    assert objects(tmp_path)["partition=0/pulse+0+0000000004.json"] == [{"bpm": 72}]
+
+
+def test_a_restart_at_any_step_repeats_nothing(tmp_path: Path) -> None:
+    folders = []
+
+    def prepare() -> dict[str, Any]:
+        folders.append(tmp_path / uuid4().hex)
+        return {"store.folder": folders[-1], "topics": "pulse", "flush.size": 1}
+
+    check_sink(S3SinkConnector, prepare, [1, 2], lambda: [each for (each,) in objects(folders[-1]).values()])
+
+
+def test_a_late_record_goes_to_the_folder_of_its_time(tmp_path: Path) -> None:
+    times = [{"t": f"2026-01-02T{each}"} for each in ("03:10", "04:00", "03:59")]
+    with new_sink(tmp_path, BY_FIELD | {"partitioner.class": f"{PARTITIONERS}.HourlyPartitioner"}) as sink:
+        sink.write(*times)
+        sink.commit()
+    assert objects(tmp_path) == {
+        "year=2026/month=01/day=02/hour=03/pulse+0+0000000000.json": times[::2],
+        "year=2026/month=01/day=02/hour=04/pulse+0+0000000001.json": times[1:2],
+    }
+
+
+def test_an_object_spans_less_than_the_rotate_interval(tmp_path: Path) -> None:
+    with new_sink(tmp_path, BY_FIELD | {"rotate.interval.ms": 10, "flush.size": 3}) as sink:
+        sink.write(*({"t": each} for each in (0, 9, 10, 11, 12, 13, 30)))
+    assert [[each["t"] for each in lines] for lines in objects(tmp_path).values()] == [
+        [0, 9],
+        [10, 11, 12],
+        [13],
+    ]
+
+
+def test_lines_can_be_compressed(tmp_path: Path) -> None:
+    with new_sink(tmp_path, {"s3.compression.type": "gzip", "topics.dir": "", "flush.size": 1}) as sink:
+        sink.write(72)
+    assert (
+        gzip.decompress((tmp_path / "pulse/partition=0/pulse+0+0000000000.json.gz").read_bytes()) == b"72\n"
+    )
+
+
+def test_no_offset_is_stored_beyond_a_record_that_fails_the_task(tmp_path: Path) -> None:
+    with new_sink(tmp_path, {"flush.size": 1}) as sink, pytest.raises(DataError, match="null"):
+        sink.write(1, None, 2)
+    assert list(objects(tmp_path).values()) == [[1]]
+
+
+@pytest.mark.parametrize("keys", [{"behavior.on.null.values": "ignore"}, {"errors.tolerance": "all"}])
+def test_a_null_value_can_be_left_out(tmp_path: Path, keys: dict[str, str]) -> None:
+    with new_sink(tmp_path, keys) as sink:
+        sink.write(1, None, 2)
+        sink.commit()
+    assert list(objects(tmp_path).values()) == [[1, 2]]
+
+
+def test_a_transformed_topic_can_not_leave_the_folder(tmp_path: Path) -> None:
+    router = {"type": "org.apache.kafka.connect.transforms.RegexRouter", "regex": ".*", "replacement": ".."}
+    keys = {"transforms": "t"} | {f"transforms.t.{key}": value for key, value in router.items()}
+    with new_sink(tmp_path, keys) as sink, pytest.raises(DataError, match="name of a folder"):
+        sink.write(72)
+
+
+def test_a_file_in_the_place_of_a_folder_fails_the_task(tmp_path: Path) -> None:
+    with new_sink(tmp_path, {"flush.size": 1}) as sink:
+        (tmp_path / "topics/pulse").touch()
+        with pytest.raises(ConnectError, match="Not a directory"):
+            sink.write(72)
+
+
+def test_parquet_keeps_the_types_of_a_schema(tmp_path: Path) -> None:
+    text = Schema(Type.STRING)
+    columns: dict[str, tuple[Schema, Any]] = {
+        "small": (Schema(Type.INT8), -7),
+        "missing": (text.as_optional(), None),
+        "scan": (Schema(Type.BYTES), b"\xff"),
+        "dose": (decimal_schema(2), Decimal("61.50")),
+        "day": (DATE_SCHEMA, date(2026, 1, 2)),
+        "hour": (TIME_SCHEMA, time(3, 4)),
+        "given": (TIMESTAMP_SCHEMA, datetime(2026, 1, 2, 3, 4, tzinfo=UTC)),
+        "pulses": (Schema(Type.ARRAY, value_schema=PULSE), [{"bpm": 72}]),
+        "tags": (Schema(Type.MAP, key_schema=text, value_schema=text), {"ward": "3"}),
+    }
+    value = {name: each for name, (_, each) in columns.items()}
+    with new_sink(tmp_path, PARQUET | {"flush.size": 1}) as sink:
+        sink.write(
+            value, schema=Schema(Type.STRUCT, fields={name: each for name, (each, _) in columns.items()})
+        )
+    table = parquet.ParquetFile(
+        tmp_path / "topics/pulse/partition=0/pulse+0+0000000000.snappy.parquet"
+    ).read()
+    assert table.to_pylist(maps_as_pydicts="strict") == [value]
+
+
+def test_each_schema_has_its_own_parquet_object_and_wrong_records_have_none(tmp_path: Path) -> None:
+    with new_sink(tmp_path, PARQUET) as sink:
+        sink.write({"bpm": 70}, schema=PULSE)
+        sink.write({"bpm": "high"}, schema=Schema(Type.STRUCT, fields={"bpm": Schema(Type.STRING)}))
+        sink.write({"bpm": 71})
+        sink.write({}, schema=Schema(Type.STRUCT))
+        sink.write({"mg": Decimal(10**40)}, schema=Schema(Type.STRUCT, fields={"mg": decimal_schema(0)}))
+        sink.write({"bpm": 72}, schema=PULSE)
+        sink.commit()
+        assert sink.wrong_offsets == [2, 3, 4]
+    tables = [parquet.ParquetFile(each).read().to_pydict() for each in sorted(tmp_path.rglob("*.parquet"))]
+    assert tables == [{"bpm": [70, 72]}, {"bpm": ["high"]}]
+
+
+@pytest.mark.parametrize(
+    ("keys", "reason"),
+    [
+        ({"store.folder": "/data"}, "either"),
+        ({"store.url": "file:///etc"}, "must have the form"),
+        ({"store.url": "https://ana:private@host"}, "without a login"),
+        ({"aws.secret.access.key": "private"}, "Set both"),
+        ({"topics.dir": "../up"}, "Each folder"),
+        ({"timezone": "../etc"}, "name of a time zone"),
+        ({"path.format": "YYYY"}, "Only TimeBasedPartitioner"),
+        ({"partitioner.class": f"{PARTITIONERS}.TimeBasedPartitioner"}, "needs path.format"),
+        (PARQUET | {"s3.compression.type": "gzip"}, "parquet.codec"),
+    ],
+)
+def test_a_value_that_would_not_apply_is_refused(keys: dict[str, str], reason: str) -> None:
+    with pytest.raises(ConfigException, match=reason) as caught:
+        S3SinkConnector.configured({"s3.bucket.name": "archive"} | keys)
+    assert "private" not in str(caught.value)

@@ -1,0 +1,129 @@
+"""The sink with an S3 server."""
+
+import json
+from collections.abc import Iterator
+from io import BytesIO
+from uuid import uuid4
+
+import pytest
+from pyarrow import parquet
+
+from ottla.client.blocking import Admin
+from ottla.connect import ConnectError
+from ottla.connect.connectors.object_storage.sink import S3SinkConnector
+from ottla.testing import SinkDriver
+from tests.docs.page import blocks
+from tests.support.paths import ROOT
+from tests.system.connectors.deployment import OUTAGES, Deployment, deployed
+from tests.system.connectors.s3_server import SECRET, S3Server
+
+JSON = "org.apache.kafka.connect.json.JsonConverter"
+PLAIN_JSON = {"value.converter": JSON, "value.converter.schemas.enable": "false"}
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Server]:
+    with S3Server(tmp_path_factory.mktemp("s3")) as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
+    with deployed(tmp_path_factory.mktemp("deployment"), offset_flush_interval_ms="600000") as started:
+        yield started
+
+
+def test_an_object_larger_than_a_part_arrives_whole(server: S3Server) -> None:
+    topic, value = uuid4().hex, "7" * 6_000_000
+    keys = server.keys | {"topics": topic, "s3.part.size": "5242880"}
+    with SinkDriver(S3SinkConnector, keys, timeout_ms=60_000) as sink:
+        sink.write(value)
+        sink.commit()
+    assert list(map(json.loads, server.lines(f"topics/{topic}"))) == [value]
+
+
+def test_a_missing_bucket_is_named_as_such(server: S3Server) -> None:
+    with pytest.raises(ConnectError, match=r"NoSuchBucket\. Check the bucket"):
+        SinkDriver(S3SinkConnector, server.keys | {"s3.bucket.name": "missing"}, timeout_ms=60_000)
+
+
+def test_a_wrong_secret_fails_the_task(server: S3Server) -> None:
+    if server.minio is None:
+        pytest.skip("minio is not installed")
+    with pytest.raises(ConnectError, match=r"SignatureDoesNotMatch\. Check"):
+        SinkDriver(S3SinkConnector, server.keys | {"aws.secret.access.key": "wrong"}, timeout_ms=60_000)
+
+
+def test_the_example_of_the_page_archives_a_quiet_topic(deployment: Deployment, server: S3Server) -> None:
+    properties, path = (block.text for block in blocks(ROOT / "docs/connect-object-storage.md"))
+    lines = properties.replace("http://localhost:9000", server.url).splitlines()
+    keys, value = dict(line.split("=", 1) for line in lines), b'{"time":"2026-01-02T03:04:05Z","bpm":72}'
+    deployment.kafka.produce("pulse", value)
+    deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
+    deployment.worker.expect(lambda: server.paths("topics/pulse"), equals=[path.strip()])
+    assert server.lines("topics/pulse") == [value]
+    assert SECRET not in deployment.worker.log
+
+
+@pytest.mark.proof
+def test_plain_json_becomes_parquet_and_a_wrong_record_a_dead_letter(
+    deployment: Deployment, server: S3Server
+) -> None:
+    topic, failed = deployment.kafka.topic(), deployment.kafka.topic()
+    deployment.kafka.produce(topic, b'{"bpm":71}', b"private", None, b'{"bpm":72}')
+    keys = {
+        "format.class": "io.confluent.connect.s3.format.parquet.ParquetFormat",
+        "value.converter": JSON,
+        "value.converter.schemas.enable": "true",
+        "value.converter.schema.content": '{"type":"struct","fields":[{"field":"bpm","type":"int32"}]}',
+        "errors.tolerance": "all",
+        "errors.deadletterqueue.topic.name": failed,
+    }
+    deployment.worker.put(topic, "S3SinkConnector", topics=topic, flush_size=2, **server.keys, **keys)
+    (path,) = deployment.worker.expect(lambda: server.paths(f"topics/{topic}"))
+    assert parquet.read_table(BytesIO(server.bucket.get(path).bytes())).to_pydict() == {"bpm": [71, 72]}
+    assert [each.value for each in deployment.kafka.read(failed)] == [b"private", None]
+    assert "private" not in deployment.worker.log
+
+
+@pytest.mark.proof
+def test_a_topic_that_is_created_again_replaces_no_object(deployment: Deployment, server: S3Server) -> None:
+    topic = deployment.kafka.topic()
+    deployment.kafka.produce(topic, b"1", b"2", b"3")
+    deployment.worker.put(topic, "S3SinkConnector", topics=topic, flush_size=1, **server.keys, **PLAIN_JSON)
+    deployment.worker.expect(lambda: len(server.paths(f"topics/{topic}")), equals=3)
+    with Admin(bootstrap_servers=deployment.node.bootstrap) as admin:
+        admin.delete_topics([topic])
+    deployment.kafka.produce(topic, b"4")
+    deployment.worker.expect(lambda: "choose another topics.dir" in deployment.worker.log)
+    assert server.lines(f"topics/{topic}") == [b"1", b"2", b"3"]
+    deployment.worker.request("DELETE", f"/connectors/{topic}")
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("outage", OUTAGES)
+def test_each_record_is_in_one_object(deployment: Deployment, server: S3Server, outage: str) -> None:
+    """Folders and objects depend on the clock, so a second attempt would not replace those of the first."""
+    topic, sent = deployment.kafka.topic(2), [b"%d" % each for each in range(30_000)]
+    for partition in range(2):
+        deployment.kafka.produce(topic, *sent[partition::2], partition=partition)
+    keys = server.keys | {
+        "store.url": f"http://127.0.0.1:{deployment.through_network(server.port)}",
+        "partitioner.class": "io.confluent.connect.storage.partitioner.TimeBasedPartitioner",
+        "path.format": "HH/mm",
+        "partition.duration.ms": "60000",
+        "rotate.schedule.interval.ms": "100",
+        "flush.size": "333",
+        "tasks.max": "2",
+    }
+    deployment.worker.put(topic, "S3SinkConnector", topics=topic, **keys, **PLAIN_JSON)
+    folder = f"topics/{topic}"
+    deployment.worker.expect(lambda: server.paths(folder))
+    assert len(server.lines(folder)) < len(sent), "the outage must meet the sink at work"
+    deployment.interrupt(outage, server)
+    for partition in range(2):
+        sent.append(b"%d" % len(sent))
+        deployment.kafka.produce(topic, sent[-1], partition=partition)
+    deployment.worker.expect(lambda: set(sent[-2:]) <= set(server.lines(folder)))
+    assert sorted(server.lines(folder), key=int) == sent
+    deployment.worker.request("DELETE", f"/connectors/{topic}")
