@@ -18,7 +18,8 @@ _OWN_KEYS = re.compile(
     r".*plugin\.version|config\.action\.reload|.*\.converter\.type|errors\.deadletterqueue\..*"
 )
 """Keys that only one worker lists. Ottla has one version of each plugin, and dead letters of sources."""
-_OWN_PLUGINS = ("ottla.", "org.apache.kafka.connect.mirror.")
+_COMMON_PLUGINS = re.compile(r"org\.apache\.kafka\.connect\.(?!mirror\.)")
+"""Ottla also has connectors with the names of other projects, which Kafka does not include."""
 
 
 class Difference(NamedTuple):
@@ -115,9 +116,7 @@ def _essence(body: Any) -> Any:
             return {"fields": sorted(body[0]), "keys": described}
         case [{"class": _}, *_]:
             return sorted(
-                f"{each['type']} {each['class']}"
-                for each in body
-                if not each["class"].startswith(_OWN_PLUGINS)
+                f"{each['type']} {each['class']}" for each in body if _COMMON_PLUGINS.match(each["class"])
             )
         case {"error_code": 500, "message": message}:
             return body | {"message": message.partition("\n")[0]}  # Java adds the column of the body
