@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from obstore.store import LocalStore, S3Store
 
-from ottla.connect import ConfigException, Secret, setting
+from ottla.connect import ConfigException, ConnectError, Secret, setting
 from ottla.connect.api.settings import Configurable
 from ottla.connect.connectors.object_storage.formats import Format, JsonLines
 from ottla.connect.connectors.object_storage.store import Store
@@ -171,6 +171,8 @@ class StorageKeys(Configurable):
             client["allow_http"] = self.store_url.startswith("http:")
         if self.ssl_truststore_location is not None:
             client["root_certificate"] = self.ssl_truststore_location.read_bytes()
+            if b"BEGIN CERTIFICATE" not in client["root_certificate"]:
+                raise ConnectError("ssl.truststore.location must be a PEM file with certificates.")
         if self.aws_access_key_id and self.aws_secret_access_key:
             config["access_key_id"] = self.aws_access_key_id
             config["secret_access_key"] = self.aws_secret_access_key.value

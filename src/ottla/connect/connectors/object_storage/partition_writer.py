@@ -4,12 +4,14 @@ import asyncio
 from collections.abc import Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from msgspec import Struct
+
 from ottla.connect import ConnectError
 from ottla.connect.connectors.object_storage.commit_log import CommitLog
 from ottla.connect.connectors.object_storage.formats import Format
 
 
-class Entry(NamedTuple):
+class Entry(Struct, gc=False):
     """A record that waits for its upload."""
 
     offset: int

@@ -2,27 +2,17 @@
 
 import asyncio
 import os
-import re
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from obstore.exceptions import AlreadyExistsError, BaseError, PermissionDeniedError, UnauthenticatedError
+from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import LocalStore, ObjectStore
 
-from ottla.connect import ConnectError, Retry
+from ottla.connect.connectors.object_storage.errors import translated
 
 _REQUESTS_MAX: Final = 16
-_CODE: Final = re.compile(
-    r"<Code>(\w+)</Code>|(?<=: )([\w ]+ \(os error \d+\))|(invalid peer certificate: \w+)"
-)
-_FINAL: Final = re.compile(r"status code: (?:3\d\d|40[0-5]|501)|without LOCATION|invalid peer certificate")
-_FINAL_IN_FOLDER: Final = re.compile(r"\(os error (?:13|17|20|30|36)\)")
-"""No permission, a file in the place of a folder, a read-only disk, or a name that is too long."""
-_PASSING: Final = ("RequestTimeout", "ExpiredToken", "IncompleteBody")
-"""Codes of the status 400 after which another attempt can succeed."""
-_ADVICE: Final = "Check the bucket or folder, the region, the keys and their permissions."
 
 
 class Store:
@@ -80,7 +70,7 @@ class Store:
             async with self._requests:
                 yield
         except (BaseError, OSError) as error:
-            raise _translated(error, action) from None
+            raise translated(error, action) from None
 
 
 def _sync(folder: Path, path: Path) -> None:
@@ -91,14 +81,3 @@ def _sync(folder: Path, path: Path) -> None:
             os.fsync(descriptor)
         finally:
             os.close(descriptor)
-
-
-def _translated(error: Exception, action: str) -> ConnectError:
-    """Keep only the code of an error. Its text quotes the request and the response."""
-    text = str(error)
-    found = _CODE.search(text)
-    code = found[0].removeprefix("<Code>").removesuffix("</Code>") if found else type(error).__name__
-    is_denied = isinstance(error, PermissionDeniedError | UnauthenticatedError | PermissionError)
-    if (is_denied or _FINAL.search(text) or _FINAL_IN_FOLDER.search(text)) and code not in _PASSING:
-        return ConnectError(f"The store refuses to {action} objects: {code}. {_ADVICE}")
-    return Retry(f"The store can't {action} objects now: {code}.")

@@ -1,0 +1,36 @@
+"""Connect's errors for those of `obstore`, which has the cause of most errors only in their text."""
+
+import re
+from typing import Final
+
+from obstore.exceptions import PermissionDeniedError, UnauthenticatedError
+
+from ottla.connect import ConnectError, Retry
+
+_CAUSES: Final = (
+    re.compile(r"<Code>(\w+)</Code>"),
+    re.compile(r": ([\w -]+ \(os error \d+\))"),
+    re.compile(r"(status code: \d+)"),
+    re.compile(r"\b(InvalidDnsNameError|ConnectionRefused|ConnectionReset|TimedOut|dns error)\b"),
+)
+_FINAL: Final = re.compile(r"status code: (?:3\d\d|40[0-5]|501)|without LOCATION|InvalidDnsNameError")
+_FINAL_IN_FOLDER: Final = re.compile(r"\(os error (?:13|17|20|30|36)\)")
+"""No permission, a file in the place of a folder, a read-only disk, or a name that is too long."""
+_PASSING: Final = ("RequestTimeout", "ExpiredToken", "IncompleteBody")
+"""Codes of the status 400 after which another attempt can succeed."""
+_ADVICE: Final = "Check the bucket or folder, store.url, the region, the keys and their permissions."
+
+
+def translated(error: Exception, action: str) -> ConnectError:
+    """Keep only the cause of an error. Its text quotes the request and the response."""
+    text = str(error)
+    if found := re.search(r"InvalidCertificate\(\s*(\w+)", text):
+        return ConnectError(
+            f"The store has a certificate that is not trusted: {found[1]}. Check ssl.truststore.location and "
+            "the name in store.url."
+        )
+    cause = next((found[1] for each in _CAUSES if (found := each.search(text))), type(error).__name__)
+    is_denied = isinstance(error, PermissionDeniedError | UnauthenticatedError | PermissionError)
+    if (is_denied or _FINAL.search(text) or _FINAL_IN_FOLDER.search(text)) and cause not in _PASSING:
+        return ConnectError(f"The store refuses to {action} objects: {cause}. {_ADVICE}")
+    return Retry(f"The store can't {action} objects now: {cause}.")

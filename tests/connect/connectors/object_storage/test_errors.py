@@ -1,0 +1,23 @@
+import pytest
+from obstore.exceptions import GenericError
+
+from ottla.connect import ConnectError, Retry
+from ottla.connect.connectors.object_storage.errors import translated
+
+
+@pytest.mark.parametrize(
+    ("text", "kind", "cause"),
+    [
+        ("status code: 503 Service Unavailable: <Code>SlowDown</Code>", Retry, "SlowDown"),
+        ("status code: 400 Bad Request: <Code>RequestTimeout</Code>", Retry, "RequestTimeout"),
+        ("Os {\n kind: ConnectionRefused,", Retry, "ConnectionRefused"),
+        ("Unable to copy data to file: No space left on device (os error 28)", Retry, "No space left"),
+        ("status code: 400 Bad Request: Use HTTPS", ConnectError, "status code: 400"),
+        ("error: InvalidCertificate(\n  UnknownIssuer,", ConnectError, "not trusted: UnknownIssuer"),
+    ],
+)
+def test_an_error_has_only_its_cause_and_is_retried_if_it_may_pass(text: str, kind: type, cause: str) -> None:
+    error = translated(GenericError(f"GET https://host/private - {text}"), "list")
+    assert type(error) is kind
+    assert cause in str(error)
+    assert "private" not in str(error)
