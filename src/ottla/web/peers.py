@@ -1,9 +1,9 @@
-"""Calls other instances of a service. `aiohttp` is imported only for the first call."""
+"""Calls other instances of a service, and other servers. `aiohttp` is imported only for the first call."""
 
 import asyncio
 import os
 import ssl
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -14,7 +14,7 @@ from ottla.web.messages import Response
 from ottla.web.users import Credentials
 
 if TYPE_CHECKING:
-    from aiohttp import ClientSession
+    from aiohttp import ClientResponse, ClientSession
 
 _KEPT = ("Location", "Retry-After", "WWW-Authenticate")
 """The headers of responses that callers get."""
@@ -27,9 +27,17 @@ class PeerUnreachable(Exception):
 class Peers:
     """The connections to other instances. It follows no redirects, and uses no proxy."""
 
-    def __init__(self, tls: Callable[[], ssl.SSLContext] | None = None, *, allows_plain: bool = True) -> None:
+    def __init__(
+        self,
+        tls: Callable[[], ssl.SSLContext] | None = None,
+        *,
+        allows_plain: bool = True,
+        response_bytes_max: int | None = None,
+        kept_headers: Sequence[str] = _KEPT,
+    ) -> None:
         """Without `allows_plain`, requests leave this machine only with TLS."""
         self._tls, self._allows_plain = tls, allows_plain
+        self._response_bytes_max, self._kept_headers = response_bytes_max, kept_headers
         self._session: ClientSession | None = None
 
     async def call(
@@ -63,8 +71,12 @@ class Peers:
                     ssl=self._tls() if self._tls is not None and url.scheme == "https" else True,
                 ) as response,
             ):
-                kept = {name: response.headers[name] for name in _KEPT if name in response.headers}
-                return Response(response.status, await response.read(), response.content_type, kept)
+                kept = {
+                    name: response.headers[name] for name in self._kept_headers if name in response.headers
+                }
+                return Response(
+                    response.status, await self._read(base_url, response), response.content_type, kept
+                )
         except TimeoutError:
             reason = "timed out"
         except ClientConnectorError as error:  # its own text has the repr of the TLS context
@@ -74,6 +86,14 @@ class Peers:
         except (ClientError, ValueError) as error:  # its text can have the path, and so the key of a record
             reason = type(error).__name__
         raise PeerUnreachable(f"{base_url} does not respond: {reason}.")
+
+    async def _read(self, base_url: str, response: "ClientResponse") -> bytes:
+        body, bytes_max = bytearray(), self._response_bytes_max
+        while chunk := await response.content.readany():
+            body += chunk
+            if bytes_max is not None and len(body) > bytes_max:
+                raise PeerUnreachable(f"{base_url} has sent a response of more than {bytes_max} bytes.")
+        return bytes(body)
 
     async def aclose(self) -> None:
         if self._session is not None:

@@ -1,0 +1,1 @@
+"""Connectors for FHIR R4, in JSON."""

@@ -1,0 +1,103 @@
+"""Splits a bundle into resources that can stand alone."""
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.connectors.fhir.resources import (
+    Resource,
+    checked,
+    child,
+    is_id,
+    is_reference,
+    objects,
+    reference_to,
+    without_id,
+)
+
+
+class Part(NamedTuple):
+    """What becomes one record."""
+
+    type: str
+    reference: str | None
+    """Such as `Patient/7`. None if the resource has no id."""
+    resource: Resource | None
+    """None if the entry deletes the resource."""
+
+
+def whole(resource: Resource) -> Part:
+    return Part(resource["resourceType"], reference_to(resource), resource)
+
+
+def split(bundle: Resource) -> list[Part]:
+    """Return the entries. References such as `urn:uuid:…` become `Patient/…`. Raises DataError.
+
+    A resource follows those that it refers to, so that a server finds them. A history begins with its oldest
+    entry.
+    """
+    entries = objects(bundle, "entry")[:: -1 if bundle.get("type") == "history" else 1]
+    parts = [_part(each, is_request=bundle.get("type") in ("transaction", "batch")) for each in entries]
+    pairs = zip(entries, parts, strict=True)
+    targets = {
+        str(entry["fullUrl"]): part.reference
+        for entry, part in pairs
+        if part.reference and "fullUrl" in entry
+    }
+    references: list[list[str]] = [[] for _ in parts]
+    try:
+        resolved = [
+            part._replace(resource=_resolve(part.resource, targets, found))
+            for part, found in zip(parts, references, strict=True)
+        ]
+    except RecursionError:
+        raise DataError("A resource is nested too deeply.") from None
+    return [resolved[index] for index in _targets_first(parts, references)]
+
+
+def _part(entry: dict[str, Any], *, is_request: bool) -> Part:
+    method, url = child(entry, "request").get("method"), str(child(entry, "request").get("url"))
+    if method == "DELETE" and is_reference(url := url.partition("/_history/")[0]):
+        return Part(url.partition("/")[0], url, None)
+    if is_request and (method not in ("POST", "PUT") or "$" in url):
+        raise DataError(
+            "The bundle can't be split: an entry neither writes a resource nor deletes one by id."
+        )
+    resource, full_url = checked(entry.get("resource")), str(entry.get("fullUrl"))
+    if is_request and method == "POST":  # servers ignore its id, so that may be the id of another resource
+        resource = without_id(resource)
+    if "id" not in resource and full_url.startswith("urn:uuid:") and is_id(full_url[9:]):
+        resource = {**resource, "id": full_url[9:]}
+    return whole(resource)
+
+
+def _resolve(value: Any, targets: Mapping[str, str], found: list[str]) -> Any:
+    """Return a copy with new references, and add these to `found`."""
+    if isinstance(value, list):
+        return [_resolve(each, targets, found) for each in value]
+    if not isinstance(value, dict) or value.get("resourceType") == "Bundle":  # its references are its own
+        return value
+    copy = {name: _resolve(each, targets, found) for name, each in value.items()}
+    if isinstance(reference := copy.get("reference"), str):
+        copy["reference"] = targets.get(reference, reference)
+        found.append(copy["reference"])
+    return copy
+
+
+def _targets_first(parts: list[Part], references: list[list[str]]) -> list[int]:
+    """Return the indexes in a topological order. The versions of one resource keep their order."""
+    first = {part.reference: index for index, part in reversed(list(enumerate(parts)))}
+    order: list[int] = []
+    entered: set[int] = set()
+    stack = [(index, False) for index in reversed(range(len(parts)))]
+    while stack:
+        index, is_ready = stack.pop()
+        if is_ready:
+            order.append(index)
+        elif index not in entered:
+            entered.add(index)
+            stack += [
+                (index, True),
+                *((first[each], False) for each in reversed(references[index]) if each in first),
+            ]
+    return order

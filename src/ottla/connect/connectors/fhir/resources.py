@@ -1,0 +1,63 @@
+"""What the connectors need to know of a resource."""
+
+import re
+from typing import Any, Final, TypeAlias
+
+from ottla.connect.api.errors import DataError
+
+Resource: TypeAlias = dict[str, Any]
+TYPE: Final = re.compile("[A-Z][A-Za-z]{1,63}")
+_ID: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9.-]{1,64}")
+_ISSUE_CODES: Final = re.compile(
+    "invalid|structure|required|value|invariant|security|login|unknown|expired|forbidden|suppressed|processing"
+    "|not-supported|duplicate|multiple-matches|not-found|deleted|too-long|code-invalid|extension|too-costly"
+    "|business-rule|conflict|transient|lock-error|no-store|exception|timeout|incomplete|throttled"
+)
+
+
+def checked(value: object) -> Resource:
+    """Return a resource whose type and id are safe in an address. Raises DataError."""
+    if not isinstance(value, dict) or not _matches(TYPE, value.get("resourceType")):
+        raise DataError("The value is no FHIR resource: it needs the field resourceType.")
+    if "id" in value and not is_id(value["id"]):
+        raise DataError("The id of the resource must have 1 to 64 letters, digits, hyphens or dots.")
+    return value
+
+
+def is_id(text: object) -> bool:
+    return _matches(_ID, text)
+
+
+def is_reference(text: object) -> bool:
+    """Return whether a value has the form `Patient/7`."""
+    type_, _, id_ = str(text).partition("/")
+    return _matches(TYPE, type_) and is_id(id_)
+
+
+def reference_to(resource: Resource) -> str | None:
+    return f"{resource['resourceType']}/{resource['id']}" if "id" in resource else None
+
+
+def without_id(resource: Resource) -> Resource:
+    return {name: each for name, each in resource.items() if name != "id"}
+
+
+def objects(parent: object, name: str) -> list[dict[str, Any]]:
+    """Return the objects in a field that has one, a list of them, or anything else."""
+    value = parent.get(name) if isinstance(parent, dict) else None
+    return [each for each in (value if isinstance(value, list) else [value]) if isinstance(each, dict)]
+
+
+def child(parent: object, name: str) -> dict[str, Any]:
+    """Return the object in a field, or an empty one."""
+    return next(iter(objects(parent, name)), {})
+
+
+def issue_codes(outcome: object) -> str:
+    """Return the codes of an OperationOutcome, such as ` (invalid)`. Its texts would quote the resource."""
+    codes = {each["code"] for each in objects(outcome, "issue") if _matches(_ISSUE_CODES, each.get("code"))}
+    return f" ({', '.join(sorted(codes))})" if codes else ""
+
+
+def _matches(pattern: re.Pattern[str], value: object) -> bool:
+    return isinstance(value, str) and pattern.fullmatch(value) is not None

@@ -1,0 +1,69 @@
+"""The REST interface of a FHIR server."""
+
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.settings import setting
+from ottla.connect.connectors.fhir.resources import Resource, issue_codes
+from ottla.connect.connectors.http.bodies import as_json, parse_json
+from ottla.connect.connectors.http.client import Client, server_time_s
+from ottla.connect.connectors.http.client_keys import ClientKeys
+from ottla.connect.connectors.http.urls import Url, parse_url
+from ottla.protocol.config_exception import ConfigException
+
+_JSON: Final = "application/fhir+json"
+_READING: Final = {"Accept": _JSON, "Cache-Control": "no-cache", "Prefer": "handling=strict"}
+"""Otherwise HAPI repeats the result of an earlier search, and servers ignore parameters that they lack."""
+_WRITING: Final = {"Accept": _JSON, "Prefer": "return=minimal"}
+
+
+class ServerKeys(ClientKeys):
+    """The settings of connectors that call a FHIR server."""
+
+    fhir_url: str = setting(importance="HIGH")
+    """The base address of the server, such as `https://fhir.example/r4`."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if "?" in self.base_url().target:
+            raise ConfigException("fhir.url must not have a query.")
+
+    def base_url(self) -> Url:
+        return parse_url("fhir.url", self.fhir_url)
+
+
+class Answer(NamedTuple):
+    """A response of the server."""
+
+    status: int
+    resource: Resource
+    """Empty if the body is no JSON object."""
+    time_s: float
+    """Of the server's clock."""
+
+    def describe(self) -> str:
+        return f"The FHIR server has answered {self.status}{issue_codes(self.resource)}."
+
+
+class Server:
+    """Its methods raise Retry and ConnectError."""
+
+    def __init__(self, keys: ServerKeys, task_count: int) -> None:
+        url = keys.base_url()
+        self._client, self._base = Client(keys, url.origin, task_count), url.target.removesuffix("/")
+
+    async def call(self, method: str, url: str, resource: Resource | None = None) -> Answer:
+        """`url` is relative to the base, or to the origin if it begins with a slash."""
+        target = url if url.startswith("/") else f"{self._base}/{url}".removesuffix("/") or "/"
+        headers, body = _READING if method == "GET" else _WRITING, b""
+        if resource is not None:
+            headers, body = {**headers, "Content-Type": f"{_JSON}; charset=UTF-8"}, as_json(resource)
+        response = await self._client.call(method, target, headers, body)
+        value: Any = None
+        with suppress(DataError):
+            value = parse_json(response.body)
+        return Answer(response.status, value if isinstance(value, dict) else {}, server_time_s(response))
+
+    async def aclose(self) -> None:
+        await self._client.aclose()

@@ -1,0 +1,121 @@
+"""The connector `FhirSink`."""
+
+from collections.abc import Sequence
+from http import HTTPStatus
+from typing import Final, Literal
+
+from ottla import __version__
+from ottla.connect.api.connector import Sink
+from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.api.settings import setting
+from ottla.connect.connectors.fhir.resources import (
+    Resource,
+    checked,
+    child,
+    is_reference,
+    issue_codes,
+    objects,
+)
+from ottla.connect.connectors.fhir.server import Server, ServerKeys
+from ottla.connect.connectors.fhir.updates import plan
+from ottla.connect.connectors.http.bodies import as_bytes, parse_json
+from ottla.connect.connectors.http.client_keys import status_codes
+from ottla.connect.connectors.outcomes import Outcomes
+from ottla.protocol.config_exception import ConfigException
+
+_GONE: Final = (404, 410)
+_CONFLICTS_MAX: Final = 3
+"""409 can mean that another client has written at the same time, or that a rule forbids the change."""
+
+
+class FhirSink(Sink, ServerKeys):
+    """Writes FHIR R4 resources and bundles to a server, so that a repeated record changes nothing."""
+
+    class_name = "ottla.connect.FhirSink"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+
+    identifier_systems: list[str] = setting(default=[], importance="HIGH")
+    """A resource with an identifier of one of these systems replaces the resource with that identifier. Name
+    only systems in which no two resources of a type share an identifier."""
+    behavior_on_null_values: Literal["ignore", "delete", "fail"] = "ignore"
+    """`delete` deletes the resource in the key, such as `Patient/7`. With `fail`, it is a wrong record."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if self.identifier_systems and self.behavior_on_null_values == "delete":
+            raise ConfigException(
+                "With identifier.systems the server chooses the ids, so behavior.on.null.values=delete could "
+                "delete another resource. Remove one of these keys."
+            )
+
+    async def open(self) -> None:
+        self._server, self._outcomes = Server(self, self.task.count), Outcomes()
+        self._is_checked, self._conflicts = False, 0
+
+    async def write(self, records: Sequence[SinkRecord]) -> None:
+        if not self._is_checked:
+            await self._check_server()
+        for record in self._outcomes.pending(records):
+            try:
+                await (self._delete(record) if record.value is None else self._update(record))
+            except DataError as error:
+                self._outcomes.add(record, error)
+                raise
+            self._outcomes.add(record)
+
+    async def close(self) -> None:
+        await self._server.aclose()
+
+    async def _check_server(self) -> None:
+        """With a wrong address, or while the server starts, all records would seem to be wrong."""
+        answer = await self._server.call("GET", "metadata")
+        if answer.resource.get("resourceType") != "CapabilityStatement":
+            raise Retry(f"{answer.describe()} It has no CapabilityStatement. Check fhir.url.")
+        if not str(answer.resource.get("fhirVersion")).startswith("4."):
+            raise ConnectError("The server at fhir.url does not have FHIR R4.")
+        self._is_checked = True
+
+    async def _update(self, record: SinkRecord) -> None:
+        value = parse_json(as_bytes(record.value)) if isinstance(record.value, str | bytes) else record.value
+        origin = f"{record.original_topic}/{record.original_partition}/{record.offset}/{record.timestamp_ms}"
+        update = plan(checked(value), self.identifier_systems, origin)
+        self._check_entries(await self._call(update.method, update.url, update.resource), update.method)
+
+    async def _delete(self, record: SinkRecord) -> None:
+        if self.behavior_on_null_values == "fail":
+            raise DataError("The value is null, and behavior.on.null.values is fail.")
+        if self.behavior_on_null_values == "delete":
+            key = record.key.decode(errors="replace") if isinstance(record.key, bytes) else record.key
+            if not is_reference(key):
+                raise DataError("The value is null, and the key does not have the form Patient/7.")
+            await self._call("DELETE", key)
+
+    async def _call(self, method: str, url: str, resource: Resource | None = None) -> Resource:
+        answer = await self._server.call(method, url, resource)
+        self._conflicts = self._conflicts + 1 if answer.status == HTTPStatus.CONFLICT else 0
+        if 0 < self._conflicts <= _CONFLICTS_MAX:
+            raise Retry(answer.describe())
+        self._conflicts = 0
+        if answer.status in _GONE and answer.resource.get("resourceType") != "OperationOutcome":
+            await self._check_server()
+        if answer.status >= HTTPStatus.BAD_REQUEST and not (method == "DELETE" and answer.status in _GONE):
+            raise DataError(answer.describe())
+        return answer.resource
+
+    def _check_entries(self, response: Resource, method: str) -> None:
+        """A batch succeeds as a whole even if its entries fail."""
+        results = [child(each, "response") for each in objects(response, "entry")] if method == "POST" else []
+        failures = [
+            (int(status), f"{status}{issue_codes(each.get('outcome'))} for entry {number} of the bundle")
+            for number, each in enumerate(results, 1)
+            if (status := str(each.get("status"))[:3]).isdecimal() and status[0] in "45"
+        ]
+        for code, text in failures:
+            if code in status_codes(self.retry_on_status_codes):
+                raise Retry(f"The FHIR server has answered {text}.")
+        if failures:
+            raise DataError(
+                f"The FHIR server has answered {failures[0][1]}. It has stored the right entries."
+            )

@@ -1,0 +1,117 @@
+"""The connector `FhirSource`."""
+
+import asyncio
+from collections import deque
+from collections.abc import Mapping, Sequence
+from typing import Final
+from urllib.parse import parse_qsl
+
+from ottla import __version__
+from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.api.settings import setting
+from ottla.connect.connectors.fhir.cursor import Change, Cursor, parse_instant
+from ottla.connect.connectors.fhir.resources import TYPE, checked
+from ottla.connect.connectors.fhir.server import Server, ServerKeys
+from ottla.connect.connectors.fhir.source_keys import SourceKeys
+from ottla.connect.connectors.http.bodies import as_json
+
+_OWN_PARAMETERS: Final = ("_sort", "_count", "_offset", "_lastUpdated", "_include", "_revinclude", "_format")
+
+
+def _check_types(types: list[str]) -> None:
+    if not types or len(set(types)) < len(types) or not all(map(TYPE.fullmatch, types)):
+        raise ValueError("Name each type once, such as Patient,Observation")
+
+
+def _check_query(query: str) -> None:
+    if any(name.partition(":")[0] in _OWN_PARAMETERS for name, _ in parse_qsl(query)):
+        raise ValueError(f"It can't have {', '.join(_OWN_PARAMETERS)}")
+
+
+class FhirSource(Source, ServerKeys, SourceKeys):
+    """Reads the resources of a FHIR R4 server, and then each one again when it has changed."""
+
+    class_name = "ottla.connect.FhirSource"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+
+    resource_types: list[str] = setting(check=_check_types, importance="HIGH")
+    """The types to read, such as `Patient,Observation`. The tasks share them."""
+    search_query: str = setting(default="", check=_check_query)
+    """Further parameters of each search, such as `status=final&category=laboratory`."""
+    since: str | None = setting(default=None, check=parse_instant)
+    """Without an offset, the source reads only changes since this time, such as `2026-01-31T00:00:00Z`."""
+    page_size: int = setting(default=100, at_least=1, type="INT")
+    """How many resources a request asks for."""
+    search_interval_ms: int = setting(default=5_000, at_least=0, key="poll.interval.ms")
+    """The pause after a search that has reached the end."""
+    timestamp_delay_interval_ms: int = setting(default=60_000, at_least=0)
+    """How old a change must be before it is read. It must exceed the longest transaction of the server."""
+
+    def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
+        count = min(tasks_max, len(self.resource_types))
+        return [{"resource.types": ",".join(self.resource_types[task::count])} for task in range(count)]
+
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        try:
+            parse_instant(offset.get("last_updated"))
+        except ValueError as error:
+            raise ConnectError(f"An offset has the field last_updated. {error}.") from None
+        if not isinstance(offset.get("seen", ""), str):
+            raise ConnectError("The field seen of an offset is a text. You can omit it.")
+
+    async def open(self) -> None:
+        query = "&".join(filter(None, [self.search_query.strip("?&"), f"_count={self.page_size}"]))
+        start = {"last_updated": self.since or ""}
+        self._cursors = deque(
+            Cursor(each, query, self.task.offset({"type": each}) or start) for each in self.resource_types
+        )
+        self._due_s = dict.fromkeys(self._cursors, 0.0)
+        self._server = Server(self, self.task.count)
+
+    async def poll(self) -> list[SourceRecord]:
+        for _ in range(len(self._cursors)):
+            cursor = self._cursors[0]
+            self._cursors.rotate(-1)  # first, so that a type that fails does not keep the others waiting
+            if _now_s() >= self._due_s[cursor] and (changes := await self._search(cursor)):
+                return [record for each in changes for record in self._records(cursor.resource_type, each)]
+        return []
+
+    async def close(self) -> None:
+        await self._server.aclose()
+
+    async def _search(self, cursor: Cursor) -> list[Change]:
+        began_s = _now_s()
+        answer = await self._server.call("GET", cursor.url)
+        if answer.resource.get("resourceType") != "Bundle":
+            if cursor.next_page is not None:
+                cursor.restart()
+                raise Retry(f"{answer.describe()} It has no next page, so the search begins again.")
+            raise ConnectError(
+                f"{answer.describe()} It has no results for {cursor.resource_type}. Check fhir.url, "
+                "resource.types and search.query."
+            )
+        searched_s = answer.time_s - (_now_s() - began_s)
+        changes = cursor.read(answer.resource, searched_s - self.timestamp_delay_interval_ms / 1000)
+        if not cursor.has_more:
+            self._due_s[cursor] = _now_s() + self.search_interval_ms / 1000
+        return changes
+
+    def _records(self, resource_type: str, change: Change) -> list[SourceRecord]:
+        """Only the last record of a bundle has its offset."""
+        try:
+            records = self.to_records(checked(change.resource))
+        except DataError as error:
+            topic = self.topic_of(resource_type)
+            records = [SourceRecord(topic=topic, value=as_json(change.resource), rejection=str(error))]
+        offsets = [*[None] * (len(records) - 1), change.offset]
+        return [
+            record.replace(source_partition={"type": resource_type}, source_offset=offset)
+            for record, offset in zip(records, offsets, strict=False)
+        ]
+
+
+def _now_s() -> float:
+    return asyncio.get_running_loop().time()

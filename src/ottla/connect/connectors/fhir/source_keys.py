@@ -1,0 +1,33 @@
+"""How the sources for FHIR make records of resources."""
+
+from typing import Literal
+
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.api.settings import Configurable, not_empty, setting
+from ottla.connect.connectors.fhir.bundles import split, whole
+from ottla.connect.connectors.fhir.resources import Resource
+from ottla.connect.connectors.http.bodies import as_json
+
+
+class SourceKeys(Configurable):
+    """The topic, and the splitting of bundles."""
+
+    topic: str = setting(check=not_empty, importance="HIGH")
+    """The topic that gets the resources. `${type}` stands for their type, as in `fhir.${type}`."""
+    bundle_split: Literal["large", "always"] = "large"
+    """Which bundles become one record for each entry: those above `bundle.max.bytes`, or all."""
+    bundle_max_bytes: int = setting(default=1_000_000, at_least=0)
+    """The size of the largest bundle that stays whole, as JSON without spaces."""
+
+    def to_records(self, resource: Resource) -> list[SourceRecord]:
+        """Return records with keys such as `Patient/7`. Raises DataError."""
+        is_split = resource["resourceType"] == "Bundle" and (
+            self.bundle_split == "always" or len(as_json(resource)) > self.bundle_max_bytes
+        )
+        return [
+            SourceRecord(topic=self.topic_of(part.type), key=part.reference, value=part.resource)
+            for part in (split(resource) if is_split else [whole(resource)])
+        ]
+
+    def topic_of(self, resource_type: str) -> str:
+        return self.topic.replace("${type}", resource_type)

@@ -1,0 +1,20 @@
+"""The connector `FhirWebhookSource`."""
+
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.connectors.fhir.resources import checked
+from ottla.connect.connectors.fhir.source_keys import SourceKeys
+from ottla.connect.connectors.http.bodies import parse_json
+from ottla.connect.connectors.http.listener import ListeningSource
+from ottla.web.messages import Request
+
+
+class FhirWebhookSource(ListeningSource, SourceKeys):
+    """Receives FHIR resources and bundles, also from a Subscription, and answers 200 when Kafka has them."""
+
+    class_name = "ottla.connect.FhirWebhookSource"
+    subpaths = ("", "/{type}", "/{type}/{id}")
+
+    body_max_bytes = 2**23
+
+    def records_of(self, request: Request) -> list[SourceRecord]:
+        return self.to_records(checked(parse_json(request.body)))

@@ -1,0 +1,95 @@
+"""The settings of connectors that call a server. Their names are those of Confluent's HTTP sink."""
+
+import re
+from typing import Final, Literal
+
+from ottla.connect.api.settings import Secret, not_empty, setting
+from ottla.connect.connectors.http.urls import parse_url
+from ottla.connect.connectors.tls_keys import TlsClientKeys
+from ottla.protocol.config_exception import ConfigException
+
+_HEADER: Final = re.compile(r"\s*([\w!#$%&'*+.^`|~-]+)\s*:\s*([ -~]*?)\s*", re.ASCII)
+_LOGIN_KEYS: Final = {
+    "BASIC": ("connection_user", "connection_password"),
+    "BEARER": ("bearer_token",),
+    "OAUTH2": ("oauth2_token_url", "oauth2_client_id", "oauth2_client_secret"),
+}
+
+
+def status_codes(ranges: list[str]) -> set[int]:
+    """Return the codes of texts such as `429`, `502-504` and `500-`. Raises ValueError."""
+    codes: set[int] = set()
+    for text in ranges:
+        if (found := re.fullmatch(r"([45]\d\d)(-([45]\d\d)?)?", text)) is None:
+            raise ValueError("Give codes from 400 to 599, such as 429,502-504 or 500-")
+        codes.update(range(int(found[1]), int(found[3] or (599 if found[2] else found[1])) + 1))
+    return codes
+
+
+class ClientKeys(TlsClientKeys):
+    """Login, headers, retries and the rate of requests."""
+
+    auth_type: Literal["NONE", "BASIC", "BEARER", "OAUTH2"] = "NONE"
+    """The login. `OAUTH2` gets its tokens with client credentials."""
+    connection_user: str | None = None
+    """The name for `BASIC`."""
+    connection_password: Secret | None = None
+    """The password for `BASIC`."""
+    bearer_token: Secret | None = None
+    """The token for `BEARER`."""
+    oauth2_token_url: str | None = None
+    """Where `OAUTH2` gets its tokens."""
+    oauth2_client_id: str | None = None
+    """The name for `OAUTH2`."""
+    oauth2_client_secret: Secret | None = None
+    """The password for `OAUTH2`."""
+    oauth2_client_scope: str | None = None
+    """The scopes to ask for, separated by spaces."""
+    oauth2_client_auth_mode: Literal["header", "url"] = "header"
+    """Whether name and password are in the header `Authorization`, or in the URL-encoded body."""
+    oauth2_token_property: str = "access_token"  # noqa: S105
+    """The field of the response that has the token."""
+    headers: str = ""
+    """Further headers, each as `Name:value`."""
+    sensitive_headers: Secret | None = None
+    """Further headers that are secret, such as a key of an API."""
+    header_separator: str = setting(default="|", check=not_empty)
+    """The text between two headers."""
+    http_request_timeout_ms: int = setting(default=30_000, at_least=1)
+    """How long a request may take, with its connection and its response."""
+    retry_on_status_codes: list[str] = setting(default=["408", "425", "429", "500-"], check=status_codes)
+    """The responses after which a request is repeated."""
+    retry_backoff_ms: int = setting(default=3_000, at_least=0)
+    """The least pause before a request is repeated. A longer `Retry-After` of the server counts too."""
+    max_retries: int | None = setting(default=None, at_least=0, type="INT")
+    """The task fails after so many repetitions of a request. Default: it never does."""
+    max_requests_per_second: float | None = setting(default=None, at_least=0.001)
+    """The limit for all tasks together."""
+
+    def __post_init__(self) -> None:
+        for kind, names in _LOGIN_KEYS.items():
+            for name in names:
+                key = name.replace("_", ".")
+                value = getattr(self, name)
+                is_set = bool(value.value if isinstance(value, Secret) else value)
+                if is_set != (kind == self.auth_type):
+                    raise ConfigException(
+                        f"{key} needs auth.type={kind}." if is_set else f"auth.type={kind} needs {key}."
+                    )
+        if self.oauth2_token_url:
+            parse_url("oauth2.token.url", self.oauth2_token_url)
+        self.extra_headers()
+
+    def extra_headers(self) -> dict[str, str]:
+        """Raises ConfigException."""
+        texts = (self.headers, self.sensitive_headers.value if self.sensitive_headers else "")
+        headers = {}
+        for text in filter(str.strip, self.header_separator.join(texts).split(self.header_separator)):
+            found = _HEADER.fullmatch(text)
+            if found is None or found[1].lower() in ("content-length", "transfer-encoding"):
+                raise ConfigException(
+                    "headers and sensitive.headers have the form Name:value|Name:value, in ASCII, without "
+                    "Content-Length and Transfer-Encoding."
+                )
+            headers[found[1].title()] = found[2]
+        return headers

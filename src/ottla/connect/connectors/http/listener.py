@@ -1,0 +1,165 @@
+"""The base of sources that receive requests, and answer when Kafka has their records."""
+
+import asyncio
+import logging
+import re
+from abc import abstractmethod
+from contextlib import AsyncExitStack
+from http import HTTPStatus
+from typing import ClassVar, Final
+
+from ottla import __version__
+from ottla.client.ports import wall_ms
+from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import DataError, TaskStopped
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.api.settings import Secret, not_empty, setting
+from ottla.connect.connectors.http.sender_login import SenderLogin, check_signature
+from ottla.connect.connectors.tls_keys import TlsServerKeys
+from ottla.protocol.config_exception import ConfigException
+from ottla.web.errors import HttpError, unavailable
+from ottla.web.listeners import Listener
+from ottla.web.messages import Request, Response
+from ottla.web.routes import Route
+from ottla.web.server import serving
+from ottla.web.service import Service
+from ottla.web.users import Credentials
+
+_WAITING_BYTES_MAX: Final = 2**25
+_RECORD_BYTES: Final = 4096
+"""What a waiting record counts besides its part of the body."""
+_BODY_S: Final = 60
+_LOG_INTERVAL_MS: Final = 10_000
+_log = logging.getLogger("ottla.connect")
+
+
+def _check_path(path: str) -> None:
+    if not re.fullmatch(r"/|(/[\w.~-]+)+/?", path, re.ASCII):
+        raise ValueError("Give a path such as /events")
+
+
+def _check_secret(secret: Secret) -> None:
+    not_empty(secret.value)
+
+
+class ListeningSource(Source, TlsServerKeys):
+    """A subclass makes the records of a request."""
+
+    plugin_version = __version__
+    refuses_unknown_keys = True
+    subpaths: ClassVar[tuple[str, ...]] = ("",)
+
+    host: str = setting(default="localhost", importance="HIGH")
+    """The address to listen at. With `0.0.0.0`, other machines can connect."""
+    port: int = setting(at_least=1, at_most=65_535, type="INT", importance="HIGH")
+    """The port to listen at."""
+    path: str = setting(default="/", check=_check_path)
+    """The path that takes POST and PUT."""
+    behind_proxy: bool = False
+    """Whether a listener on localhost takes requests for other host names, as a reverse proxy sends them."""
+    connection_user: str | None = setting(default=None, check=not_empty)
+    """The name with which senders must log in."""
+    connection_password: Secret | None = setting(default=None, check=_check_secret)
+    """The password of that name."""
+    bearer_token: Secret | None = setting(default=None, check=_check_secret)
+    """The token with which senders must log in instead."""
+    hmac_secret: Secret | None = setting(default=None, check=_check_secret)
+    """The secret with which senders must sign each body (HMAC-SHA256)."""
+    hmac_header: str = "X-Hub-Signature-256"
+    """The header that has the signature."""
+    body_max_bytes: int = setting(default=2**20, at_least=1, at_most=2**28)
+    """A larger body is refused."""
+    response_timeout_ms: int = setting(default=20_000, at_least=1)
+    """The sender gets 503 if Kafka does not have the records after this time."""
+
+    def __post_init__(self) -> None:
+        if bool(self.connection_user) != bool(self.connection_password) or (
+            self.connection_user and self.bearer_token
+        ):
+            raise ConfigException("Set either connection.user with connection.password, or bearer.token.")
+
+    @abstractmethod
+    def records_of(self, request: Request) -> list[SourceRecord]:
+        """Raises DataError."""
+
+    async def open(self) -> None:
+        self._writes: set[asyncio.Future[list[BaseException | None]]] = set()
+        self._waiting_bytes = self._logged_ms = self._refused_count = 0
+        paths = [self.path.removesuffix("/") + each for each in self.subpaths]
+        routes = [Route(method, path, self._handle) for method in ("POST", "PUT") for path in paths]
+        self._serving = AsyncExitStack()
+        await self._serving.enter_async_context(serving(self._service(), routes))
+
+    async def run(self) -> None:
+        await asyncio.Event().wait()
+
+    async def close(self) -> None:
+        await self._serving.aclose()
+        for write in self._writes:
+            write.cancel()
+        await asyncio.gather(*self._writes, return_exceptions=True)
+
+    def _service(self) -> Service:
+        tls = self.tls_settings()
+        password, token = (
+            each.value if each else "" for each in (self.connection_password, self.bearer_token)
+        )
+        has_login = password or token or self.hmac_secret or (tls and self.ssl_client_auth == "required")
+        return Service(
+            name=f"The connector {self.task.connector}",
+            listeners=[Listener("https" if tls else "http", self.host, self.port)],
+            tls=tls,
+            login=SenderLogin(Credentials(self.connection_user or "", password, token))
+            if has_login
+            else None,
+            is_behind_proxy=self.behind_proxy,
+            body_bytes_max=self.body_max_bytes,
+            timeout_s=_BODY_S + self.response_timeout_ms / 1000,
+        )
+
+    async def _handle(self, request: Request) -> Response:
+        if self.hmac_secret is not None:
+            check_signature(self.hmac_secret.value, request.body, request.headers.get(self.hmac_header, ""))
+        if request.headers.get("Content-Encoding", "identity").lower() != "identity":
+            raise HttpError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "Send the body without Content-Encoding.")
+        if self._waiting_bytes >= _WAITING_BYTES_MAX:
+            raise unavailable("Too many records wait for Kafka.")
+        try:
+            records = self.records_of(request)
+        except DataError as error:
+            raise self._refusal(HTTPStatus.BAD_REQUEST, str(error)) from None
+        errors = [each for each in await self._write(records, len(request.body)) if each is not None]
+        for each in errors:
+            if isinstance(each, TaskStopped | asyncio.CancelledError):
+                raise unavailable("The connector is stopping.")
+            if not isinstance(each, DataError):
+                raise each
+        if errors:
+            share = f"{len(errors)} of {len(records)} records are refused, and the others are stored. "
+            raise self._refusal(HTTPStatus.UNPROCESSABLE_ENTITY, f"{share * (len(records) > 1)}{errors[0]}")
+        return Response(HTTPStatus.OK)
+
+    async def _write(self, records: list[SourceRecord], body_bytes: int) -> list[BaseException | None]:
+        """Return the error of each record. The records count as waiting also after their sender has left."""
+        size = body_bytes + _RECORD_BYTES * len(records)
+        write = asyncio.gather(*map(self.task.offer, records), return_exceptions=True)
+
+        def release(_: object) -> None:
+            self._writes.discard(write)
+            self._waiting_bytes -= size
+
+        self._writes.add(write)
+        self._waiting_bytes += size
+        write.add_done_callback(release)
+        await asyncio.wait([write], timeout=self.response_timeout_ms / 1000)
+        if not write.done():
+            raise unavailable("Kafka has not acknowledged the records yet. They may still be stored.")
+        return write.result()
+
+    def _refusal(self, status: int, text: str) -> HttpError:
+        self._refused_count += 1
+        if abs(wall_ms() - self._logged_ms) >= _LOG_INTERVAL_MS:
+            self._logged_ms = wall_ms()
+            line = "The connector %s has refused a request (%d so far): %s"
+            _log.warning(line, self.task.connector, self._refused_count, text)
+        return HttpError(status, text)

@@ -1,0 +1,31 @@
+"""Checks who calls a webhook."""
+
+import hmac
+from base64 import b64encode
+from http import HTTPStatus
+
+from ottla.web.errors import HttpError
+from ottla.web.users import ANYONE, Credentials, User, not_logged_in
+
+
+class SenderLogin:
+    """One name with its password, or one token. Without them, a signature or a certificate is the login."""
+
+    def __init__(self, expected: Credentials) -> None:
+        self._expected = expected.authorization
+
+    async def verify(self, credentials: Credentials) -> User:
+        if self._expected is None or _is_equal(credentials.authorization or "", self._expected):
+            return ANYONE
+        raise not_logged_in("Send the login of this webhook in the header Authorization.")
+
+
+def check_signature(secret: str, body: bytes, signature: str) -> None:
+    """Raise HttpError unless `signature` is the HMAC-SHA256 of the body, in hexadecimal or in Base64."""
+    digest, given = hmac.digest(secret.encode(), body, "sha256"), signature.strip().removeprefix("sha256=")
+    if not (_is_equal(given.lower(), digest.hex()) or _is_equal(given, b64encode(digest).decode())):
+        raise HttpError(HTTPStatus.UNAUTHORIZED, "The signature of the body is missing or wrong.")
+
+
+def _is_equal(given: str, expected: str) -> bool:
+    return hmac.compare_digest(given.encode(errors="replace"), expected.encode())

@@ -1,0 +1,62 @@
+"""The addresses that connectors call. Only their origins appear in errors, because a path can be secret."""
+
+import re
+from typing import Final, NamedTuple
+from urllib.parse import quote, urlsplit
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.connectors.http.bodies import as_bytes, field_of
+from ottla.protocol.config_exception import ConfigException
+
+_VARIABLE: Final = re.compile(r"\$\{([^}]+)\}")
+_TARGET_LENGTH_MAX: Final = 8_000
+
+
+class Url(NamedTuple):
+    """An address without a login."""
+
+    origin: str
+    """Such as `https://lab.example:8443`."""
+    target: str
+    """The path with the query."""
+
+    @property
+    def has_variables(self) -> bool:
+        return _VARIABLE.search(self.target) is not None
+
+
+def parse_url(key: str, text: str) -> Url:
+    """Raises ConfigException."""
+    try:
+        url = urlsplit(text)
+        is_right = url.scheme in ("http", "https") and url.hostname and url.port != 0
+    except ValueError:
+        is_right = False
+    if not is_right or "$" in url.netloc:
+        raise ConfigException(f"{key} must be an address such as https://lab.example/api.")
+    if "@" in url.netloc:
+        raise ConfigException(f"{key} must not have a login. Use connection.user and connection.password.")
+    return Url(f"{url.scheme}://{url.netloc}", f"{url.path or '/'}{'?' * bool(url.query)}{url.query}")
+
+
+def escaped(target: str) -> str:
+    """Escape the characters that a request line can't have. Existing escapes stay."""
+    return quote(target, safe="%/?&=:@!$'()*+,;", errors="replace")
+
+
+def fill(target: str, record: SinkRecord) -> str:
+    """Replace `${topic}`, `${key}` and `${FIELD}`. A value can't lead to another path. Raises DataError."""
+
+    def replace(found: re.Match[str]) -> str:
+        own = {"topic": record.topic, "key": record.key}
+        value = own[found[1]] if found[1] in own else field_of(record.value, found[1])
+        data = b"" if value is None else as_bytes(value)
+        if data in (b"", b".", b".."):
+            raise DataError(f"The record has no usable value for {found[0]} in the address.")
+        return quote(data, safe="")
+
+    filled = _VARIABLE.sub(replace, target)
+    if len(filled) > _TARGET_LENGTH_MAX:
+        raise DataError(f"The address would be longer than {_TARGET_LENGTH_MAX} characters.")
+    return filled

@@ -1,0 +1,66 @@
+"""The connector `WebhookSource`."""
+
+import codecs
+import re
+from typing import Any, Final, Literal
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Header, SourceRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import not_empty, setting
+from ottla.connect.connectors.http.bodies import field_of, parse_json
+from ottla.connect.connectors.http.listener import ListeningSource
+from ottla.protocol.config_exception import ConfigException
+from ottla.web.messages import Request
+
+_STRING: Final = Schema(Type.STRING)
+_SCHEMAS: Final = {"json": None, "text": _STRING, "bytes": Schema(Type.BYTES)}
+_CHARSET: Final = re.compile(r'charset="?([\w-]+)', re.IGNORECASE)
+_CHARSETS: Final = re.compile(r"utf-(8|16|32).*|ascii|iso8859-\d+|cp125\d")
+
+
+class WebhookSource(ListeningSource):
+    """Makes a record of each request, and answers 200 when Kafka has it."""
+
+    class_name = "ottla.connect.WebhookSource"
+
+    topic: str = setting(check=not_empty, importance="HIGH")
+    """The topic that gets the records."""
+    format: Literal["json", "text", "bytes"] = "json"
+    """What the value is. `text` is in the `charset` of the request, or in UTF-8."""
+    key_field: str | None = None
+    """The field of the JSON that becomes the key, such as `patient.id`."""
+    key_header: str | None = None
+    """The header that becomes the key, if there is no such field. Without both, the key is null."""
+    copy_headers: list[str] = setting(default=[])
+    """The headers of the request that become headers of the record."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if self.key_field and self.format != "json":
+            raise ConfigException("key.field needs format=json.")
+
+    def records_of(self, request: Request) -> list[SourceRecord]:
+        value, headers = self._value(request), request.headers
+        key = field_of(value, self.key_field) if self.key_field else None
+        record = SourceRecord(
+            topic=self.topic,
+            key=headers.get(self.key_header) if key is None and self.key_header else key,
+            value=value,
+            value_schema=_SCHEMAS[self.format],
+            headers=tuple(
+                Header(name, headers[name], _STRING) for name in self.copy_headers if name in headers
+            ),
+        )
+        return [record]
+
+    def _value(self, request: Request) -> Any:
+        if self.format != "text":
+            return parse_json(request.body) if self.format == "json" else request.body
+        declared = _CHARSET.search(request.headers.get("Content-Type", ""))
+        try:
+            if _CHARSETS.fullmatch(encoding := codecs.lookup(declared[1] if declared else "utf-8").name):
+                return request.body.decode(encoding)
+        except (LookupError, UnicodeError):
+            pass
+        raise DataError("The body is not in the charset of its Content-Type, or that is not supported.")

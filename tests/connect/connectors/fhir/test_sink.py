@@ -1,0 +1,93 @@
+"""FhirSink."""
+
+import json
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.connect import DataError
+from ottla.connect.connectors.fhir.sink import FhirSink
+from ottla.connect.connectors.fhir.updates import plan
+from ottla.testing import SinkDriver
+from tests.connect.connectors.fhir.small_server import SmallServer, transaction
+from tests.connect.connectors.http.peers import Reply, keys
+
+PATIENT = {"resourceType": "Patient"}
+
+
+@pytest.fixture
+def server() -> Iterator[SmallServer]:
+    with SmallServer() as running:
+        yield running
+
+
+def sink(server: SmallServer, **named: object) -> SinkDriver:
+    return SinkDriver(FhirSink, keys(fhir_url=server.url, retry_backoff_ms=0, **named))
+
+
+def answer_writes(server: SmallServer, *replies: Reply) -> None:
+    remaining = iter(replies)
+    server.answer = lambda call: server.respond(call) if call.method == "GET" else next(remaining)
+
+
+def test_a_repeated_record_makes_no_second_resource(server: SmallServer) -> None:
+    with sink(server) as driver:
+        driver.write(PATIENT, PATIENT, {**PATIENT, "id": "7"})
+        driver.restart()
+        driver.write()
+    assert [each["meta"]["versionId"] for each in server.patients.values()] == ["2"] * 3
+
+
+def test_an_identifier_of_a_chosen_system_makes_a_conditional_update() -> None:
+    identifiers = [{"system": "other", "value": "1"}, {"system": "mrn", "value": "1,2&"}]
+    update = plan({**PATIENT, "id": "7", "identifier": identifiers}, ["mrn"], "")
+    assert update == ("PUT", "Patient?identifier=mrn%7C1%5C%2C2%26", {**PATIENT, "identifier": identifiers})
+
+
+def test_the_creates_of_a_transaction_become_updates_of_new_ids() -> None:
+    requests = [each["request"] for each in plan(transaction(2), [], "a").resource["entry"]]
+    assert {each["method"] for each in requests} == {"PUT"}
+    assert len({each["url"] for each in requests} - {"Patient/1"}) == 3
+
+
+def test_a_wrong_resource_affects_only_itself(server: SmallServer) -> None:
+    with sink(server, errors_tolerance="all") as driver:
+        driver.write(
+            7, {"resourceType": "../a"}, {**PATIENT, "id": ".."}, "{", json.dumps({**PATIENT, "id": "7"})
+        )
+    assert (driver.wrong_offsets, list(server.patients)) == ([0, 1, 2, 3], ["7"])
+
+
+def test_a_refusal_has_the_codes_but_not_the_texts_of_the_server(server: SmallServer) -> None:
+    answer_writes(
+        server, Reply(422, b'{"issue": [{"code": "invalid", "diagnostics": "Doe"}, {"code": "doe"}]}')
+    )
+    with (
+        sink(server) as driver,
+        pytest.raises(DataError, match=r"^The FHIR server has answered 422 \(invalid\).$"),
+    ):
+        driver.write(PATIENT)
+
+
+def entries(status: int) -> Reply:
+    return Reply(
+        200, b'{"entry": [{"response": {"status": "200 OK"}}, {"response": {"status": "%d"}}]}' % status
+    )
+
+
+@pytest.mark.parametrize(
+    ("replies", "wrong"),
+    [
+        ([entries(400)], [0]),
+        ([entries(503), entries(201)], []),
+        ([Reply(409), Reply()], []),
+        ([Reply(409)] * 4, [0]),
+    ],
+)
+def test_failed_entries_and_conflicts_are_noticed(
+    server: SmallServer, replies: list[Reply], wrong: list[int]
+) -> None:
+    answer_writes(server, *replies)
+    with sink(server, errors_tolerance="all") as driver:
+        driver.write({**transaction(1), "type": "batch"})
+    assert (driver.wrong_offsets, len(server.calls) - 1) == (wrong, len(replies))

@@ -1,0 +1,107 @@
+"""FhirSource and FhirWebhookSource."""
+
+import json
+from collections.abc import Iterator
+from random import Random
+
+import pytest
+
+from ottla.connect import ConnectError, DataError
+from ottla.connect.connectors.fhir.bundles import split
+from ottla.connect.connectors.fhir.cursor import Cursor
+from ottla.connect.connectors.fhir.source import FhirSource
+from ottla.connect.connectors.fhir.webhook import FhirWebhookSource
+from ottla.testing import SourceDriver
+from tests.connect.connectors.fhir.small_server import START_S, SmallServer, transaction
+from tests.connect.connectors.http.peers import keys, posting
+from tests.support.oracle.ports import free_ports
+
+
+@pytest.fixture
+def server() -> Iterator[SmallServer]:
+    with SmallServer() as running:
+        yield running
+
+
+def source(server: SmallServer) -> SourceDriver:
+    config = keys(fhir_url=server.url, topic="fhir.${type}", resource_types="Patient")
+    return SourceDriver(FhirSource, config | keys(page_size=2, poll_interval_ms=0))
+
+
+def test_the_source_reads_all_pages_and_continues_after_a_restart(server: SmallServer) -> None:
+    for id_, second in enumerate([1, 1, 1, 1, 1, 2, 3]):
+        server.put(id_, second)
+    with source(server) as driver:
+        records = driver.read(7)
+        assert [(each.topic, each.key) for each in records] == [
+            ("fhir.Patient", f"Patient/{n}") for n in range(7)
+        ]
+        server.put(0, 4)
+        driver.restart()
+        assert [each.key for each in driver.read(1)] == ["Patient/0"]
+
+
+def test_a_change_that_commits_after_a_later_one_is_not_lost(server: SmallServer) -> None:
+    server.put("later", 990)
+    with source(server) as driver:
+        assert driver.read() == []
+        server.put("earlier", 980)
+        server.now_s += 60
+        assert [each.key for each in driver.read(2)] == ["Patient/earlier", "Patient/later"]
+
+
+def test_no_last_version_is_missed_or_repeated_while_the_pages_shift() -> None:
+    for random in map(Random, range(100)):
+        server, cursor, read = SmallServer(), Cursor("Patient", f"_count={random.randint(1, 4)}", {}), []
+        for id_ in range(15):
+            server.put(id_, random.randrange(3))
+        for step in range(150):
+            if step < 20 and random.random() < 0.3:
+                server.put(random.randrange(15), 10 + step)
+            read += [each.resource for each in cursor.read(server.search(cursor.url), START_S + 9 + step)]
+            if step > 22 and not cursor.has_more:
+                break
+        assert not cursor.has_more
+        assert {each["id"]: each for each in read} == server.patients
+        assert len({(each["id"], each["meta"]["versionId"]) for each in read}) == len(read)
+
+
+def test_a_server_that_does_not_sort_is_refused() -> None:
+    server = SmallServer()
+    server.put(1, 1)
+    server.put(2, 2)
+    page = server.search("?_count=2")
+    with pytest.raises(ConnectError, match="ignores _sort"):
+        Cursor("Patient", "", {}).read({**page, "entry": page["entry"][::-1]}, START_S + 9)
+
+
+@pytest.mark.parametrize(
+    ("note", "expected"),
+    [("", [None]), ("x" * 600_000, ["Patient/p", "Observation/o0", "Observation/o1"])],
+    ids=["small", "large"],
+)
+def test_a_bundle_is_split_if_it_is_larger_than_a_record(note: str, expected: list[str | None]) -> None:
+    (port,) = free_ports(1)
+    with (
+        SourceDriver(FhirWebhookSource, keys(topic="fhir", port=port)) as driver,
+        posting(port, json.dumps(transaction(2, note)).encode(), path="/Bundle") as status,
+    ):
+        assert [each.key for each in driver.read(len(expected))] == expected
+        assert status() == 200
+
+
+def test_the_parts_of_a_bundle_refer_to_each_other_by_id() -> None:
+    bundle = transaction(1)
+    bundle["entry"].append({"request": {"method": "DELETE", "url": "Patient/9"}})
+    patient, observation, deleted = split(bundle)
+    assert observation.resource is not None
+    assert observation.resource["subject"] == {"reference": patient.reference}
+    assert deleted == ("Patient", "Patient/9", None)
+
+
+@pytest.mark.parametrize(
+    "entry", [{}, {"request": {"method": "DELETE", "url": "Patient?name=a"}}, {"resource": 7}]
+)
+def test_a_bundle_is_refused_if_splitting_would_lose_an_entry(entry: object) -> None:
+    with pytest.raises(DataError):
+        split({"resourceType": "Bundle", "type": "batch", "entry": [entry]})

@@ -1,0 +1,144 @@
+"""HttpSinkConnector."""
+
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.connect import ConfigException, ConnectError
+from ottla.connect.connectors.http.sink import HttpSink
+from ottla.testing import SinkDriver
+from tests.connect.connectors.http.peers import Call, Reply, WebServer, keys
+
+
+@pytest.fixture
+def server() -> Iterator[WebServer]:
+    with WebServer() as running:
+        yield running
+
+
+def sink(server: WebServer, path: str = "/", **named: object) -> SinkDriver:
+    defaults = keys(http_api_url=server.url + path, retry_backoff_ms=0, errors_tolerance="all")
+    return SinkDriver(HttpSink, defaults | keys(**named))
+
+
+@pytest.mark.parametrize(
+    ("named", "bodies"),
+    [
+        ({}, [b'{"a":1}', b"b"]),
+        ({"request_body_format": "json"}, [b'[{"a":1}]', b'["b"]']),
+        ({"request_body_format": "json", "batch_json_as_array": False}, [b'{"a":1}', b'"b"']),
+        ({"request_body_format": "json", "batch_max_size": 9}, [b'[{"a":1},"b"]']),
+        ({"batch_max_size": 9, "batch_prefix": "<", "batch_separator": "\\n"}, [b'<{"a":1}\nb']),
+    ],
+)
+def test_the_body_has_the_configured_form(
+    server: WebServer, named: dict[str, object], bodies: list[bytes]
+) -> None:
+    with sink(server, "/", **named) as driver:
+        driver.write({"a": 1}, None, "b")
+    assert [each.body for each in server.calls] == bodies
+
+
+def test_a_value_in_the_address_can_not_lead_to_another_path(server: WebServer) -> None:
+    with sink(server, "/${topic}/${key}?bed=${bed.id}", behavior_on_null_values="delete") as driver:
+        driver.write({"bed": {"id": "1&x"}}, {}, key="../a b")
+        driver.write({"bed": {"id": 1}}, key="..")
+    assert ([each.path for each in server.calls], driver.wrong_offsets) == (
+        ["/test/..%2Fa%20b?bed=1%26x"],
+        [1, 2],
+    )
+
+
+def test_a_null_value_can_delete(server: WebServer) -> None:
+    server.answer = lambda _: Reply(404)
+    with sink(server, "/${key}", behavior_on_null_values="delete") as driver:
+        driver.write(None, key="7")
+    assert ([each[:2] for each in server.calls], driver.wrong_offsets) == ([("DELETE", "/7")], [])
+
+
+@pytest.mark.parametrize(
+    ("status", "sent", "wrong"), [(503, b"1223", []), (429, b"1223", []), (400, b"123", [1])]
+)
+def test_only_the_failed_request_is_repeated(
+    server: WebServer, status: int, sent: bytes, wrong: list[int]
+) -> None:
+    server.answer = lambda _: Reply(status if len(server.calls) == 2 else 200)
+    with sink(server) as driver:
+        driver.write(1, 2, 3)
+    assert (b"".join(each.body for each in server.calls), driver.wrong_offsets) == (sent, wrong)
+
+
+def test_a_wrong_record_does_not_take_its_batch_along(server: WebServer) -> None:
+    server.answer = lambda call: Reply(422 if b"4" in call.body else 200)
+    with sink(server, batch_max_size=2) as driver:
+        driver.write(1, 2, 3, 4, 5)
+    assert ([each.body for each in server.calls], driver.wrong_offsets) == (
+        [b"1,2", b"3,4", b"3", b"4", b"5"],
+        [3],
+    )
+
+
+@pytest.mark.parametrize("status", [301, 401, 403, 404, 405, 500])
+def test_a_fault_of_the_settings_makes_no_dead_letter_and_quotes_nothing(
+    server: WebServer, status: int
+) -> None:
+    server.answer = lambda _: Reply(status, b"private")
+    with (
+        sink(server, "/private", max_retries=1) as driver,
+        pytest.raises(ConnectError, match=str(status)) as caught,
+    ):
+        driver.write("private")
+    assert "private" not in str(caught.value)
+
+
+def test_requests_keep_their_rate(server: WebServer) -> None:
+    with sink(server, max_requests_per_second=50) as driver:
+        began_s = time.monotonic()
+        driver.write(1, 2, 3, 4)
+        assert time.monotonic() - began_s >= 0.059
+
+
+def test_no_request_is_sent_before_retry_after(server: WebServer) -> None:
+    server.answer = lambda _: Reply(429, headers={"Retry-After": "60"})
+    config = keys(http_api_url=server.url, retry_backoff_ms=0)
+    with SinkDriver(HttpSink, config, timeout_ms=300) as driver, pytest.raises(TimeoutError):
+        driver.write(1)
+    assert len(server.calls) <= 1
+
+
+def test_a_token_is_reused_until_the_server_refuses_it(server: WebServer) -> None:
+    tokens = iter(b"12")
+
+    def answer(call: Call) -> Reply:
+        if call.path == "/token":
+            assert (call.headers["Authorization"], call.body) == (
+                "Basic YTpi",
+                b"grant_type=client_credentials",
+            )
+            return Reply(body=b'{"access_token": "%c", "expires_in": 600}' % next(tokens))
+        return Reply(401 if (call.body, call.headers["Authorization"]) == (b"3", "Bearer 1") else 200)
+
+    server.answer = answer
+    login = {"oauth2_token_url": f"{server.url}/token", "oauth2_client_id": "a", "oauth2_client_secret": "b"}
+    with sink(server, "/", auth_type="OAUTH2", headers="content-type: a/b", **login) as driver:
+        driver.write(1, 2, 3)
+    assert [each.path for each in server.calls] == ["/token", "/", "/", "/", "/token", "/"]
+    assert server.calls[-1].headers["Content-Type"] == "a/b"
+
+
+@pytest.mark.parametrize(
+    "named",
+    [
+        {"http_api_url": "http://a:private@b/"},
+        {"http_api_url": "file:///private"},
+        {"http_api_url": "http://${key}/"},
+        {"sensitive_headers": "private"},
+        {"auth_type": "BASIC"},
+        {"bearer_token": "private"},
+    ],
+)
+def test_wrong_settings_are_refused_without_their_secrets(named: dict[str, object]) -> None:
+    with pytest.raises(ConfigException) as caught:
+        SinkDriver(HttpSink, keys(http_api_url="http://a/") | keys(**named))
+    assert "private" not in str(caught.value)

@@ -1,0 +1,248 @@
+"""The connectors for HTTP and FHIR with TLS, with HAPI's server, and through outages."""
+
+import json
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from http.client import HTTPException
+from pathlib import Path
+from typing import Any
+from urllib.request import Request, urlopen
+
+import pytest
+
+from ottla.connect.connectors.fhir.bundles import split
+from ottla.connect.connectors.fhir.sink import FhirSink
+from ottla.connect.connectors.fhir.source import FhirSource
+from ottla.connect.connectors.http.sink import HttpSink
+from ottla.connect.connectors.http.webhook import WebhookSource
+from ottla.testing import SinkDriver, SourceDriver
+from tests.connect.connectors.fhir.small_server import START_S, SmallServer, transaction
+from tests.connect.connectors.http.peers import WebServer, keys, posting
+from tests.docs.page import blocks
+from tests.support.certificates import create_certificates
+from tests.support.oracle.ports import free_ports
+from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
+from tests.system.connectors.deployment import OUTAGES, Deployment, ExternalSystem, deployed
+
+JSON = {"value_converter": "JsonConverter", "value_converter_schemas_enable": "false"}
+
+
+def examples(page: str) -> list[dict[str, str]]:
+    texts = [each.text for each in blocks(ROOT / "docs" / page) if each.language == "properties"]
+    return [dict(line.split("=", 1) for line in text.splitlines()) for text in texts]
+
+
+def test_the_examples_of_the_page_about_http_work() -> None:
+    (source_keys, sink_keys), (port,) = examples("connect-http.md"), free_ports(1)
+    with (
+        WebServer() as server,
+        SourceDriver(WebhookSource, {**source_keys, "port": port}) as source,
+        posting(port, b'{"bed": 7, "alarm": "SpO2"}', {"Authorization": "Bearer change-me"}, "/alarms"),
+    ):
+        (record,) = source.read(1)
+        url = str(sink_keys["http.api.url"]).replace("https://pager.example", server.url)
+        with SinkDriver(HttpSink, {**sink_keys, "http.api.url": url}) as sink:
+            sink.write(record.value, key=record.key)
+    assert [(each.path, json.loads(each.body)) for each in server.calls] == [("/beds/7", record.value)]
+
+
+def test_the_examples_of_the_page_about_fhir_work() -> None:
+    source_keys, _, sink_keys = examples("connect-fhir.md")
+    with SmallServer() as server:
+        server.put(7, 1, identifier=[{"system": "urn:north:mrn", "value": "4711"}])
+        with SourceDriver(FhirSource, {**source_keys, "fhir.url": server.url}) as source:
+            (record,) = source.read(1)
+        with SinkDriver(FhirSink, {**sink_keys, "fhir.url": server.url}) as sink:
+            sink.write(record.value)
+    assert (record.topic, record.key) == ("fhir.Patient", "Patient/7")
+    assert server.calls[-1][:2] == ("PUT", "/Patient?identifier=urn%3Anorth%3Amrn%7C4711")
+
+
+def test_the_sink_calls_a_webhook_with_tls_and_a_certificate(tmp_path: Path) -> None:
+    files, (port,) = create_certificates(tmp_path), free_ports(1)
+    server = keys(topic="t", port=port, ssl_keystore_location=files.server, ssl_client_auth="required")
+    client = keys(http_api_url=f"https://127.0.0.1:{port}", ssl_keystore_location=files.client)
+    trust = keys(ssl_truststore_location=files.authority)
+    with SourceDriver(WebhookSource, server | trust) as source, SinkDriver(HttpSink, client | trust) as sink:
+        writing = threading.Thread(target=sink.write, args=({"bed": 7},))
+        writing.start()
+        assert source.read(1)[0].value == {"bed": 7}
+        writing.join()
+
+
+@pytest.fixture(scope="module")
+def hapi_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    (port,), directory = free_ports(1), tmp_path_factory.mktemp("hapi")
+    source, url = Path(__file__).with_name("HapiFhir.java"), f"http://127.0.0.1:{port}/fhir"
+    command = [
+        "java",
+        "-XX:TieredStopAtLevel=1",
+        "-cp",
+        f"{ROOT}/build/peers/hapi-fhir/*",
+        str(source),
+        str(port),
+    ]
+
+    def is_ready() -> bool:
+        assert process.poll() is None, "the server has ended"
+        with suppress(OSError):
+            return bool(get(f"{url}/metadata"))
+        return False
+
+    with subprocess.Popen(command, cwd=directory) as process:
+        try:
+            wait_until(is_ready, timeout_s=600, interval_s=1)
+            yield url
+        finally:
+            process.kill()
+
+
+def get(url: str) -> Any:
+    headers = {"Accept": "application/fhir+json", "Cache-Control": "no-cache"}
+    with urlopen(Request(url, headers=headers), timeout=120) as response:
+        return json.load(response)
+
+
+@pytest.mark.proof
+@pytest.mark.needs("peer-hapi-fhir")
+def test_repeats_change_nothing_in_hapi_and_the_source_reads_it_all(hapi_url: str) -> None:
+    def patient(number: str, **fields: object) -> dict[str, object]:
+        return {"resourceType": "Patient", "identifier": [{"system": "urn:mrn", "value": number}], **fields}
+
+    parts = [each.resource for each in split(transaction(1))]
+    values = [patient("1"), patient("1,2 &ü"), patient("3", birthDate="private"), transaction(12), *parts]
+    config = keys(fhir_url=hapi_url, identifier_systems="urn:mrn", errors_tolerance="all")
+    with SinkDriver(FhirSink, config, timeout_ms=120_000) as sink:
+        sink.write(*values)
+        sink.restart()
+        sink.write(patient("1", active=True))
+    assert sink.wrong_offsets == [2, 2]
+    stored = {
+        f"{type_}/{each['resource']['id']}": each["resource"]["meta"]["versionId"]
+        for type_ in ("Patient", "Observation")
+        for each in get(f"{hapi_url}/{type_}?_count=50")["entry"]
+    }
+    assert sorted(stored.values()) == ["1"] * 16 + ["2"]
+    config = keys(fhir_url=hapi_url, topic="t", resource_types="Patient,Observation", page_size=5)
+    config |= keys(timestamp_delay_interval_ms=0, poll_interval_ms=100)
+    with SourceDriver(FhirSource, config, timeout_ms=120_000) as source:
+        assert {each.key: each.value["meta"]["versionId"] for each in source.read(17)} == stored
+        source.restart()
+        with SinkDriver(
+            FhirSink, keys(fhir_url=hapi_url, behavior_on_null_values="delete"), timeout_ms=120_000
+        ) as sink:
+            sink.write(None, None, key="Observation/o0")
+            sink.write({"resourceType": "Patient", "id": "p", "active": False})
+        assert [each.key for each in source.read(1)] == ["Patient/p"]
+
+
+@pytest.fixture(scope="module")
+def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
+    with deployed(tmp_path_factory.mktemp("http")) as running:
+        yield running
+
+
+@contextmanager
+def under_load(write: Callable[[int], bool]) -> Iterator[list[int]]:
+    """Write the numbers from 0 on, each until it succeeds. Yields those that have succeeded."""
+    written, ended = list[int](), threading.Event()
+
+    def work() -> None:
+        while not ended.wait(0.01):
+            with suppress(OSError, HTTPException):
+                written.extend([len(written)] * write(len(written)))
+
+    thread = threading.Thread(target=work)
+    thread.start()
+    try:
+        yield written
+    finally:
+        ended.set()
+        thread.join()
+
+
+def check_outages(
+    deployment: Deployment,
+    system: ExternalSystem,
+    write: Callable[[int], bool],
+    received: Callable[[], list[int]],
+) -> None:
+    def wait_for(number: int) -> None:
+        deployment.worker.expect(lambda: number in received())
+
+    with under_load(write) as written:
+        for outage in OUTAGES:
+            wait_for(len(written) + 30)
+            deployment.interrupt(outage, system)
+        wait_for(len(written) + 30)
+    wait_for(written[-1])
+    assert list(dict.fromkeys(received()))[: len(written)] == written
+
+
+@pytest.mark.proof
+def test_no_outage_loses_or_reorders_a_request(deployment: Deployment) -> None:
+    (port,), topic, worker = (
+        free_ports(1),
+        deployment.kafka.topic(max_message_bytes=10_000),
+        deployment.worker,
+    )
+    relayed = deployment.through_network(port)
+
+    def post(value: object) -> int:
+        with posting(relayed, json.dumps(value).encode(), timeout_s=2) as status:
+            return status()
+
+    with WebServer() as server:
+        url = f"http://127.0.0.1:{deployment.through_network(server.port)}"
+        worker.put("webhook", "WebhookSource", topic=topic, port=port, **JSON)
+        worker.put("calls", "HttpSinkConnector", topics=topic, http_api_url=url, retry_backoff_ms=100, **JSON)
+        check_outages(
+            deployment, server, lambda n: post(n) == 200, lambda: [int(e.body) for e in server.calls]
+        )
+        assert [post("private" * 3_000), post("private" * 750_000), post(-1)] == [422, 413, 200]
+    assert "private" not in worker.log
+
+
+@pytest.mark.proof
+def test_no_outage_loses_or_reorders_a_resource(deployment: Deployment) -> None:
+    topic, worker, began_s = deployment.kafka.topic(), deployment.worker, time.monotonic()
+    with SmallServer() as origin, SmallServer() as target:
+
+        class Both:
+            def kill(self) -> None:
+                origin.kill()
+                target.kill()
+
+            def start(self) -> None:
+                origin.start()
+                target.start()
+
+        def write(number: int) -> bool:
+            origin.put(number, time.monotonic() - began_s)
+            return True
+
+        def respond(call: Any) -> Any:
+            origin.now_s = START_S + time.monotonic() - began_s
+            return origin.respond(call)
+
+        origin.answer = respond
+        source_url, sink_url = (
+            f"http://127.0.0.1:{deployment.through_network(e.port)}" for e in (origin, target)
+        )
+        common = {"retry_backoff_ms": 100, **JSON}
+        timing = {"timestamp_delay_interval_ms": 500, "poll_interval_ms": 50}
+        worker.put(
+            "read",
+            "FhirSource",
+            topic=topic,
+            fhir_url=source_url,
+            resource_types="Patient",
+            **timing,
+            **common,
+        )
+        worker.put("write", "FhirSink", topics=topic, fhir_url=sink_url, **common)
+        check_outages(deployment, Both(), write, lambda: [int(each) for each in list(target.patients)])
