@@ -24,6 +24,7 @@ _SETTINGS: Final = (
     "fsync=off",
     "max_prepared_transactions=2",
     "max_replication_slots=50",
+    "max_wal_senders=30",
     "shared_buffers=32MB",
 )
 
@@ -57,6 +58,11 @@ class Database:
         """Return the keys with which the SQL connectors connect."""
         url = f"jdbc:postgresql://127.0.0.1:{port or self.port}/{self.name}"
         return {"connection.url": url, "connection.user": USER, "connection.password": PASSWORD}
+
+    def capture_keys(self, port: int | None = None) -> dict[str, str]:
+        """Return the keys with which change capture connects."""
+        keys = {"hostname": "127.0.0.1", "port": str(port or self.port), "user": USER, "password": PASSWORD}
+        return {f"database.{key}": text for key, text in keys.items()} | {"database.dbname": self.name}
 
 
 class Postgres:

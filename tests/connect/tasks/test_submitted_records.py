@@ -54,3 +54,13 @@ def test_a_roll_back_returns_to_the_offsets_that_were_taken() -> None:
     submit(records, B, 1)
     records.roll_back()
     assert (records.offsets(), records.take_offsets(), records.count) == ([(A, {"line": 1})], {}, 0)
+
+
+def test_an_offset_counts_as_stored_only_when_the_worker_says_so() -> None:
+    records = SubmittedRecords([SourceOffset(A, {"line": 1})])
+    submit(records, A, 2).is_acknowledged = True
+    records.advance()
+    taken = records.take_offsets()
+    assert records.stored_offset(A) == {"line": 1}
+    records.mark_stored(taken)
+    assert (records.stored_offset(A), records.stored_offset(B)) == ({"line": 2}, None)

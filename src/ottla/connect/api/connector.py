@@ -38,8 +38,15 @@ class Task(Protocol):
 class SourceTask(Task, Protocol):
     """Takes the records of a source, and knows where the source has to continue."""
 
+    @property
+    def is_exactly_once(self) -> bool:
+        """Whether records and offsets share transactions. If not, records can be ahead of offsets."""
+
     def offset(self, partition: Position) -> Position | None:
         """Return the `source_offset` of the last record of a source partition, or None if it had none."""
+
+    def stored_offset(self, partition: Position) -> Position | None:
+        """Return the offset at which a new task would continue. What is before it may be deleted."""
 
     def offsets(self) -> list[tuple[Position, Position]]:
         """Return all source partitions of the connector, each with its offset."""

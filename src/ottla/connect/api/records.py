@@ -8,7 +8,10 @@ from msgspec import Struct, structs
 from ottla.connect.api.schema import Schema
 
 Position = Mapping[str, Any]
-"""A source partition or a source offset. Its values are texts, numbers, booleans or None."""
+"""A source partition or a source offset. Its values are texts, numbers, booleans or None.
+
+Errors name the offset of a record, except for its fields whose names begin with `_`.
+"""
 
 
 class Header(NamedTuple):

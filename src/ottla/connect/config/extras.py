@@ -42,6 +42,17 @@ EXTRAS: Final[list[Extra]] = [
     Extra("io.confluent.connect.jdbc.JdbcSourceConnector", "connectors.sql.source.SqlSource", "sql"),
     Extra("io.confluent.connect.jdbc.JdbcSinkConnector", "connectors.sql.sink.SqlSink", "sql"),
     # Change capture
+    Extra(
+        "io.debezium.connector.postgresql.PostgresConnector",
+        "connectors.postgres.source.PostgresSource",
+        "postgres",
+    ),
+    Extra(
+        "io.debezium.transforms.ExtractNewRecordState",
+        "connectors.postgres.new_record_state.ExtractNewRecordState",
+        "sql",
+    ),
+    Extra("io.debezium.transforms.outbox.EventRouter", "connectors.postgres.event_router.EventRouter", "sql"),
     # HTTP and FHIR
     Extra("ottla.connect.WebhookSource", "connectors.http.webhook.WebhookSource"),
     Extra("io.confluent.connect.http.HttpSinkConnector", "connectors.http.sink.HttpSink"),

@@ -1,7 +1,7 @@
 """The offsets of a source, which advance only over an unbroken prefix of acknowledged records."""
 
 from collections import deque
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Mapping
 
 from msgspec import Struct
 
@@ -22,15 +22,15 @@ class Submitted(Struct, eq=False):
 
 
 class _Partition:
-    """A source partition. Of its three offsets, each one is at or before the previous one."""
+    """A source partition. Of its four offsets, each one is at or before the previous one."""
 
-    __slots__ = ("advanced", "fields", "last", "records", "taken")
+    __slots__ = ("advanced", "fields", "last", "records", "stored", "taken")
 
     def __init__(self, fields: Position | None, offset: Position | None) -> None:
         self.fields = None if fields is None else dict(fields)
         self.records: deque[Submitted] | None = None
         """Its records from the first one that is not acknowledged. None if there is none."""
-        self.last = self.advanced = self.taken = offset
+        self.last = self.advanced = self.taken = self.stored = offset
 
 
 class SubmittedRecords:
@@ -94,6 +94,16 @@ class SubmittedRecords:
             partition.taken = partition.advanced
             self._forget_if_unused(key, partition)
         return {key: SourceOffset(each.fields, each.taken) for key, each in advanced.items()}
+
+    def mark_stored(self, offsets: Mapping[Hashable, SourceOffset]) -> None:
+        """Called when offsets of `take_offsets` are durable."""
+        for key, (_, offset) in offsets.items():
+            if key in self._partitions:
+                self._partitions[key].stored = offset
+
+    def stored_offset(self, fields: Position | None) -> Position | None:
+        partition = self._partitions.get(_key(fields))
+        return None if partition is None or partition.stored is None else dict(partition.stored)
 
     def roll_back(self) -> None:
         """Forget all records and offsets since `take_offsets`, because their transaction is aborted."""

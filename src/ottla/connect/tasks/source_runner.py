@@ -67,6 +67,13 @@ class SourceRunner(BaseRunner):
     def offset(self, partition: Position) -> Position | None:
         return self._writer.submitted.offset(partition)
 
+    def stored_offset(self, partition: Position) -> Position | None:
+        return self._writer.submitted.stored_offset(partition)
+
+    @property
+    def is_exactly_once(self) -> bool:
+        return self._transactions is not None
+
     def offsets(self) -> list[tuple[Position, Position]]:
         return self._writer.submitted.offsets()
 
@@ -174,6 +181,8 @@ class SourceRunner(BaseRunner):
         except ConnectError as error:
             self._steps.survive(f"The offsets were not stored: {explain(error)}")
         else:
+            if not self.is_exactly_once:  # else they are only copies
+                self._writer.submitted.mark_stored(self._unstored)
             self._unstored.clear()
 
     # --- the end ---------------------------------------------------------------------------------

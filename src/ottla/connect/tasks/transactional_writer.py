@@ -135,6 +135,7 @@ class TransactionalWriter(SourceWriter):
                 key, value = encode_offset(self._steps.task.connector, offset)
                 await self._producer.enqueue(topic, value, key=key)
             await self._producer.commit_transaction()
+        self.submitted.mark_stored(offsets)
         if self._settings.is_copied:
             self._uncopied |= offsets
         callbacks, self._callbacks = self._callbacks, []

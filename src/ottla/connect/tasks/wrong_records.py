@@ -61,6 +61,7 @@ def place_in_kafka(record: RawRecord) -> str:
 def place_in_source(partition: Position | None, offset: Position | None) -> str:
     if partition is None and offset is None:
         return "A record without a source offset"
+    offset = offset and {name: each for name, each in offset.items() if not str(name).startswith("_")}
     return (
         f"The record at offset {as_json(offset).decode()} of source partition {as_json(partition).decode()}"
     )

@@ -42,6 +42,9 @@ class SourceDriver(Driver):
         ```
     """
 
+    is_exactly_once = True
+    """A record and its offset become durable together."""
+
     def __init__(
         self,
         source: type[Source],
@@ -68,6 +71,9 @@ class SourceDriver(Driver):
 
     def offset(self, partition: Position) -> Position | None:
         return self._latest.get(encode_key("", partition), SourceOffset(None, None)).offset
+
+    def stored_offset(self, partition: Position) -> Position | None:
+        return self._stored.get(encode_key("", partition), SourceOffset(None, None)).offset
 
     def offsets(self) -> list[tuple[Position, Position]]:
         return [(each.partition or {}, each.offset) for each in self._latest.values() if each.offset]

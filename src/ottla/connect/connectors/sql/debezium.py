@@ -36,8 +36,13 @@ def _variable_decimal(value: Mapping[str, Any]) -> Decimal:
     return Decimal(f"{int.from_bytes(value['value'], signed=True)}E{-value['scale']}")
 
 
-def _timestamp(per_ms: int) -> Callable[[int], datetime]:
-    return lambda number: EPOCH + timedelta(microseconds=number * 1000 // per_ms)
+def infinity(number: float, limit: float = 9.2e18) -> str | None:
+    """Return PostgreSQL's text if a number is one of those that stand for an infinite time."""
+    return None if abs(number) < limit else "infinity" if number > 0 else "-infinity"
+
+
+def _timestamp(per_ms: int) -> Callable[[int], datetime | str]:
+    return lambda number: infinity(number) or EPOCH + timedelta(microseconds=number * 1000 // per_ms)
 
 
 def _time(per_ms: int) -> Callable[[int], time]:
@@ -46,7 +51,10 @@ def _time(per_ms: int) -> Callable[[int], time]:
 
 _UNITS: Final = {"": 1, "Micro": 1000, "Nano": 1_000_000}
 LOGICAL_TYPES: Final[Mapping[str | None, tuple[sa.types.TypeEngine[Any], Callable[[Any], Any]]]] = {
-    "io.debezium.time.Date": (sa.Date(), lambda days: date(1970, 1, 1) + timedelta(days)),
+    "io.debezium.time.Date": (
+        sa.Date(),
+        lambda days: infinity(days, 2**31 - 1) or date(1970, 1, 1) + timedelta(days),
+    ),
     **{
         f"io.debezium.time.{name}Timestamp": (sa.DateTime(), _timestamp(unit))
         for name, unit in _UNITS.items()

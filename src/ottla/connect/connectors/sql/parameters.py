@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
 from ottla.connect.api.schema import Schema
-from ottla.connect.connectors.sql.debezium import EPOCH, LOGICAL_TYPES, time_of_day
+from ottla.connect.connectors.sql.debezium import EPOCH, LOGICAL_TYPES, infinity, time_of_day
 
 Convert = Callable[[Any], Any]
 """Gets each value except None. Raises one of `WRONG_VALUE`."""
@@ -58,6 +58,8 @@ class Parameters:
 
     def _timestamp(self, value: Any, unit: timedelta, *, has_zone: bool) -> Any:
         if type(value) in (int, float):
+            if infinite := infinity(value):
+                return infinite
             value = (EPOCH + unit * value).replace(tzinfo=UTC)
         elif value in ("infinity", "-infinity"):
             return value
@@ -107,9 +109,11 @@ def _binary(value: Any) -> bytes:
     return value if type(value) is bytes else b64decode(value, validate=True)
 
 
-def _date(value: Any) -> date:
+def _date(value: Any) -> Any:
+    if value in ("infinity", "-infinity"):
+        return value
     if type(value) is int:
-        return EPOCH.date() + timedelta(value)
+        return infinity(value, 2**31 - 1) or EPOCH.date() + timedelta(value)
     return value.date() if isinstance(value, datetime) else date.fromisoformat(str(value))
 
 

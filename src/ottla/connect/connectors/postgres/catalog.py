@@ -1,0 +1,103 @@
+"""Describes tables with the help of PostgreSQL's catalog."""
+
+import logging
+from typing import Final
+
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.connectors.postgres.keys import CaptureKeys, matches
+from ottla.connect.connectors.postgres.pgoutput import Relation
+from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.tables import Column, Field, Table, field_of
+from ottla.connect.connectors.postgres.types import PgType
+
+_log: Final = logging.getLogger("ottla.connect")
+_COLUMNS: Final = """
+    SELECT attname, attnotnull, pg_get_expr(adbin, adrelid)
+    FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
+    WHERE attrelid = %s AND attnum > 0
+"""
+_KEY: Final = """
+    SELECT attname FROM pg_index, unnest(indkey) WITH ORDINALITY AS k (number, place), pg_attribute
+    WHERE indrelid = %s AND CASE WHEN %s THEN indisreplident ELSE indisprimary END
+        AND place <= indnkeyatts AND (attrelid, attnum) = (indrelid, number)
+    ORDER BY place
+"""
+_TYPE: Final = """
+    SELECT typname, typbasetype, typtypmod, CASE WHEN typcategory = 'A' THEN typelem END,
+        (SELECT array_agg(enumlabel::text ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)
+    FROM pg_type t WHERE oid = %s
+"""
+_FIRST_USER_OID: Final = 16_384
+
+
+class Catalog:
+    """The catalog can be newer than a change. So the columns and their types are those of the relation."""
+
+    def __init__(self, keys: CaptureKeys) -> None:
+        self._keys, self._codecs = keys, keys.codecs()
+        self._built_in: dict[tuple[int, int], PgType] = {}
+        self._reported: set[str] = set()
+
+    async def table(self, session: Session, relation: Relation) -> Table:
+        today = {name: rest for name, *rest in await session.query(_COLUMNS, relation.oid)}
+        columns = [
+            Column(
+                each.name, await self._type(session, each.type_oid, each.modifier), *today.get(each.name, ())
+            )
+            for each in relation.columns
+        ]
+        name, keys = f"{relation.schema}.{relation.name}", self._keys
+        identity = await self._identity(session, relation)
+        key = identity
+        if patterns := keys.key_patterns(name):
+            found = (
+                at for each in patterns for at, column in enumerate(columns) if matches([each], column.name)
+            )
+            key = list(dict.fromkeys(found))
+        wanted = [at for at, each in enumerate(columns) if keys.captures_column(f"{name}.{each.name}")]
+        fields = {at: self._field(name, at, columns[at], is_key=at in key) for at in {*wanted, *key}}
+        return Table(
+            relation,
+            prefix=keys.topic_prefix,
+            fields=[field for at in wanted if (field := fields[at])],
+            key=[field for at in key if (field := fields[at])],
+            identity=identity,
+            placeholder=keys.unavailable_value_placeholder,
+        )
+
+    def _field(self, table: str, at: int, column: Column, *, is_key: bool) -> Field | None:
+        if (codec := self._codecs.of(column.type)) is not None:
+            return field_of(at, column, codec)
+        problem = f"The column {table}.{column.name} has the unknown type {column.type.name}"
+        if is_key:
+            raise ConnectError(f"{problem}, and is a part of the key. Set include.unknown.datatypes=true.")
+        if problem not in self._reported:
+            self._reported.add(problem)
+            _log.warning("%s. It is left out, unless you set include.unknown.datatypes=true.", problem)
+        return None
+
+    async def _identity(self, session: Session, relation: Relation) -> list[int]:
+        indexes = {each.name: at for at, each in enumerate(relation.columns)}
+        today = [
+            indexes.get(name) for (name,) in await session.query(_KEY, relation.oid, relation.identity == "i")
+        ]
+        marked = [at for at, each in enumerate(relation.columns) if each.is_identity]
+        if relation.identity in "di" and marked and set(today) != set(marked):
+            return marked
+        return [] if None in today else [at for at in today if at is not None]
+
+    async def _type(self, session: Session, oid: int, modifier: int) -> PgType:
+        if (oid, modifier) in self._built_in:
+            return self._built_in[oid, modifier]
+        rows = await session.query(_TYPE, oid)
+        name, base, base_modifier, element, labels = (
+            rows[0] if rows else ("text", 0, -1, 0, None)
+        )  # it is dropped
+        if base:
+            return await self._type(session, base, base_modifier)
+        found = PgType(
+            name, modifier, labels, await self._type(session, element, modifier) if element else None
+        )
+        if oid < _FIRST_USER_OID:
+            self._built_in[oid, modifier] = found
+        return found

@@ -1,0 +1,170 @@
+"""The transformation `EventRouter`, for the outbox pattern."""
+
+import json
+import logging
+from datetime import date, datetime
+from typing import Any, Final, Literal
+
+from ottla import __version__
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.records import Header, Record
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import not_empty, setting
+from ottla.connect.api.transformation import Transformation
+from ottla.connect.connectors.sql.debezium import is_event
+from ottla.connect.converters.values.times import to_ms
+from ottla.connect.transforms.regex_router import RegexRouter
+from ottla.connect.transforms.shared.checks import is_regex
+
+_log: Final = logging.getLogger("ottla.connect")
+_PER_MS: Final = {"io.debezium.time.MicroTimestamp": 1000, "io.debezium.time.NanoTimestamp": 1_000_000}
+_TYPES: Final = {bool: Type.BOOLEAN, str: Type.STRING, float: Type.FLOAT64, int: Type.INT64}
+
+
+def _placements(entries: list[str]) -> list[tuple[str, str, str]]:
+    """Return column, place and new name. Raises ValueError."""
+    parts = [each.split(":") for each in entries]
+    if any(len(each) not in (2, 3) or each[1] not in ("header", "envelope", "partition") for each in parts):
+        raise ValueError(
+            "Use COLUMN:header, COLUMN:envelope or COLUMN:partition, each with an optional :NAME"
+        )
+    return [(column, place, alias[0] if alias else column) for column, place, *alias in parts]
+
+
+class EventRouter(Transformation):
+    """Turns each new row of an outbox table into the event that it describes. Deletes are dropped."""
+
+    class_name = "io.debezium.transforms.outbox.EventRouter"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+
+    table_field_event_id: str = setting(default="id", check=not_empty)
+    """The column for the header `id`."""
+    table_field_event_key: str = setting(default="aggregateid", check=not_empty)
+    """The column for the key."""
+    table_field_event_payload: str = setting(default="payload", check=not_empty)
+    """The column for the value."""
+    table_field_event_timestamp: str = ""
+    """The column for the timestamp. Default: the time of the capture."""
+    table_fields_additional_placement: list[str] = setting(default=[], check=_placements)
+    """Further columns, such as `type:header:eventType`. With `envelope`, the value is a struct of them and
+    `payload`. `partition` chooses the partition."""
+    table_expand_json_payload: bool = False
+    """Whether a payload that is a JSON object becomes a struct, instead of staying a text."""
+    table_op_invalid_behavior: Literal["warn", "error", "fatal"] = "warn"
+    """An update of the table is logged and dropped, or with `fatal` fails the task."""
+    route_by_field: str = setting(default="aggregatetype", check=not_empty)
+    """The column that decides the topic."""
+    route_topic_regex: str = setting(default="(?<routedByValue>.*)", check=is_regex)
+    """A regular expression for the value of that column."""
+    route_topic_replacement: str = "outbox.event.${routedByValue}"
+    """The topic, with the groups of that expression."""
+    route_tombstone_on_empty_payload: bool = False
+    """Whether an empty payload becomes a tombstone."""
+
+    def __post_init__(self) -> None:
+        self._router = RegexRouter(regex=self.route_topic_regex, replacement=self.route_topic_replacement)
+        self._placements = _placements(self.table_fields_additional_placement)
+
+    def apply(self, record: Record) -> Record | None:
+        event = record.value
+        if event is not None and not (isinstance(event, dict) and is_event(event)):
+            return record
+        if event is None or event["op"] not in ("c", "r"):
+            if event is not None and event["op"] == "u":
+                self._report_update(record.topic)
+            return None
+        row = _Row(event["after"], record.value_schema and record.value_schema.fields["after"])
+        (route, _), (key, key_schema) = row[self.route_by_field], row[self.table_field_event_key]
+        if route is None:
+            raise DataError(f"The column {self.route_by_field} is null, so the event has no topic.")
+        value, schema = self._value(row, f"{record.topic}.{route}.Value")
+        headers = [
+            Header(name, *row[column]) for column, place, name in self._placements if place == "header"
+        ]
+        partitions = [row[column][0] for column, place, _ in self._placements if place == "partition"]
+        routed = record.replace(
+            topic=str(route),
+            key=key,
+            key_schema=key_schema,
+            value=value,
+            value_schema=schema,
+            partition=partitions[0] if partitions else None,
+            timestamp_ms=self._timestamp_ms(row) or event.get("ts_ms"),
+            headers=(*record.headers, Header("id", *row[self.table_field_event_id]), *headers),
+        )
+        return self._router.apply(routed)
+
+    def _report_update(self, topic: str) -> None:
+        text = f"A row of the outbox in {topic} was updated. Only inserts are events."
+        if self.table_op_invalid_behavior == "fatal":
+            raise ConnectError(text)
+        _log.log(logging.WARNING if self.table_op_invalid_behavior == "warn" else logging.ERROR, text)
+
+    def _value(self, row: "_Row", name: str) -> tuple[Any, Schema | None]:
+        value, schema = row[self.table_field_event_payload]
+        if self.route_tombstone_on_empty_payload and value in (None, ""):
+            return None, None
+        if self.table_expand_json_payload and isinstance(value, str):
+            value, schema = _expanded(value, schema)
+        added = {alias: row[column] for column, place, alias in self._placements if place == "envelope"}
+        if not added:
+            return value, schema
+        parts = {"payload": (value, schema), **added}
+        schemas = {field: each for field, (_, each) in parts.items() if each is not None}
+        struct = Schema(Type.STRUCT, name=name, fields=schemas) if len(schemas) == len(parts) else None
+        return {field: each for field, (each, _) in parts.items()}, struct
+
+    def _timestamp_ms(self, row: "_Row") -> int | None:
+        value, schema = (
+            row[self.table_field_event_timestamp] if self.table_field_event_timestamp else (None, None)
+        )
+        if isinstance(value, str | date):
+            return to_ms(datetime.fromisoformat(value) if isinstance(value, str) else value)
+        return (
+            None if value is None else int(value) // _PER_MS.get((schema.name if schema else None) or "", 1)
+        )
+
+
+class _Row:
+    """Gives the value of a column together with its schema."""
+
+    def __init__(self, values: dict[str, Any], schema: Schema | None) -> None:
+        self._values, self._schemas = values, schema.fields if schema else {}
+
+    def __getitem__(self, column: str) -> tuple[Any, Schema | None]:
+        if column not in self._values:
+            raise DataError(f"The row has no column {column}. Capture only the outbox, or use a predicate.")
+        return self._values[column], self._schemas.get(column)
+
+
+def _expanded(text: str, schema: Schema | None) -> tuple[Any, Schema | None]:
+    """JSON that no schema can describe has none. A text that is no JSON stays as it is."""
+    try:
+        value = json.loads(text)
+    except (ValueError, RecursionError):
+        return text, schema
+    try:
+        return value, _inferred([value], "payload")
+    except (ValueError, RecursionError):
+        return value, None
+
+
+def _inferred(values: list[Any], name: str) -> Schema:
+    """Return the schema that all these values have. Raises ValueError."""
+    values = [each for each in values if each is not None]
+    kinds = {type(each) for each in values} or {str}
+    (kind,) = {float} if kinds == {int, float} else kinds
+    if kind is dict:
+        names = dict.fromkeys(field for each in values for field in each)
+        fields = {
+            field: _inferred([each.get(field) for each in values], f"{name}.{field}") for field in names
+        }
+        return Schema(Type.STRUCT, optional=True, name=name, fields=fields)
+    if kind is list:
+        elements = [element for each in values for element in each]
+        return Schema(Type.ARRAY, optional=True, value_schema=_inferred(elements, name))
+    bits = max(each.bit_length() for each in values) if kind is int else 32
+    if bits > 63:
+        raise ValueError
+    return Schema(Type.INT32 if bits < 32 else _TYPES[kind], optional=True)

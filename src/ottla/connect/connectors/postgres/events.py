@@ -1,0 +1,162 @@
+"""Builds the records of a change."""
+
+from collections.abc import Collection
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from ottla import __version__
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Header, Position, SourceRecord
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Change, Origin
+from ottla.connect.connectors.postgres.tables import Table
+from ottla.connect.connectors.postgres.types import named
+
+_STRING: Final = Schema(Type.STRING)
+_HEARTBEAT: Final = named(Type.STRUCT, "connector.common.Heartbeat", fields={"ts_ms": Schema(Type.INT64)})
+_SERVER: Final = named(Type.STRUCT, "connector.common.ServerNameKey", fields={"serverName": _STRING})
+
+
+class Place(NamedTuple):
+    """Where and when PostgreSQL has made a change."""
+
+    lsn: int
+    xid: int
+    committed_us: int
+    previous_commit_lsn: int | None = None
+    origin: Origin | None = None
+    snapshot: str = "false"
+
+
+class Events:
+    """The settings that concern the records of all tables."""
+
+    def __init__(
+        self, *, prefix: str, database: str, has_tombstones: bool, has_context: bool, skipped: Collection[str]
+    ) -> None:
+        self._prefix, self._database = prefix, database
+        self._has_tombstones, self._skipped = has_tombstones, skipped
+        self.partition: Position = {"server": prefix}
+        self.now_us = 0
+        context = {"connectorLogicalName": prefix, "taskId": "0", "connectorName": "postgresql"}
+        headers = (Header(f"__debezium.context.{name}", text, _STRING) for name, text in context.items())
+        self._headers = tuple(headers) if has_context else ()
+
+    def of(
+        self,
+        table: Table,
+        change: Change,
+        place: Place,
+        offset: Position | None,
+        ops: Collection[str] = "rcudt",
+    ) -> list[SourceRecord]:
+        """Return the records of a change. Only the last has the offset.
+
+        Args:
+            ops: The events to build. A change of the key consists of `d` and `c`.
+        """
+        if change.op in self._skipped:
+            return []
+        try:
+            return self._records(table, change, place, offset, ops)
+        except DataError as error:
+            texts = msgspec.json.encode(
+                {"op": change.op, "before": change.old, "after": change.new}, enc_hook=_null
+            )
+            where = {"source_partition": self.partition, "source_offset": offset}
+            return [SourceRecord(topic=table.topic, value=texts, rejection=str(error), **where)]  # type: ignore[arg-type]
+
+    def heartbeat(self, offset: Position) -> SourceRecord:
+        return SourceRecord(
+            topic=f"__debezium-heartbeat.{self._prefix}",
+            key={"serverName": self._prefix},
+            key_schema=_SERVER,
+            value={"ts_ms": self.now_us // 1000},
+            value_schema=_HEARTBEAT,
+            source_partition=self.partition,
+            source_offset=offset,
+        )
+
+    def _records(
+        self, table: Table, change: Change, place: Place, offset: Position | None, ops: Collection[str]
+    ) -> list[SourceRecord]:
+        op, _, old, new = change
+        is_full = table.relation.identity == "f"
+        before = None if old is None else table.values(old, table.fields, is_partial=not is_full)
+        after = None if new is None else table.values(new, table.fields)
+        old_key = table.values(old, table.key, is_partial=True) if old and table.key else None
+        key = table.values(new, table.key) if new and table.key else old_key
+        steps: list[tuple[str, Any, Any, Any, tuple[Header, ...]]]
+        if op == "u" and old_key is not None and old_key != key:
+            steps = [
+                ("d", old_key, before, None, (Header("__debezium.newkey", key, table.key_schema),)),
+                ("c", key, None, after, (Header("__debezium.oldkey", old_key, table.key_schema),)),
+            ]
+        else:
+            steps = [(op, key, before if is_full or op == "d" else None, after, ())]
+        records = []
+        for op, key, before, after, headers in steps:
+            if op in ops:
+                is_strict = all(
+                    row[name] is not None for row in (before, after) if row for name in table.required
+                )
+                record = SourceRecord(
+                    topic=table.topic,
+                    key=key,
+                    key_schema=None if key is None else table.key_schema,
+                    value=self._envelope(table, op, before, after, place),
+                    value_schema=table.envelope if is_strict else table.lenient_envelope,
+                    headers=headers + self._headers,
+                    source_partition=self.partition,
+                )
+                records.append(record)
+                if op == "d" and self._has_tombstones:
+                    records.append(record.replace(value=None, value_schema=None))
+        if records and offset is not None:
+            records[-1] = records[-1].replace(source_offset=offset)
+        return records
+
+    def _envelope(self, table: Table, op: str, before: Any, after: Any, place: Place) -> dict[str, Any]:
+        lsn, xid, committed_us, previous, origin, snapshot = place
+        source = {
+            "version": __version__,
+            "connector": "postgresql",
+            "name": self._prefix,
+            "ts_ms": committed_us // 1000,
+            "snapshot": snapshot,
+            "db": self._database,
+            "sequence": f'[null,"{lsn}"]' if previous is None else f'["{previous}","{lsn}"]',
+            "ts_us": committed_us,
+            "ts_ns": committed_us * 1000,
+            "schema": table.relation.schema,
+            "table": table.relation.name,
+            "txId": xid,
+            "lsn": lsn,
+            "xmin": None,
+            "origin": origin and origin.name,
+            "origin_lsn": origin and origin.lsn,
+        }
+        return {
+            "before": before,
+            "after": after,
+            "source": source,
+            "transaction": None,
+            "op": op,
+            "ts_ms": self.now_us // 1000,
+            "ts_us": self.now_us,
+            "ts_ns": self.now_us * 1000,
+        }
+
+
+def completed(change: Change) -> Change:
+    """Return an update with the unchanged large values that its old row has."""
+    op, oid, old, new = change
+    if old is None or new is None or UNCHANGED not in new:
+        return change
+    pairs = zip(old, new, strict=True)
+    return Change(op, oid, old, [was if now is UNCHANGED and was is not None else now for was, now in pairs])
+
+
+def _null(_: object) -> None:
+    return None

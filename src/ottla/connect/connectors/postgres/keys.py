@@ -1,0 +1,179 @@
+"""The settings of `PostgresConnector`."""
+
+import re
+from pathlib import Path
+from typing import Literal
+
+from ottla.connect.api.settings import Configurable, Secret, not_empty, setting
+from ottla.connect.connectors.postgres.types import Codecs
+from ottla.connect.connectors.sql.debezium import PLACEHOLDER
+from ottla.connect.transforms.shared.checks import is_regex
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.java_regex import compile_java
+
+
+def _check_host(text: str) -> None:
+    if not re.fullmatch(r"[\w:][\w.:,-]*", text):
+        raise ValueError("It must be a name or an address")
+
+
+def _check_prefix(text: str) -> None:
+    if not re.fullmatch(r"[a-zA-Z0-9._-]+", text):
+        raise ValueError("Use only letters, digits, dots, hyphens and underscores")
+
+
+def _check_slot(text: str) -> None:
+    if not re.fullmatch(r"[a-z0-9_]{1,63}", text):
+        raise ValueError("Use up to 63 small letters, digits and underscores")
+
+
+def _check_patterns(patterns: list[str]) -> None:
+    for pattern in patterns:
+        is_regex(pattern)
+
+
+def _check_operations(names: list[str]) -> None:
+    if not set(names) <= {"c", "u", "d", "t", "none"}:
+        raise ValueError("Use c, u, d, t or none")
+
+
+def _key_columns(text: str) -> list[tuple[str, list[str]]]:
+    """Raises ValueError."""
+    entries = [each.strip().rpartition(":") for each in text.split(";") if each.strip()]
+    for table, _, columns in entries:
+        if not table or not columns:
+            raise ValueError("Use SCHEMA.TABLE:COLUMN,COLUMN;SCHEMA.TABLE:COLUMN")
+        _check_patterns([table, *columns.split(",")])
+    return [(table, [each.strip() for each in columns.split(",")]) for table, _, columns in entries]
+
+
+def matches(patterns: list[str], name: str) -> bool:
+    return any(compile_java(f"(?i){each}").fullmatch(name) for each in patterns)
+
+
+def _is_wanted(included: list[str], excluded: list[str], name: str) -> bool:
+    return matches(included, name) if included else not matches(excluded, name)
+
+
+class CaptureKeys(Configurable):
+    """What is captured, and how it appears in events."""
+
+    topic_prefix: str = setting(check=_check_prefix, importance="HIGH")
+    """The topic of a table is `PREFIX.SCHEMA.TABLE`. The offset belongs to this name, so do not change it."""
+    database_hostname: str = setting(check=_check_host, importance="HIGH")
+    """The server. It needs `wal_level=logical`."""
+    database_port: int = setting(default=5432, type="INT", at_least=1, at_most=65_535)
+    """Its port."""
+    database_user: str = setting(check=not_empty, importance="HIGH")
+    """A user with the attribute `REPLICATION`, who may read the tables."""
+    database_password: Secret | None = setting(default=None, importance="HIGH")
+    """The password of that user."""
+    database_dbname: str = setting(check=not_empty, importance="HIGH")
+    """The database."""
+    database_sslmode: Literal["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] = "prefer"
+    """Whether TLS is used. Only `verify-full` checks the name of the server."""
+    database_sslrootcert: Path | None = None
+    """The certificates to trust, as PEM."""
+    database_sslcert: Path | None = None
+    """The connector's own certificate, as PEM."""
+    database_sslkey: Path | None = None
+    """The key of that certificate, as PEM."""
+    database_sslpassword: Secret | None = None
+    """The password of that key."""
+    plugin_name: Literal["pgoutput"] = setting(default="pgoutput", importance="LOW")
+    """The decoder in the server."""
+    slot_name: str = setting(default="debezium", check=_check_slot)
+    """The replication slot, which is created at the first start. Each connector needs its own."""
+    publication_name: str = setting(default="dbz_publication", check=not_empty)
+    """The publication, which decides for which tables the server sends changes."""
+    publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] = "all_tables"
+    """`all_tables` creates a missing publication, and needs a superuser. `filtered` sets its tables to the
+    captured ones at each start, and needs their owner."""
+    publish_via_partition_root: bool = False
+    """Whether a new publication treats a partitioned table as one table."""
+    snapshot_mode: Literal["initial", "no_data", "never"] = "initial"
+    """`initial` first reads the rows that exist. The others read only changes."""
+    schema_include_list: list[str] = setting(default=[], check=_check_patterns)
+    """Regular expressions for the schemas to capture. Default: all."""
+    schema_exclude_list: list[str] = setting(default=[], check=_check_patterns)
+    """Regular expressions for the schemas to leave out."""
+    table_include_list: list[str] = setting(default=[], check=_check_patterns, importance="HIGH")
+    """Regular expressions for the `SCHEMA.TABLE` to capture. Default: all."""
+    table_exclude_list: list[str] = setting(default=[], check=_check_patterns)
+    """Regular expressions for the `SCHEMA.TABLE` to leave out."""
+    column_include_list: list[str] = setting(default=[], check=_check_patterns)
+    """Regular expressions for the `SCHEMA.TABLE.COLUMN` in values. Default: all."""
+    column_exclude_list: list[str] = setting(default=[], check=_check_patterns)
+    """Regular expressions for the `SCHEMA.TABLE.COLUMN` to leave out of values. Keys keep their columns."""
+    message_key_columns: str = setting(default="", check=_key_columns)
+    """Other keys than the primary ones, as `SCHEMA.TABLE:COLUMN,COLUMN;...`. Such a table needs
+    `REPLICA IDENTITY FULL`."""
+    tombstones_on_delete: bool = True
+    """Whether a record without a value follows each delete, so that compaction removes its key."""
+    skipped_operations: list[str] = setting(default=["t"], check=_check_operations)
+    """The changes to leave out: `c`reate, `u`pdate, `d`elete, `t`runcate, or `none`."""
+    decimal_handling_mode: Literal["precise", "double", "string"] = "precise"
+    """How `numeric` and `money` appear. In JSON, `precise` is Base64."""
+    time_precision_mode: Literal["adaptive", "adaptive_time_microseconds", "connect"] = "adaptive"
+    """`adaptive`: milliseconds or microseconds, as the column needs. `connect`: always milliseconds."""
+    interval_handling_mode: Literal["numeric", "string"] = "numeric"
+    """Microseconds, or ISO 8601."""
+    binary_handling_mode: Literal["bytes", "base64", "base64-url-safe", "hex"] = "bytes"
+    """How `bytea` appears."""
+    hstore_handling_mode: Literal["json", "map"] = "json"
+    """How `hstore` appears."""
+    include_unknown_datatypes: bool = False
+    """Whether a column of another type appears as the bytes of its text. Otherwise it is left out."""
+    unavailable_value_placeholder: str = setting(default=PLACEHOLDER, check=not_empty, importance="LOW")
+    """What stands for a large value that an update has not changed."""
+    extended_headers_enabled: bool = setting(default=True, importance="LOW")
+    """Whether records have the headers `__debezium.context.*`."""
+    heartbeat_interval_ms: int = setting(default=0, at_least=0, importance="LOW")
+    """How often a record goes to `__debezium-heartbeat.PREFIX`. 0: never. The slot does not need them."""
+    status_update_interval_ms: int = setting(default=10_000, at_least=1, importance="LOW")
+    """How often the stored offset is confirmed to the server, which can then delete its log."""
+    max_batch_size: int = setting(default=2048, type="INT", at_least=1, importance="LOW")
+    """The most messages of the server that are handled together."""
+
+    def __post_init__(self) -> None:
+        for kind in ("schema", "table", "column"):
+            if getattr(self, f"{kind}_include_list") and getattr(self, f"{kind}_exclude_list"):
+                raise ConfigException(f"Set only one of {kind}.include.list and {kind}.exclude.list.")
+
+    def captures_table(self, schema: str, table: str) -> bool:
+        return _is_wanted(self.schema_include_list, self.schema_exclude_list, schema) and _is_wanted(
+            self.table_include_list, self.table_exclude_list, f"{schema}.{table}"
+        )
+
+    def captures_column(self, name: str) -> bool:
+        return _is_wanted(self.column_include_list, self.column_exclude_list, name)
+
+    def key_patterns(self, table: str) -> list[str]:
+        """Return what `message.key.columns` says about a table."""
+        entries = _key_columns(self.message_key_columns)
+        return [each for pattern, columns in entries if matches([pattern], table) for each in columns]
+
+    def codecs(self) -> Codecs:
+        return Codecs(
+            decimals=self.decimal_handling_mode,
+            times=self.time_precision_mode,
+            intervals=self.interval_handling_mode,
+            binaries=self.binary_handling_mode,
+            hstores=self.hstore_handling_mode,
+            includes_unknown=self.include_unknown_datatypes,
+        )
+
+    def libpq_options(self) -> dict[str, str]:
+        names = (
+            "port",
+            "user",
+            "password",
+            "dbname",
+            "sslmode",
+            "sslrootcert",
+            "sslcert",
+            "sslkey",
+            "sslpassword",
+        )
+        given = {name: getattr(self, f"database_{name}") for name in names} | {"host": self.database_hostname}
+        return {name: str(getattr(each, "value", each)) for name, each in given.items() if each is not None}

@@ -1,0 +1,124 @@
+"""The transformation `ExtractNewRecordState`."""
+
+from dataclasses import replace
+from typing import Any, Final, Literal, NamedTuple
+
+from ottla import __version__
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Header, Record
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import setting
+from ottla.connect.connectors.sql.debezium import is_event
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.transforms.shared.checks import has_no_empty_names
+from ottla.connect.transforms.shared.structs import ReadsFields
+from ottla.protocol.config_exception import ConfigException
+
+_OF_ENVELOPE: Final = ("op", "ts_ms", "ts_us", "ts_ns")
+_OF_TRANSACTION: Final = ("id", "total_order", "data_collection_order")
+
+
+class _Addition(NamedTuple):
+    """A field of the event, and its new name."""
+
+    name: str
+    struct: str | None
+    field: str
+
+    def value(self, event: dict[str, Any]) -> Any:
+        fields = event.get(self.struct) if self.struct else event
+        if isinstance(fields, dict) and self.field not in fields:
+            raise DataError(f"The event has no field {self.field}. Check add.fields and add.headers.")
+        return fields[self.field] if isinstance(fields, dict) else None
+
+    def schema(self, envelope: Schema | None) -> Schema | None:
+        struct = envelope.fields.get(self.struct) if envelope and self.struct else envelope
+        return struct.fields.get(self.field) if struct else None
+
+
+def _addition(text: str, prefix: str) -> _Addition:
+    path, _, alias = text.partition(":")
+    struct, _, field = path.rpartition(".")
+    if not struct and field not in _OF_ENVELOPE:
+        struct = "transaction" if field in _OF_TRANSACTION else "source"
+    return _Addition(prefix + (alias or path.replace(".", "_")), struct or None, field)
+
+
+class ExtractNewRecordState(ReadsFields):
+    """Replaces an event of change capture with its row. Other records pass, and truncations are dropped."""
+
+    class_name = "io.debezium.transforms.ExtractNewRecordState"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+
+    delete_tombstone_handling_mode: (
+        Literal["tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"] | None
+    ) = None
+    """What becomes of a delete and its tombstone. `tombstone`, the default: one record whose value is null.
+    `delete-to-tombstone`: also without a schema. `rewrite`: the old row with the field `__deleted`."""
+    delete_handling_mode: Literal["drop", "rewrite", "none"] | None = setting(default=None, importance="LOW")
+    """The older key for deletes. `none`: the value becomes null."""
+    drop_tombstones: bool | None = setting(default=None, importance="LOW")
+    """The older key for tombstones."""
+    add_fields: list[str] = setting(default=[], check=has_no_empty_names)
+    """Fields of the event to add to the row, such as `op,table,source.ts_ms:changed`."""
+    add_fields_prefix: str = "__"
+    """The beginning of their names."""
+    add_headers: list[str] = setting(default=[], check=has_no_empty_names)
+    """Fields of the event to add as headers."""
+    add_headers_prefix: str = "__"
+    """The beginning of their names."""
+    route_by_field: str = ""
+    """A field of the row whose value becomes the topic."""
+
+    def __post_init__(self) -> None:
+        mode = self.delete_tombstone_handling_mode
+        if self.delete_handling_mode is None and self.drop_tombstones is None:
+            self._deletes = (mode or "tombstone").removesuffix("-with-tombstone")
+            self._keeps_tombstones = mode == "rewrite-with-tombstone"
+        elif mode is None:
+            self._deletes = self.delete_handling_mode or "drop"
+            self._keeps_tombstones = self.drop_tombstones is False
+        else:
+            raise ConfigException(
+                "delete.tombstone.handling.mode replaces delete.handling.mode and drop.tombstones."
+            )
+        self._fields = [_addition(each, self.add_fields_prefix) for each in self.add_fields]
+        self._headers = [_addition(each, self.add_headers_prefix) for each in self.add_headers]
+        self._schemas = SchemaCache(self._row_schema, size=1000)
+
+    def apply(self, record: Record) -> Record | None:
+        event, schema = record.value, record.value_schema
+        if event is None:
+            return record if self._keeps_tombstones else None
+        if not isinstance(event, dict) or not is_event(event):
+            return record
+        is_delete = event["op"] == "d"
+        row = event["before" if is_delete else "after"]
+        if not isinstance(row, dict) or (is_delete and self._deletes == "drop"):
+            return None
+        added = (Header(each.name, each.value(event), each.schema(schema)) for each in self._headers)
+        record = record.replace(topic=self._topic(record, row), headers=(*record.headers, *added))
+        if is_delete and self._deletes != "rewrite":
+            kept = schema.fields["after"] if schema and self._deletes != "delete-to-tombstone" else None
+            return record.replace(value=None, value_schema=kept)
+        if schema is not None:
+            row = self.fields_of(schema.fields["after"], row, "extracting the row")
+        if self._deletes == "rewrite":
+            row = row | {"__deleted": "true" if is_delete else "false"}
+        row = row | {each.name: each.value(event) for each in self._fields}
+        return record.replace(value=row, value_schema=schema and self._schemas.get(schema))
+
+    def _topic(self, record: Record, row: dict[str, Any]) -> str:
+        if not self.route_by_field:
+            return record.topic
+        if row.get(self.route_by_field) is None:
+            raise DataError(f"The row has no value in {self.route_by_field}, which route.by.field names.")
+        return str(row[self.route_by_field])
+
+    def _row_schema(self, envelope: Schema) -> Schema:
+        row, text = envelope.fields["after"], Schema(Type.STRING)
+        added = {"__deleted": text} if self._deletes == "rewrite" else {}
+        added |= {each.name: each.schema(envelope) or text for each in self._fields}
+        optional = {name: each.as_optional() for name, each in added.items()}
+        return replace(row, optional=False, fields={**row.fields, **optional})

@@ -1,0 +1,52 @@
+"""The offset of change capture."""
+
+import json
+from typing import Any, NamedTuple, Self
+
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.records import Position
+
+
+class Progress(NamedTuple):
+    """Kafka has all changes up to `position`, of the rows that the snapshot has passed."""
+
+    position: int
+    """All transactions that were committed before this LSN are done."""
+    changes: int = 0
+    """How many changes are done of the transaction that is committed exactly at `position`."""
+    table_oid: int | None = None
+    """The snapshot has passed all tables with a lower oid. None: it is complete."""
+    last_key: dict[str, str] | None = None
+    """The last row that the snapshot has passed in that table."""
+
+    @classmethod
+    def of(cls, offset: Position) -> Self:
+        """Raises ConnectError."""
+        numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
+        try:
+            last_key = json.loads(offset.get("_last_key", "null"))
+        except (TypeError, ValueError):
+            last_key = ""
+        if any(type(each) is not int or each < 0 for each in numbers) or not isinstance(
+            last_key, dict | None
+        ):
+            raise ConnectError(
+                "An offset has the number position, which is an LSN. To start anew, delete it."
+            )
+        return cls(offset["position"], offset.get("changes", 0), offset.get("snapshot_table"), last_key)
+
+    def offset(self) -> Position:
+        offset: dict[str, Any] = {"position": self.position, "changes": self.changes}
+        if self.table_oid is not None:
+            offset["snapshot_table"] = self.table_oid
+        if self.last_key is not None:
+            offset["_last_key"] = json.dumps(self.last_key)
+        return offset
+
+
+def from_debezium(offset: Position, confirmed_lsn: int) -> Progress:
+    """Continue where Debezium has confirmed its slot. That can repeat changes, but loses none."""
+    is_in_snapshot = offset.get("snapshot") and not (
+        offset.get("snapshot_completed") or offset.get("last_snapshot_record")
+    )
+    return Progress(confirmed_lsn, table_oid=0 if is_in_snapshot else None)

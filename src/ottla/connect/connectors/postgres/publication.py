@@ -1,0 +1,89 @@
+"""Creates the publication, and finds the tables that it has."""
+
+import logging
+from typing import Final, NamedTuple
+
+from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.connectors.postgres.keys import CaptureKeys
+from ottla.connect.connectors.postgres.session import Session, identifier
+
+_log: Final = logging.getLogger("ottla.connect")
+_TABLES: Final = """
+    SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE relkind IN ('r', 'p') AND relpersistence = 'p'
+        AND c.oid >= 16384 AND nspname <> 'information_schema'
+"""
+_PUBLISHED: Final = """
+    SELECT c.oid, nspname, relname, relreplident::text, relkind = 'p',
+        to_jsonb(t) -> 'attnames', to_jsonb(t) ->> 'rowfilter',
+        relreplident = 'f' OR EXISTS (
+            SELECT FROM pg_index
+            WHERE indrelid = c.oid AND (indisreplident OR indisprimary AND relreplident = 'd')
+        )
+    FROM pg_publication_tables t JOIN pg_namespace n ON nspname = schemaname
+        JOIN pg_class c ON (relnamespace, relname) = (n.oid, tablename)
+    WHERE pubname = %s ORDER BY c.oid
+"""
+
+
+class Published(NamedTuple):
+    """A table of the publication."""
+
+    oid: int
+    schema: str
+    name: str
+    identity: str
+    is_partitioned: bool
+    columns: list[str] | None
+    row_filter: str | None
+    has_identity: bool
+
+
+async def published_tables(session: Session, keys: CaptureKeys) -> list[Published]:
+    return [Published(*row) for row in await session.query(_PUBLISHED, keys.publication_name)]
+
+
+async def ensure_publication(session: Session, keys: CaptureKeys) -> None:
+    """It must be older than the slot, because the server reads it as it was at the time of each change."""
+    name, mode = identifier(keys.publication_name), keys.publication_autocreate_mode
+    found = await session.query(
+        "SELECT puballtables FROM pg_publication WHERE pubname = %s", keys.publication_name
+    )
+    options = " WITH (publish_via_partition_root)" if keys.publish_via_partition_root else ""
+    if not found and mode == "disabled":
+        raise ConnectError(f"The publication {name} does not exist. Create it, or change publication.name.")
+    if not found and mode == "all_tables":
+        await _define(session, keys, f"CREATE PUBLICATION {name} FOR ALL TABLES{options}")
+    elif mode == "filtered" and found != [(True,)]:
+        tables = ", ".join(
+            identifier(*each) for each in await session.query(_TABLES) if keys.captures_table(*each)
+        )
+        if not tables:
+            raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
+        create = f"CREATE PUBLICATION {name} FOR TABLE {tables}{options}"
+        await _define(session, keys, f"ALTER PUBLICATION {name} SET TABLE {tables}" if found else create)
+    _warn(await published_tables(session, keys), keys)
+
+
+async def _define(session: Session, keys: CaptureKeys, statement: str) -> None:
+    try:
+        await session.query(statement)
+    except ConnectError as error:
+        if isinstance(error, Retry) or str(error).endswith(("23505).", "42710).")):
+            raise Retry(str(error)) from None  # another connector has created it at the same time
+        raise ConnectError(
+            f"{error} Let an administrator create the publication {keys.publication_name}, and set "
+            "publication.autocreate.mode=disabled."
+        ) from None
+
+
+def _warn(tables: list[Published], keys: CaptureKeys) -> None:
+    if not any(keys.captures_table(each.schema, each.name) for each in tables):
+        _log.warning("No table of the publication %s matches table.include.list yet.", keys.publication_name)
+    if names := [f"{each.schema}.{each.name}" for each in tables if not each.has_identity]:
+        _log.warning(
+            "PostgreSQL refuses updates and deletes of published tables without a primary key: %s. Give them "
+            "REPLICA IDENTITY FULL, or take them out of the publication %s.",
+            ", ".join(names),
+            keys.publication_name,
+        )

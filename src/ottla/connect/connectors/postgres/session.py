@@ -1,0 +1,137 @@
+"""A connection to PostgreSQL, for queries, for `COPY` or for replication."""
+
+import asyncio
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from typing import Any, Final, Self
+
+import psycopg
+from psycopg.pq import ExecStatus
+
+from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.connectors.sql.libpq import connection_error, connection_options, is_passing
+
+_SETTINGS: Final = {
+    # The texts of values
+    "DateStyle": "ISO",
+    "TimeZone": "UTC",
+    "IntervalStyle": "iso_8601",
+    "bytea_output": "hex",
+    "extra_float_digits": "3",
+    "lc_monetary": "C",
+    "standard_conforming_strings": "on",
+    "search_path": "pg_catalog",
+    # A snapshot takes long, and must fail instead of leaving out rows.
+    "statement_timeout": "0",
+    "idle_in_transaction_session_timeout": "0",
+    "row_security": "off",
+}
+_BATCH_BYTES: Final = 4 * 1024 * 1024
+
+
+def identifier(*names: str) -> str:
+    return ".".join('"' + name.replace('"', '""') + '"' for name in names)
+
+
+def literal(text: str) -> str:
+    return "'" + text.replace("'", "''") + "'"
+
+
+class Session:
+    """Its methods raise Retry if PostgreSQL is away, and else ConnectError."""
+
+    def __init__(self, connection: psycopg.AsyncConnection[Any]) -> None:
+        self._connection, self._pq = connection, connection.pgconn
+        self.pid = connection.info.backend_pid
+        self.is_copying = False
+
+    @classmethod
+    async def connect(cls, options: Mapping[str, str], *, is_replication: bool = False) -> Self:
+        arguments: dict[str, Any] = connection_options(options)
+        arguments["options"] = " ".join(f"-c {name}={value}" for name, value in _SETTINGS.items())
+        if is_replication:
+            arguments["replication"] = "database"
+        try:
+            return cls(
+                await psycopg.AsyncConnection.connect(autocommit=True, prepare_threshold=None, **arguments)
+            )
+        except psycopg.Error as error:
+            raise connection_error(error) from None
+
+    async def query(self, statement: str, *parameters: Any) -> list[Any]:
+        with _translating():
+            cursor = await self._connection.execute(statement.encode(), parameters or None)
+            return await cursor.fetchall() if cursor.description else []
+
+    async def start_copy(self, command: str) -> None:
+        """Run a command after which the server sends messages."""
+        with _translating():
+            self._pq.send_query(command.encode())
+            self.is_copying = True
+            await self._check_result()
+
+    async def read(self, count_max: int, timeout_s: float) -> list[bytes]:
+        """Return the messages that have arrived, or wait for one. After the last, `is_copying` is False."""
+        messages: list[bytes] = []
+        size, may_wait = 0, True
+        with _translating():
+            while len(messages) < count_max and size < _BATCH_BYTES:
+                length, data = self._pq.get_copy_data(1)
+                if length == 0:
+                    self._pq.consume_input()
+                    length, data = self._pq.get_copy_data(1)
+                if length > 0:
+                    messages.append(bytes(data))
+                    size += length
+                elif length < 0:
+                    self.is_copying = False
+                    while await self._check_result():
+                        pass
+                    break
+                elif messages or not may_wait:
+                    break
+                else:
+                    may_wait = await self._wait(timeout_s)
+        return messages
+
+    def send(self, message: bytes) -> None:
+        with _translating():
+            self._pq.put_copy_data(message)
+            self._pq.flush()
+
+    async def aclose(self) -> None:
+        await self._connection.close()
+
+    async def _check_result(self) -> bool:
+        while self._pq.flush() or self._pq.is_busy():
+            await self._wait(0.1)
+            self._pq.consume_input()
+        result = self._pq.get_result()
+        if result is not None and result.status == ExecStatus.FATAL_ERROR:
+            raise psycopg.errors.error_from_result(result)
+        return result is not None
+
+    async def _wait(self, timeout_s: float) -> bool:
+        loop, readable, socket = asyncio.get_running_loop(), asyncio.Event(), self._pq.socket
+        loop.add_reader(socket, readable.set)
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout_s):
+                    await readable.wait()
+        finally:
+            loop.remove_reader(socket)
+        return readable.is_set()
+
+
+@contextmanager
+def _translating() -> Iterator[None]:
+    try:
+        yield
+    except psycopg.Error as error:
+        state = error.sqlstate
+        if state is None:
+            raise Retry("The connection to PostgreSQL is lost.") from None
+        may_quote_values = state.startswith(("22", "23", "P0"))
+        reason = type(error).__name__ if may_quote_values else error.diag.message_primary
+        kind = Retry if is_passing(state) and state not in ("25006", "53400") else ConnectError
+        raise kind(f"PostgreSQL reports: {reason} (SQLSTATE {state}).") from None

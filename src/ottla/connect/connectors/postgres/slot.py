@@ -1,0 +1,66 @@
+"""The replication slot, for which the server keeps its log."""
+
+from contextlib import aclosing
+from typing import Final
+
+from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.connectors.postgres.keys import CaptureKeys
+from ottla.connect.connectors.postgres.pgoutput import lsn_text, parse_lsn
+from ottla.connect.connectors.postgres.session import Session, identifier, literal
+
+_SLOT: Final = """
+    SELECT confirmed_flush_lsn::text, database = current_database() AND plugin = 'pgoutput', active_pid,
+        to_jsonb(s) ->> 'wal_status' = 'lost'
+    FROM pg_replication_slots s WHERE slot_name = %s
+"""
+_END: Final = "SELECT (CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END)::text"
+_START_ANEW: Final = (
+    "To start anew with a snapshot, stop the connector, drop the slot, and delete the offsets."
+)
+
+
+async def confirmed_lsn(session: Session, name: str) -> int | None:
+    """Return where the slot continues, or None if it does not exist."""
+    if await session.query("SHOW wal_level") != [("logical",)]:
+        raise ConnectError("Set wal_level=logical in postgresql.conf, and restart PostgreSQL.")
+    for confirmed, is_suitable, pid, is_lost in await session.query(_SLOT, name):
+        if not is_suitable:
+            raise ConnectError(f"The slot {name} belongs to another database or decoder. Change slot.name.")
+        if is_lost:
+            raise ConnectError(f"PostgreSQL has deleted changes that the slot {name} needs. {_START_ANEW}")
+        if pid is not None or confirmed is None:
+            raise Retry(
+                f"Process {pid} of PostgreSQL uses the slot {name}. Each connector needs its own slot.name."
+            )
+        return parse_lsn(confirmed)
+    return None
+
+
+async def check_no_gap(session: Session, name: str, confirmed: int | None, position: int) -> None:
+    """Raise ConnectError unless the server has all changes from a position on."""
+    if confirmed is None:
+        raise ConnectError(
+            f"The slot {name} is gone, and with it the changes since the offset. {_START_ANEW}"
+        )
+    if confirmed > position:
+        raise ConnectError(
+            f"The slot {name} is at {lsn_text(confirmed)}, after the offset {lsn_text(position)}. "
+            f"It was created again, or another reader has taken changes. {_START_ANEW}"
+        )
+    ((end,),) = await session.query(_END)
+    if end is not None and parse_lsn(end) < position:
+        raise ConnectError(f"The log of PostgreSQL ends before the offset, as after a restore. {_START_ANEW}")
+
+
+async def create_slot(keys: CaptureKeys, *, is_temporary: bool, reader: Session | None) -> int:
+    """Return the position of a new slot. `reader` begins a transaction that sees what is before it."""
+    async with aclosing(await Session.connect(keys.libpq_options(), is_replication=True)) as session:
+        slot = f"ottla_snapshot_{session.pid} TEMPORARY" if is_temporary else identifier(keys.slot_name)
+        export = "NOEXPORT_SNAPSHOT" if reader is None else "EXPORT_SNAPSHOT"
+        ((_, position, snapshot, _),) = await session.query(
+            f"CREATE_REPLICATION_SLOT {slot} LOGICAL pgoutput {export}"
+        )
+        if reader is not None:
+            await reader.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+            await reader.query(f"SET TRANSACTION SNAPSHOT {literal(snapshot)}")
+        return parse_lsn(position)

@@ -1,0 +1,147 @@
+"""Reads the rows that exist, in the order of their keys, so that it can continue after an interruption."""
+
+from collections.abc import AsyncGenerator, AsyncIterator
+from typing import Final, NamedTuple
+
+from ottla.client.ports import wall_ms
+from ottla.connect.api.errors import Retry
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.connectors.postgres.catalog import Catalog
+from ottla.connect.connectors.postgres.events import Events, Place
+from ottla.connect.connectors.postgres.keys import CaptureKeys
+from ottla.connect.connectors.postgres.pgoutput import Change, Relation, RelationColumn, Row, parse_copy_row
+from ottla.connect.connectors.postgres.progress import Progress
+from ottla.connect.connectors.postgres.publication import Published, published_tables
+from ottla.connect.connectors.postgres.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.tables import Table
+
+_COLUMNS: Final = """
+    SELECT attname, atttypid, atttypmod, format_type(atttypid, atttypmod),
+        nullif(attcollation, 0)::regcollation::text
+    FROM pg_attribute WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+    ORDER BY attnum
+"""
+_STORAGE: Final = """
+    SELECT coalesce(pg_relation_filenode(oid), 0) <> relfilenode,
+        coalesce((SELECT sum(pg_table_size(relid)) FROM pg_partition_tree(oid)), pg_table_size(oid))
+    FROM pg_class WHERE oid = %s
+"""
+_NOW: Final = "SELECT txid_snapshot_xmax(txid_current_snapshot()), (extract(epoch FROM now()) * 1e6)::int8"
+_UNDIVIDED_BYTES_MAX: Final = 4 * 1024 * 1024
+"""Up to this size, a table without a key is one batch, and so one transaction in Kafka."""
+
+
+class _Part(NamedTuple):
+    """The rows of one table that are not read yet."""
+
+    table: Table
+    rows: str
+    """The clauses FROM and WHERE."""
+    is_undivided: bool
+
+
+class Snapshot:
+    """The tables as they were at one position. Its session is in a transaction that sees them so."""
+
+    def __init__(self, session: Session, position: int, keys: CaptureKeys, events: Events) -> None:
+        self._session, self.position, self._keys, self._events = session, position, keys, events
+        self._parts: list[_Part] = []
+        self._casts: dict[str, str] = {}
+        """For the key of the table that was interrupted: what gives a literal the order of each column."""
+
+    async def prepare(self, catalog: Catalog, progress: Progress) -> None:
+        """Lock the remaining tables against changes of their columns, and describe them."""
+        self._progress, keys = progress, self._keys
+        tables = [
+            each
+            for each in await published_tables(self._session, keys)
+            if each.oid >= (progress.table_oid or 0) and keys.captures_table(each.schema, each.name)
+        ]
+        if tables:
+            names = ", ".join(identifier(each.schema, each.name) for each in tables)
+            await self._session.query(f"LOCK TABLE {names} IN ACCESS SHARE MODE")
+        for published in tables:
+            part = await self._part(catalog, published)
+            if await self._session.query(f"SELECT 1 {part.rows} LIMIT 1"):
+                self._parts.append(part)
+
+    async def has_passed(self, table: Table, row: Row | None) -> bool:
+        """Return whether an earlier snapshot has read this row, or would have if it had existed."""
+        oid, (_, _, table_oid, last_key) = table.relation.oid, self._progress
+        if oid != table_oid or last_key is None:
+            return oid < (table_oid or 0)
+        texts = dict(zip((each.name for each in table.relation.columns), row or (), strict=False))
+        if not self._casts or not all(isinstance(texts.get(name), str) for name in last_key):
+            return True  # a truncation, or the table has changed: rather repeat than lose
+        return bool((await self._session.query(f"SELECT {self._key(texts)} <= {self._key(last_key)}"))[0][0])
+
+    async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
+        ((xid, now_us),) = await self._session.query(_NOW)
+        for part in self._parts:
+            is_first = part is self._parts[0] and not self._progress.table_oid
+            marker = "first" if is_first else "first_in_data_collection"
+            records: list[SourceRecord] = []
+            async for rows, is_end in self._rows(part):
+                self._events.now_us = wall_ms() * 1000
+                for row in rows:
+                    progress = self._after(part.table, row)
+                    if is_end and row is rows[-1]:
+                        marker, progress = self._end_of(part, marker)
+                    change = Change("r", part.table.relation.oid, None, row)
+                    place = Place(self.position, xid, now_us, snapshot=marker)
+                    records += self._events.of(part.table, change, place, progress.offset())
+                    marker = "true"
+                if is_end or not part.is_undivided:
+                    yield records
+                    records = []
+
+    def _after(self, table: Table, row: Row) -> Progress:
+        key = {table.relation.columns[at].name: row[at] for at in table.identity}
+        return Progress(self.position, 0, table.relation.oid, key or None)
+
+    def _end_of(self, part: _Part, marker: str) -> tuple[str, Progress]:
+        if part is self._parts[-1]:
+            return "last", Progress(self.position)
+        progress = Progress(self.position, 0, part.table.relation.oid + 1)
+        return (marker if marker == "first" else "last_in_data_collection"), progress
+
+    async def _rows(self, part: _Part) -> AsyncIterator[tuple[list[Row], bool]]:
+        """Yield rows, and whether they are the last. Columns that no event has are not read."""
+        table = part.table
+        needed = {*table.identity, *(each.at for each in (*table.fields, *table.key))}
+        names = [identifier(each.name) for each in table.relation.columns]
+        columns = ", ".join(name if at in needed else "NULL" for at, name in enumerate(names))
+        order = f" ORDER BY {', '.join(names[at] for at in table.identity)}" if table.identity else ""
+        await self._session.start_copy(f"COPY (SELECT {columns} {part.rows}{order}) TO STDOUT")
+        held: list[bytes] = []
+        while self._session.is_copying:
+            lines = held + await self._session.read(self._keys.max_batch_size, timeout_s=1)
+            held = [lines.pop()] if lines and self._session.is_copying else []
+            yield list(map(parse_copy_row, lines)), not self._session.is_copying
+
+    async def _part(self, catalog: Catalog, published: Published) -> _Part:
+        oid, name = published.oid, identifier(published.schema, published.name)
+        ((is_rewritten, size),) = await self._session.query(_STORAGE, oid)
+        if is_rewritten:
+            raise Retry(f"The table {name} was rewritten before the snapshot could lock it.")
+        found = await self._session.query(_COLUMNS, oid)
+        columns = [
+            RelationColumn._make((*each[:3], False))
+            for each in found
+            if each[0] in (published.columns or each[:1])
+        ]
+        relation = Relation(oid, published.schema, published.name, published.identity, columns)
+        table = await catalog.table(self._session, relation)
+        conditions = [published.row_filter or "true"]
+        key, last_key = [columns[at].name for at in table.identity], self._progress.last_key
+        if oid == self._progress.table_oid and last_key and list(last_key) == key:
+            casts = {each[0]: f"::{each[3]}" + (f" COLLATE {each[4]}" if each[4] else "") for each in found}
+            self._casts = {each: casts[each] for each in key}
+            conditions.append(f"({', '.join(map(identifier, key))}) > {self._key(last_key)}")
+        rows = (
+            f"FROM {'' if published.is_partitioned else 'ONLY '}{name} WHERE ({') AND ('.join(conditions)})"
+        )
+        return _Part(table, rows, is_undivided=not key and size <= _UNDIVIDED_BYTES_MAX)
+
+    def _key(self, texts: dict[str, str]) -> str:
+        return f"({', '.join(literal(str(texts[name])) + cast for name, cast in self._casts.items())})"

@@ -1,0 +1,95 @@
+"""The connector `PostgresConnector`."""
+
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+
+from ottla import __version__
+from ottla.connect.api.connector import Source
+from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.connectors.postgres.catalog import Catalog
+from ottla.connect.connectors.postgres.events import Events
+from ottla.connect.connectors.postgres.keys import CaptureKeys
+from ottla.connect.connectors.postgres.progress import Progress, from_debezium
+from ottla.connect.connectors.postgres.publication import ensure_publication
+from ottla.connect.connectors.postgres.session import Session
+from ottla.connect.connectors.postgres.slot import check_no_gap, confirmed_lsn, create_slot
+from ottla.connect.connectors.postgres.snapshot import Snapshot
+from ottla.connect.connectors.postgres.stream import Stream
+
+_Batches = AsyncGenerator[list[SourceRecord], None]
+
+
+class PostgresSource(Source, CaptureKeys):
+    """Captures each insert, update and delete in the tables of PostgreSQL, after a snapshot of their rows."""
+
+    class_name = "io.debezium.connector.postgresql.PostgresConnector"
+    plugin_version = __version__
+    refuses_unknown_keys = True
+    can_resume_exactly = True
+    poll_interval_ms = 0
+
+    def check_offset(self, partition: Position | None, offset: Position) -> None:
+        if "lsn" not in offset:
+            Progress.of(offset)
+
+    async def open(self) -> None:
+        self._batches: _Batches | None = None
+        self._events = Events(
+            prefix=self.topic_prefix,
+            database=self.database_dbname,
+            has_tombstones=self.tombstones_on_delete,
+            has_context=self.extended_headers_enabled,
+            skipped=self.skipped_operations,
+        )
+
+    async def poll(self) -> list[SourceRecord]:
+        """After an error, all begins again at the offset of the last record."""
+        batches, self._batches = self._batches or self._capture(), None
+        records = await anext(batches)
+        self._batches = batches
+        return records
+
+    async def close(self) -> None:
+        if self._batches is not None:
+            await self._batches.aclose()
+
+    async def _capture(self) -> _Batches:
+        async with aclosing(await Session.connect(self.libpq_options())) as session:
+            progress = await self._stored_progress(session)
+            await ensure_publication(session, self)
+            if progress is None or progress.table_oid is not None:
+                reader = session if progress or self.snapshot_mode == "initial" else None
+                position = await create_slot(self, is_temporary=progress is not None, reader=reader)
+                if reader is not None:
+                    async with aclosing(self._snapshot(reader, position, progress)) as batches:
+                        async for batch in batches:
+                            yield batch
+                progress = Progress(position)
+                await self.task.advance(self._events.partition, progress.offset())
+        async with aclosing(Stream(self.task, self, self._events, progress).batches()) as batches:
+            async for batch in batches:
+                yield batch
+
+    async def _stored_progress(self, session: Session) -> Progress | None:
+        """Return None at the first start."""
+        confirmed = await confirmed_lsn(session, self.slot_name)
+        offset = self.task.offset(self._events.partition)
+        if offset is None:
+            table_oid = 0 if self.snapshot_mode == "initial" else None
+            return None if confirmed is None else Progress(confirmed, table_oid=table_oid)
+        progress = from_debezium(offset, confirmed or 0) if "lsn" in offset else Progress.of(offset)
+        await check_no_gap(session, self.slot_name, confirmed, progress.position)
+        return progress
+
+    async def _snapshot(self, reader: Session, position: int, progress: Progress | None) -> _Batches:
+        snapshot = Snapshot(reader, position, self, self._events)
+        await snapshot.prepare(Catalog(self), progress or Progress(position, table_oid=0))
+        if progress is not None:
+            async with aclosing(
+                Stream(self.task, self, self._events, progress, snapshot).batches()
+            ) as batches:
+                async for batch in batches:
+                    yield batch
+        async with aclosing(snapshot.batches()) as batches:
+            async for batch in batches:
+                yield batch

@@ -1,0 +1,177 @@
+"""Reads the changes of the slot, and confirms what is stored."""
+
+import asyncio
+from collections.abc import AsyncGenerator
+from contextlib import aclosing, suppress
+from struct import Struct
+from typing import Final
+
+from ottla.client.ports import wall_ms
+from ottla.connect.api.connector import SourceTask
+from ottla.connect.api.errors import Retry
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.connectors.postgres.catalog import Catalog
+from ottla.connect.connectors.postgres.events import Events, Place, completed
+from ottla.connect.connectors.postgres.keys import CaptureKeys
+from ottla.connect.connectors.postgres.pgoutput import (
+    Begin,
+    Change,
+    Commit,
+    Origin,
+    Relation,
+    lsn_text,
+    parse,
+)
+from ottla.connect.connectors.postgres.progress import Progress
+from ottla.connect.connectors.postgres.session import Session, identifier, literal
+from ottla.connect.connectors.postgres.snapshot import Snapshot
+from ottla.connect.connectors.postgres.tables import Table
+
+_HEAD: Final = Struct(">cQ")
+_DATA_AT: Final = 25
+_STATUS: Final = Struct(">cQQQq?")
+_EPOCH_MS: Final = 946_684_800_000
+_WAIT_S: Final = 0.2
+
+
+class Stream:
+    """The changes after an offset.
+
+    An interrupted snapshot continues with a newer view of the tables. Before that, a stream brings the rows
+    that it has passed up to that view, and leaves out the changes of the other rows.
+
+    Args:
+        snapshot: The newer view. The stream ends at its position.
+    """
+
+    def __init__(
+        self,
+        task: SourceTask,
+        keys: CaptureKeys,
+        events: Events,
+        start: Progress,
+        snapshot: Snapshot | None = None,
+    ) -> None:
+        self._task, self._keys, self._events, self._snapshot = task, keys, events, snapshot
+        self._catalog = Catalog(keys)
+        self._start = self._progress = start
+        self._tables: dict[int, Table | None] = {}
+        self._transaction: Begin | None = None
+        self._origin: Origin | None = None
+        self._previous_commit_lsn: int | None = None
+        self._changes = self._advanced_ms = self._heartbeat_ms = 0
+        self._is_at_end = False
+
+    async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
+        keys = self._keys
+        async with aclosing(
+            await Session.connect(keys.libpq_options(), is_replication=True)
+        ) as self._session:
+            await self._session.start_copy(
+                f"START_REPLICATION SLOT {identifier(keys.slot_name)} "
+                f"LOGICAL {lsn_text(self._start.position)} "
+                f"(proto_version '1', publication_names {literal(identifier(keys.publication_name))})"
+            )
+            confirming = asyncio.create_task(self._confirm_regularly())
+            try:
+                while not self._is_at_end:
+                    yield await self._next_batch()
+            finally:
+                confirming.cancel()
+
+    async def _next_batch(self) -> list[SourceRecord]:
+        messages = await self._session.read(self._keys.max_batch_size, _WAIT_S)
+        if not self._session.is_copying:
+            raise Retry("PostgreSQL has ended the replication.")
+        now_ms, records = wall_ms(), list[SourceRecord]()
+        self._events.now_us = now_ms * 1000
+        for data in messages:
+            kind, lsn = _HEAD.unpack_from(data)
+            if kind == b"k":
+                self._on_keepalive(lsn, wants_reply=bool(data[-1]))
+                continue
+            for message in parse(data, _DATA_AT):
+                if self._is_at_end:
+                    return records
+                if isinstance(message, Change):
+                    records += await self._on_change(message, lsn)
+                else:
+                    await self._on_message(message)
+        if not messages and self._snapshot is not None:
+            self._send_status(0, wants_reply=True)  # the response says whether the end is reached
+        return await self._with_progress(records, now_ms)
+
+    def _on_keepalive(self, sent_lsn: int, *, wants_reply: bool) -> None:
+        if self._transaction is None:
+            self._pass(sent_lsn)
+        if wants_reply:
+            self._send_status(0)  # a shutdown waits until all is confirmed, unless the reply confirms nothing
+
+    async def _on_message(self, message: Begin | Commit | Origin | Relation) -> None:
+        match message:
+            case Begin():
+                self._transaction, self._origin, self._changes = message, None, 0
+                self._pass(message.commit_lsn)
+            case Commit():
+                self._transaction, self._previous_commit_lsn = None, message.end_lsn
+                self._pass(message.end_lsn)
+            case Origin():
+                self._origin = message
+            case Relation() if self._keys.captures_table(message.schema, message.name):
+                async with aclosing(await Session.connect(self._keys.libpq_options())) as session:
+                    self._tables[message.oid] = await self._catalog.table(session, message)
+            case Relation():
+                self._tables[message.oid] = None
+
+    def _pass(self, position: int) -> None:
+        if self._snapshot is not None and position >= self._snapshot.position:
+            self._is_at_end, position = True, self._snapshot.position
+        if position > self._progress.position:
+            self._progress = self._progress._replace(position=position, changes=0)
+
+    async def _on_change(self, change: Change, lsn: int) -> list[SourceRecord]:
+        assert self._transaction is not None, "a change is a part of a transaction"
+        commit_lsn, committed_us, xid = self._transaction
+        self._changes += 1
+        if (commit_lsn, self._changes) <= self._start[:2]:
+            return []
+        self._progress = Progress(commit_lsn, self._changes, *self._start[2:])
+        if (table := self._tables[change.oid]) is None:
+            return []
+        change = completed(change)
+        place = Place(lsn, xid, committed_us, self._previous_commit_lsn, self._origin)
+        if self._snapshot is None:
+            return self._events.of(table, change, place, self._progress.offset())
+        ops = "cu" if change.new and await self._snapshot.has_passed(table, change.new) else ""
+        # Without transactions, Kafka may have more rows than the offset says. Their deletes must not be lost.
+        if not self._task.is_exactly_once or await self._snapshot.has_passed(table, change.old):
+            ops += "dt"
+        return self._events.of(table, change, place, self._progress.offset(), ops)
+
+    async def _with_progress(self, records: list[SourceRecord], now_ms: int) -> list[SourceRecord]:
+        """Move the offset also while the tables are quiet, so that the slot does not keep the log."""
+        offset, partition = self._progress.offset(), self._events.partition
+        if records:
+            records[-1] = records[-1].replace(source_offset=offset)
+        if 0 < self._keys.heartbeat_interval_ms <= abs(now_ms - self._heartbeat_ms):
+            self._heartbeat_ms = now_ms
+            records.append(self._events.heartbeat(offset))
+        is_due = abs(now_ms - self._advanced_ms) >= self._keys.status_update_interval_ms
+        if not records and is_due and offset != self._task.offset(partition):
+            self._advanced_ms = now_ms
+            await self._task.advance(partition, offset)
+        return records
+
+    async def _confirm_regularly(self) -> None:
+        """This also keeps the connection open while Kafka is away."""
+        with suppress(Retry):  # the next read fails too
+            while True:
+                stored = self._task.stored_offset(self._events.partition) or {}
+                self._send_status(stored.get("position", 0))
+                await asyncio.sleep(self._keys.status_update_interval_ms / 1000)
+
+    def _send_status(self, confirmed_lsn: int, *, wants_reply: bool = False) -> None:
+        now_us, received_lsn = (wall_ms() - _EPOCH_MS) * 1000, self._progress.position
+        self._session.send(
+            _STATUS.pack(b"r", received_lsn, confirmed_lsn, confirmed_lsn, now_us, wants_reply)
+        )

@@ -1,0 +1,151 @@
+"""A captured table: its topic, its schemas, and the values of its rows."""
+
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import cached_property
+from typing import Any, Final, NamedTuple
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Relation, Row
+from ottla.connect.connectors.postgres.types import Codec, PgType, named
+
+_STRING, _LONG = Schema(Type.STRING), Schema(Type.INT64)
+_SOME_STRING, _SOME_LONG = _STRING.as_optional(), _LONG.as_optional()
+_SNAPSHOTS: Final = "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental"
+_SOURCE: Final = named(
+    Type.STRUCT,
+    "connector.postgresql.Source",
+    fields={
+        **dict.fromkeys(("version", "connector", "name"), _STRING),
+        "ts_ms": _LONG,
+        "snapshot": named(
+            Type.STRING, "data.Enum", optional=True, default="false", parameters={"allowed": _SNAPSHOTS}
+        ),
+        "db": _STRING,
+        "sequence": _SOME_STRING,
+        **dict.fromkeys(("ts_us", "ts_ns"), _SOME_LONG),
+        **dict.fromkeys(("schema", "table"), _STRING),
+        **dict.fromkeys(("txId", "lsn", "xmin"), _SOME_LONG),
+        "origin": _SOME_STRING,
+        "origin_lsn": _SOME_LONG,
+    },
+)
+_TRANSACTION: Final = Schema(
+    Type.STRUCT,
+    optional=True,
+    name="event.block",
+    version=1,
+    fields={"id": _STRING, "total_order": _LONG, "data_collection_order": _LONG},
+)
+_LITERAL: Final = re.compile(r"""'((?:[^']|'')*)'::[\w ."\[\]]+|([\d.]+|true|false)""")
+_NUMBERS: Final = (Type.INT16, Type.INT32, Type.INT64, Type.FLOAT32, Type.FLOAT64)
+
+
+class Column(NamedTuple):
+    """A column of a relation, with what the catalog says about it today."""
+
+    name: str
+    type: PgType
+    is_required: bool = False
+    default: str | None = None
+    """An expression in SQL."""
+
+
+class Field(NamedTuple):
+    """A column that appears in events."""
+
+    at: int
+    name: str
+    schema: Schema
+    decode: Any
+    missing: Any
+    """Its value in an old row that has only the key."""
+
+
+def field_of(at: int, column: Column, codec: Codec) -> Field:
+    """An optional field has no default, which converters would write instead of null."""
+    if not column.is_required:
+        return Field(at, column.name, codec.schema.as_optional(), codec.decode, None)
+    value = codec.decode(codec.zero)
+    if literal := _LITERAL.fullmatch(column.default or ""):
+        with suppress(ValueError, ArithmeticError, IndexError):
+            value = codec.decode(literal[2] or literal[1].replace("''", "'"))
+    has_default = column.default is not None and not isinstance(value, list | dict)
+    return Field(
+        at, column.name, replace(codec.schema, default=value if has_default else None), codec.decode, value
+    )
+
+
+class Table:
+    """One version of a table.
+
+    Args:
+        identity: The indexes of the columns that identify a row in PostgreSQL, in the order of their index.
+    """
+
+    def __init__(
+        self,
+        relation: Relation,
+        *,
+        prefix: str,
+        fields: Sequence[Field],
+        key: Sequence[Field],
+        identity: Sequence[int],
+        placeholder: str,
+    ) -> None:
+        self.relation, self.fields, self.key, self.identity = relation, fields, key, identity
+        self.topic = re.sub(r"[^a-zA-Z0-9._-]", "_", f"{prefix}.{relation.schema}.{relation.name}")
+        self._placeholder = placeholder
+        self.required = [each.name for each in fields if not each.schema.optional]
+        key_fields = {each.name: each.schema for each in key}
+        self.key_schema = Schema(Type.STRUCT, name=f"{self.topic}.Key", fields=key_fields) if key else None
+        self.envelope = self._envelope({each.name: each.schema for each in fields})
+
+    @cached_property
+    def lenient_envelope(self) -> Schema:
+        """For an event from the time before a column became NOT NULL."""
+        return self._envelope(
+            {each.name: replace(each.schema, optional=True, default=None) for each in self.fields}
+        )
+
+    def values(self, row: Row, fields: Sequence[Field], *, is_partial: bool = False) -> dict[str, Any]:
+        """Raises DataError."""
+        values = {}
+        for at, name, schema, decode, missing in fields:
+            text = row[at]
+            try:
+                if text is None:
+                    values[name] = missing if is_partial else None
+                else:
+                    values[name] = self._unavailable(name, schema) if text is UNCHANGED else decode(text)
+            except (ValueError, ArithmeticError):
+                raise DataError(
+                    f"The schema of the column {name} of {self.topic} can't express its value, such as NaN "
+                    "or an array of arrays. Change the mode of its type, or use column.exclude.list."
+                ) from None
+        return values
+
+    def _unavailable(self, name: str, schema: Schema) -> Any:
+        text = self._placeholder
+        element = schema.value_schema if schema.type is Type.ARRAY else None
+        inner = element or schema
+        if inner.type is Type.STRING or (inner.type is Type.BYTES and "Decimal" not in (inner.name or "")):
+            value = text if inner.type is Type.STRING else text.encode()
+            return [value] if element else value
+        if element and element.type in _NUMBERS and not (element.name or "").startswith("org."):
+            return list(text.encode())
+        if schema.type is Type.MAP:
+            return {text: text}
+        raise DataError(
+            f"The large value in the column {name} of {self.topic} is unchanged, and its type has no "
+            "placeholder. Give the table REPLICA IDENTITY FULL."
+        )
+
+    def _envelope(self, fields: dict[str, Schema]) -> Schema:
+        row = Schema(Type.STRUCT, optional=True, name=f"{self.topic}.Value", fields=fields)
+        parts = {"before": row, "after": row, "source": _SOURCE, "transaction": _TRANSACTION, "op": _STRING}
+        times = dict.fromkeys(("ts_ms", "ts_us", "ts_ns"), _SOME_LONG)
+        return Schema(Type.STRUCT, name=f"{self.topic}.Envelope", version=2, fields=parts | times)

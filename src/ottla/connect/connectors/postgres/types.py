@@ -1,0 +1,219 @@
+"""The schema and the value that Debezium gives each type of PostgreSQL."""
+
+import struct
+from base64 import b64encode, urlsafe_b64encode
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from datetime import UTC, date, timedelta
+from decimal import Decimal
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
+from ottla.connect.connectors.postgres import texts
+from ottla.connect.connectors.sql.debezium import EPOCH, time_of_day
+
+
+class PgType(NamedTuple):
+    """A type of the catalog. A domain appears as its base type."""
+
+    name: str
+    modifier: int = -1
+    """Such as the precision. -1: none."""
+    labels: list[str] | None = None
+    """Those of an enumeration."""
+    element: "PgType | None" = None
+
+
+class Codec(NamedTuple):
+    """How a column appears in events."""
+
+    schema: Schema
+    decode: Callable[[str], Any] = str
+    """Raises ValueError or ArithmeticError if the schema can't express the value."""
+    zero: str = ""
+    """The text of the value that a required field has if PostgreSQL sends none."""
+
+
+def named(kind: Type, name: str, **more: Any) -> Schema:
+    return Schema(kind, name=f"io.debezium.{name}", version=1, **more)
+
+
+def _point(text: str) -> dict[str, Any]:
+    x, y = map(float, text.strip("()").split(","))
+    return {"x": x, "y": y, "wkb": struct.pack("<BIdd", 1, 1, x, y), "srid": None}
+
+
+def _or_infinite(decode: Callable[[str], int], highest: int, lowest: int) -> Callable[[str], int]:
+    return lambda text: decode(text) if text[-1] != "y" else lowest if text[0] == "-" else highest
+
+
+_STRING, _DOUBLE, _BYTES = Schema(Type.STRING), Schema(Type.FLOAT64), Schema(Type.BYTES)
+_JSON: Final = named(Type.STRING, "data.Json")
+_BOOLEAN: Final = Codec(Schema(Type.BOOLEAN), {"t", "true", "1"}.__contains__, "f")
+_POINT_FIELDS: Final = {
+    "x": _DOUBLE,
+    "y": _DOUBLE,
+    "wkb": _BYTES.as_optional(),
+    "srid": Schema(Type.INT32, optional=True),
+}
+_VARIABLE_DECIMAL: Final = named(
+    Type.STRUCT,
+    "data.VariableScaleDecimal",
+    doc="Variable scaled decimal",
+    fields={"scale": Schema(Type.INT32), "value": _BYTES},
+)
+_TEXTS: Final = (
+    *("text", "varchar", "bpchar", "char", "name", "citext", "inet", "cidr", "macaddr", "macaddr8"),
+    *("int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"),
+)
+_FIXED: Final = {
+    **dict.fromkeys(_TEXTS, Codec(_STRING)),
+    "bool": _BOOLEAN,
+    "int2": Codec(Schema(Type.INT16), int, "0"),
+    "int4": Codec(Schema(Type.INT32), int, "0"),
+    "int8": Codec(Schema(Type.INT64), int, "0"),
+    "oid": Codec(Schema(Type.INT64), int, "0"),
+    "float4": Codec(Schema(Type.FLOAT32), float, "0"),
+    "float8": Codec(_DOUBLE, float, "0"),
+    "json": Codec(_JSON),
+    "jsonb": Codec(_JSON),
+    "xml": Codec(named(Type.STRING, "data.Xml")),
+    "ltree": Codec(named(Type.STRING, "data.Ltree")),
+    "tsvector": Codec(named(Type.STRING, "data.Tsvector")),
+    "uuid": Codec(named(Type.STRING, "data.Uuid"), str, "00000000-0000-0000-0000-000000000000"),
+    "timetz": Codec(named(Type.STRING, "time.ZonedTime"), texts.zoned_time, "00:00:00+00"),
+    "point": Codec(
+        named(Type.STRUCT, "data.geometry.Point", doc="Geometry (POINT)", fields=_POINT_FIELDS),
+        _point,
+        "(0,0)",
+    ),
+}
+_BINARY: Final[dict[str, Callable[[bytes], str]]] = {
+    "base64": lambda data: b64encode(data).decode(),
+    "base64-url-safe": lambda data: urlsafe_b64encode(data).decode(),
+    "hex": bytes.hex,
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Codecs:
+    """The settings that concern types."""
+
+    decimals: str = "precise"
+    times: str = "adaptive"
+    intervals: str = "numeric"
+    binaries: str = "bytes"
+    hstores: str = "json"
+    includes_unknown: bool = False
+
+    def of(self, kind: PgType) -> Codec | None:
+        """Return None for a type that events leave out."""
+        known = self._known(kind)
+        return self._binary(str.encode, "") if known is None and self.includes_unknown else known
+
+    def _known(self, kind: PgType) -> Codec | None:
+        if kind.element is not None:
+            inner = self._known(kind.element)
+            if inner is None:
+                return None
+            schema = Schema(Type.ARRAY, value_schema=inner.schema.as_optional())
+            return Codec(schema, partial(texts.array, element=inner.decode), "{}")
+        if kind.labels is not None:
+            return Codec(named(Type.STRING, "data.Enum", parameters={"allowed": ",".join(kind.labels)}))
+        digits = 6 if kind.modifier < 0 else kind.modifier
+        makers: dict[str, Callable[[], Codec]] = {
+            "numeric": lambda: self._numeric(kind.modifier),
+            "money": self._money,
+            "bytea": lambda: self._binary(lambda text: bytes.fromhex(text[2:]), r"\x"),
+            "date": self._date,
+            "time": lambda: self._time(digits),
+            "timestamp": lambda: self._timestamp(digits),
+            "timestamptz": lambda: _zoned_timestamp(digits),
+            "interval": self._interval,
+            "hstore": self._hstore,
+            "bit": lambda: _bits(kind.modifier),
+            "varbit": lambda: _bits(kind.modifier),
+        }
+        return makers[kind.name]() if kind.name in makers else _FIXED.get(kind.name)
+
+    def _numeric(self, modifier: int) -> Codec:
+        if self.decimals == "string":
+            return Codec(_STRING, lambda text: _NOT_FINITE.get(text, text), "0")
+        if self.decimals == "double":
+            return Codec(_DOUBLE, float, "0")
+        if modifier < 0:
+            return Codec(_VARIABLE_DECIMAL, texts.variable_decimal, "0")
+        precision, scale = modifier - 4 >> 16, ((modifier - 4 & 0x7FF) ^ 0x400) - 0x400
+        parameters = {"scale": str(scale), "connect.decimal.precision": str(precision)}
+        return Codec(replace(decimal_schema(scale), parameters=parameters), texts.finite_decimal, "0")
+
+    def _money(self) -> Codec:
+        schema, decode, _ = (
+            Codec(decimal_schema(2), Decimal) if self.decimals == "precise" else self._numeric(-1)
+        )
+        return Codec(schema, lambda text: decode(text.replace("$", "").replace(",", "")), "0")
+
+    def _binary(self, decode: Callable[[str], bytes], zero: str) -> Codec:
+        if self.binaries == "bytes":
+            return Codec(_BYTES, decode, zero)
+        encode = _BINARY[self.binaries]
+        return Codec(_STRING, lambda text: encode(decode(text)), zero)
+
+    def _date(self) -> Codec:
+        if self.times == "connect":
+            return Codec(DATE_SCHEMA, date.fromisoformat, "1970-01-01")
+        return Codec(
+            named(Type.INT32, "time.Date"), _or_infinite(texts.days, 2**31 - 1, -(2**31)), "1970-01-01"
+        )
+
+    def _time(self, digits: int) -> Codec:
+        if self.times == "connect":
+            return Codec(
+                TIME_SCHEMA, lambda text: time_of_day(timedelta.resolution * texts.time_us(text)), "0"
+            )
+        if self.times == "adaptive" and digits <= 3:
+            return Codec(named(Type.INT32, "time.Time"), lambda text: texts.time_us(text) // 1000, "0")
+        return Codec(named(Type.INT64, "time.MicroTime"), texts.time_us, "0")
+
+    def _timestamp(self, digits: int) -> Codec:
+        epoch, zero, micros = EPOCH.replace(tzinfo=UTC), str(EPOCH), texts.timestamp_us
+        if self.times == "connect":
+            return Codec(TIMESTAMP_SCHEMA, lambda text: epoch + timedelta.resolution * micros(text), zero)
+        if digits <= 3:
+            millis = _or_infinite(
+                lambda text: micros(text) // 1000, 9223372036825200000, -9223372036832400000
+            )
+            return Codec(named(Type.INT64, "time.Timestamp"), millis, zero)
+        return Codec(
+            named(Type.INT64, "time.MicroTimestamp"), _or_infinite(micros, 2**63 - 1, -(2**63)), zero
+        )
+
+    def _interval(self) -> Codec:
+        if self.intervals == "string":
+            return Codec(named(Type.STRING, "time.Interval"), texts.interval_text, "PT0S")
+        return Codec(named(Type.INT64, "time.MicroDuration"), texts.interval_us, "PT0S")
+
+    def _hstore(self) -> Codec:
+        if self.hstores == "map":
+            return Codec(
+                Schema(Type.MAP, key_schema=_STRING, value_schema=_STRING.as_optional()), texts.hstore
+            )
+        return Codec(_JSON, lambda text: msgspec.json.encode(texts.hstore(text)).decode())
+
+
+_NOT_FINITE: Final = {"NaN": "NAN", "Infinity": "POSITIVE_INFINITY", "-Infinity": "NEGATIVE_INFINITY"}
+
+
+def _zoned_timestamp(digits: int) -> Codec:
+    schema = named(Type.STRING, "time.ZonedTimestamp")
+    return Codec(schema, lambda text: texts.zoned_timestamp(text, digits), f"{EPOCH}+00")
+
+
+def _bits(length: int) -> Codec:
+    if length == 1:
+        return _BOOLEAN
+    schema = named(Type.BYTES, "data.Bits", parameters={"length": str(length if length > 0 else 2**31 - 1)})
+    return Codec(schema, lambda text: int(text or "0", 2).to_bytes((len(text) + 7) // 8, "little"))

@@ -1,0 +1,53 @@
+from datetime import datetime, timedelta
+
+import pytest
+from hypothesis import given, strategies
+
+from ottla.connect import ConnectError
+from ottla.connect.connectors.postgres import texts
+from ottla.connect.connectors.postgres.pgoutput import parse_copy_row
+from ottla.connect.connectors.postgres.progress import Progress, from_debezium
+from ottla.connect.connectors.sql.debezium import EPOCH
+
+
+@given(strategies.datetimes())
+def test_a_timestamp_becomes_its_microseconds(moment: datetime) -> None:
+    expected = (moment - EPOCH) // timedelta.resolution
+    assert texts.timestamp_us(str(moment)) == expected
+    assert texts.days(str(moment.date())) * texts.DAY_US + texts.time_us(str(moment.time())) == expected
+
+
+def test_years_beyond_those_of_python_are_counted() -> None:
+    assert texts.days("0001-12-31 BC") == texts.days("0001-01-01") - 1
+    assert texts.timestamp_us("10000-01-01 00:00:00") == (texts.days("9999-12-31") + 1) * texts.DAY_US
+    assert texts.zoned_timestamp("0002-01-01 00:00:00+00 BC", 0) == "-0001-01-01T00:00:00Z"
+
+
+def test_a_zoned_time_is_in_utc() -> None:
+    assert texts.zoned_time("00:10:00+05:30") == "18:40:00Z"
+
+
+def test_an_array_tells_null_from_its_name() -> None:
+    assert texts.array(r'[0:3]={NULL,"NULL","","a\\\",}"}', str) == [None, "NULL", "", 'a\\",}']
+
+
+def test_a_row_of_copy_tells_null_from_its_sign() -> None:
+    assert parse_copy_row(b"\\N\t\\\\N\t\ta\\tb\n") == [None, "\\N", "", "a\tb"]
+
+
+def test_an_offset_reads_back() -> None:
+    progress = Progress(7, 2, 16_400, {"id": "5"})
+    assert Progress.of(progress.offset()) == progress
+
+
+@pytest.mark.parametrize(
+    "offset", [{}, {"position": "0/7"}, {"position": -1}, {"position": 1, "_last_key": "["}]
+)
+def test_a_wrong_offset_is_refused(offset: dict[str, object]) -> None:
+    with pytest.raises(ConnectError):
+        Progress.of(offset)
+
+
+def test_an_offset_of_debezium_continues_at_the_slot() -> None:
+    assert from_debezium({"lsn": 9}, 7) == Progress(7)
+    assert from_debezium({"lsn": 9, "snapshot": "INITIAL"}, 7) == Progress(7, table_oid=0)

@@ -1,0 +1,71 @@
+from typing import Any
+
+import pytest
+
+from ottla.connect import ConnectError, DataError, Record
+from ottla.connect.connectors.postgres.event_router import EventRouter
+from ottla.connect.connectors.postgres.new_record_state import ExtractNewRecordState
+
+OUTBOX = {"id": 1, "aggregatetype": "stay", "aggregateid": "7", "payload": "{}", "at": "1970-01-01T00:00:01Z"}
+
+
+def event(op: str, before: Any = None, after: Any = None) -> Record:
+    return Record(topic="t", value={"op": op, "before": before, "after": after, "source": {"table": "beds"}})
+
+
+@pytest.mark.parametrize(
+    ("keys", "values"),
+    [
+        ({}, [None]),
+        ({"delete.tombstone.handling.mode": "drop"}, []),
+        (
+            {"delete.tombstone.handling.mode": "rewrite-with-tombstone"},
+            [{"id": 1, "__deleted": "true"}, None],
+        ),
+        ({"drop.tombstones": "false"}, [None]),
+        ({"delete.handling.mode": "rewrite"}, [{"id": 1, "__deleted": "true"}]),
+    ],
+)
+def test_the_mode_decides_what_becomes_of_a_delete(keys: dict[str, str], values: list[object]) -> None:
+    records = map(
+        ExtractNewRecordState.configured(keys).apply, [event("d", {"id": 1}), Record(topic="t", value=None)]
+    )
+    assert [each.value for each in records if each is not None] == values
+
+
+def test_a_row_gets_fields_of_its_event_and_chooses_its_topic() -> None:
+    extract = ExtractNewRecordState.configured({"add.fields": "op,table:of", "route.by.field": "ward"})
+    assert extract.apply(event("c", after={"ward": "a"})) == Record(
+        topic="a", value={"ward": "a", "__op": "c", "__of": "beds"}
+    )
+
+
+def test_other_records_pass() -> None:
+    heartbeat = Record(topic="t", value={"ts_ms": 1})
+    assert ExtractNewRecordState().apply(heartbeat) is EventRouter().apply(heartbeat) is heartbeat
+
+
+@pytest.mark.parametrize(
+    ("payload", "value"), [('[1, "a"]', [1, "a"]), ("{", "{"), ('{"a": null}', {"a": None})]
+)
+def test_an_expanded_payload_loses_nothing(payload: str, value: object) -> None:
+    router = EventRouter(table_expand_json_payload=True, table_field_event_timestamp="at")
+    routed = router.apply(event("c", after=OUTBOX | {"payload": payload}))
+    assert routed is not None
+    assert (routed.topic, routed.key, routed.value, routed.timestamp_ms) == (
+        "outbox.event.stay",
+        "7",
+        value,
+        1000,
+    )
+
+
+def test_a_row_of_another_table_is_a_wrong_record() -> None:
+    with pytest.raises(DataError, match="aggregatetype"):
+        EventRouter().apply(event("c", after={"id": 1}))
+
+
+def test_an_update_of_the_outbox_can_fail_the_task() -> None:
+    assert EventRouter().apply(event("u", after=OUTBOX)) is None
+    with pytest.raises(ConnectError, match="updated"):
+        EventRouter(table_op_invalid_behavior="fatal").apply(event("u", after=OUTBOX))

@@ -1,0 +1,204 @@
+"""Change capture with PostgreSQL, without a worker."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+import psycopg
+import pytest
+
+from ottla.connect import ConnectError, SourceRecord
+from ottla.connect.connectors.postgres.source import PostgresSource
+from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.testing import SinkDriver, SourceDriver
+from tests.support.postgres import Database, Postgres
+from tests.support.waiting import wait_until
+from tests.system.connectors.debezium_cases import BEFORE, CHANGES
+
+pytestmark = pytest.mark.needs("postgres")
+BEDS = "create table beds (id int primary key, bpm int)"
+DROP_SLOTS = (
+    "select pg_drop_replication_slot(slot_name) from pg_replication_slots where database = current_database()"
+)
+
+
+def drop_slots(database: Database) -> None:
+    def attempt() -> bool:
+        with suppress(psycopg.errors.ObjectInUse, psycopg.errors.UndefinedObject):
+            database.execute(DROP_SLOTS)
+            return True
+        return False
+
+    wait_until(attempt)
+
+
+@pytest.fixture(autouse=True)
+def _without_slots(database: Database) -> Iterator[None]:
+    yield
+    drop_slots(database)
+
+
+def capture(database: Database, **keys: object) -> SourceDriver:
+    config = {"topic.prefix": "db", "slot.name": database.name, "status.update.interval.ms": 20}
+    config |= {**database.capture_keys(), **{key.replace("_", "."): value for key, value in keys.items()}}
+    return SourceDriver(PostgresSource, config, timeout_ms=60_000)
+
+
+def streaming(database: Database, **keys: object) -> SourceDriver:
+    source = capture(database, **keys)
+    assert source.read() == []
+    return source
+
+
+def summary(records: list[SourceRecord]) -> list[tuple[Any, ...]]:
+    events = [each.value for each in records if each.value]
+    return [(each["op"], *(each["after"] or each["before"]).values()) for each in events]
+
+
+def test_a_transaction_that_is_open_at_the_start_appears_once(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 60), (2, 60)")
+    with capture(database, max_batch_size=1) as source, database.connect() as slow:
+        first = source.read(1)
+        slow.execute("update beds set bpm = 70 where id = 2")
+        first += source.read(1)
+        slow.commit()
+        assert summary(first + source.read(1)) == [("r", 1, 60), ("r", 2, 60), ("u", 2, 70)]
+
+
+def test_an_interrupted_snapshot_continues_without_gap_or_repeat(database: Database) -> None:
+    database.execute("""
+        create table a (name text primary key, n int); insert into a values ('z', 0);
+        create table b (name text collate "und-x-icu" primary key, n int);
+        insert into b values ('a', 0), ('B''', 0), ('c', 0), ('D', 0), ('e', 0);
+        create table c (name text primary key, n int); insert into c values ('y', 0)
+    """)
+    with capture(database) as source:
+        assert summary(source.read(3)) == [("r", "z", 0), ("r", "a", 0), ("r", "B'", 0)]
+        source.restart()
+        database.execute("""
+            update a set n = 1; update c set n = 1; update b set n = 1 where name in ('a', 'D');
+            delete from b where name = 'c';
+            update b set name = 'f' where name like 'B%'; update b set name = 'A' where name = 'e'
+        """)
+        caught_up = [("u", "z", 1), ("u", "a", 1), ("d", "B'", None), ("c", "A", 0)]
+        assert summary(source.read(8)) == [*caught_up, ("r", "D", 1), ("r", "f", 0), ("r", "y", 1)]
+        source.restart()
+        database.execute("update c set n = 2")
+        assert summary(source.read(1)) == [("u", "y", 2)]
+
+
+def test_a_restart_inside_a_transaction_continues_at_the_next_change(database: Database) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source:
+        with database.connect() as connection, connection.cursor().copy("copy beds from stdin") as copy:
+            copy.write("1\t0\n2\t0\n3\t0\n")  # these changes have the same LSN
+        database.execute("insert into beds values (4, 0)")
+        for bed in (1, 2, 3, 4):
+            assert summary(source.read(1)) == [("c", bed, 0)]
+            source.restart()
+
+
+def test_old_changes_have_the_columns_of_their_time(database: Database) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source:
+        source.restart()
+        database.execute("""
+            create table gone (id int primary key); insert into gone values (9); drop table gone;
+            insert into beds values (1, null); update beds set bpm = 5;
+            alter table beds alter bpm set not null, alter bpm type text, add note text;
+            alter table beds rename to places; insert into places values (2, 'x', 'y')
+        """)
+        records = source.read(4)
+    assert summary(records) == [("c", 9), ("c", 1, None), ("u", 1, 5), ("c", 2, "x", "y")]
+    assert (records[0].key, records[-1].topic) == ({"id": 9}, "db.public.places")
+
+
+def test_the_slot_follows_the_log_while_its_tables_are_quiet(database: Database, postgres: Postgres) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source:
+        postgres.database().execute("create table other as select 1")
+        ((end,),) = database.execute("select pg_current_wal_lsn()")
+        query = "select confirmed_flush_lsn >= %s from pg_replication_slots where slot_name = %s"
+        wait_until(lambda: source.read() == [] and database.execute(query, end, database.name)[0][0])
+
+
+def test_it_continues_after_a_crash_of_the_database(database: Database, postgres: Postgres) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source:
+        database.execute("insert into beds values (1, 0)")
+        source.read(1)
+        postgres.kill()
+        postgres.start()
+        database.execute("insert into beds values (2, 0)")
+        assert summary(source.read(1)) == [("c", 2, 0)]
+
+
+@pytest.mark.parametrize("is_created_again", [False, True])
+def test_a_gap_in_the_changes_fails_the_task(database: Database, is_created_again: bool) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 0)")
+    with capture(database) as source:
+        source.read(1)
+        source.restart()
+        drop_slots(database)
+        database.execute("delete from beds")
+        if is_created_again:
+            database.execute("select pg_create_logical_replication_slot(%s, 'pgoutput')", database.name)
+        with pytest.raises(ConnectError, match="To start anew"):
+            source.read(1)
+
+
+def test_a_user_with_few_rights_gets_the_rows_and_columns_of_its_publication(database: Database) -> None:
+    database.execute("""
+        create table beds (
+            id int primary key, bpm int, name text, twice int generated always as (id * 2) stored
+        );
+        insert into beds values (1, 0, 'x'), (2, 0, 'x');
+        create publication few for table beds (id, bpm) where (id > 1);
+        create user replicator replication password 'p'; grant select on beds to replicator
+    """)
+    keys = {"database_user": "replicator", "database_password": "p", "publication_name": "few"}
+    with capture(database, **keys) as source:
+        first = source.read(1)
+        database.execute("update beds set bpm = 1")
+        assert summary(first + source.read(1)) == [("r", 2, 0), ("u", 2, 1)]
+
+
+def test_a_partitioned_table_can_be_one_topic(database: Database) -> None:
+    database.execute(f"{BEDS} partition by range (id); create table part partition of beds default")
+    database.execute("insert into beds values (1, 0)")
+    with capture(database, publish_via_partition_root=True, heartbeat_interval_ms=3_600_000) as source:
+        records = source.read(2)
+        database.execute("insert into beds values (2, 0)")
+        topics = [each.topic for each in records + source.read(1)]
+    assert topics == ["db.public.beds", "__debezium-heartbeat.db", "db.public.beds"]
+
+
+def test_a_value_without_a_form_affects_only_its_change(database: Database) -> None:
+    database.execute("create table doses (id int primary key, mg numeric(4,1), grid int[])")
+    with streaming(database, errors_tolerance="all") as source:
+        database.execute("insert into doses values (1, 'NaN', null), (2, 1, '{{1}}'), (3, null, null)")
+        assert (summary(source.read(1)), len(source.wrong_records)) == ([("c", 3, None, None)], 2)
+
+
+@pytest.mark.parametrize("has_schemas", [True, False])
+def test_the_sink_makes_a_copy_and_never_stores_a_placeholder(database: Database, has_schemas: bool) -> None:
+    database.execute(BEFORE)
+    tables = ["kinds", "reports"]
+    unlike = ("money", "point", "bit(1)", "bit(10)", "varbit", "interval", "hstore", "oid", "timetz")
+    database.execute("; ".join(f'alter table kinds alter "{each}" type text' for each in unlike))
+    database.execute("; ".join(f"create table {each}_copy (like {each} including all)" for each in tables))
+    keys = {"decimal_handling_mode": "precise" if has_schemas else "string"}
+    with capture(database, table_include_list=[f"public.{each}" for each in tables], **keys) as source:
+        records = source.read(2)
+        for statements in CHANGES[5:7]:
+            database.execute(statements)
+        records += source.read(2)
+    config = {"insert.mode": "upsert", "pk.mode": "record_key", "value.converter": "JsonConverter"}
+    config |= {**database.jdbc_keys(), "value.converter.schemas.enable": str(has_schemas)}
+    for table in tables:
+        with SinkDriver(SqlSink, {**config, "topics": f"{table}_copy"}, timeout_ms=60_000) as sink:
+            for record in records:
+                if record.topic.endswith(table):
+                    sink.write(record.value, key=record.key, schema=record.value_schema)
+        query = "select to_jsonb(t) from {} t order by id"
+        assert database.execute(query.format(f"{table}_copy")) == database.execute(query.format(table))

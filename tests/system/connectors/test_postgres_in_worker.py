@@ -1,0 +1,124 @@
+"""Change capture in a worker: the examples of its page, and outages."""
+
+import json
+import threading
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import count
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.docs.page import blocks
+from tests.support.paths import ROOT
+from tests.support.postgres import Database, Postgres
+from tests.system.connectors.debezium_cases import CONNECTOR
+from tests.system.connectors.deployment import OUTAGES, Deployment, deployed
+
+pytestmark = pytest.mark.needs("postgres")
+JSON = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
+ROWS = 40_000
+
+
+@pytest.fixture(scope="module")
+def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
+    with deployed(tmp_path_factory.mktemp("capture"), exactly_once_source_support="enabled") as running:
+        yield running
+
+
+def values(deployment: Deployment, topic: str, count: int | None = None) -> list[Any]:
+    return [
+        json.loads(each.value or b"null") for each in deployment.kafka.read(topic, count, timeout_ms=120_000)
+    ]
+
+
+def test_the_examples_of_the_page_work(deployment: Deployment, database: Database) -> None:
+    database.execute("""
+        create table beds as select 7 id;
+        create table outbox as select 1 id, 'stay' aggregatetype, 7 aggregateid, '{"bed": 7}'::jsonb payload
+    """)
+    base, *additions = (
+        dict(line.split("=", 1) for line in block.text.splitlines())
+        for block in blocks(ROOT / "docs/connect-postgres.md")
+    )
+    for number, more in enumerate(additions):
+        keys = base | more | database.capture_keys() | JSON
+        keys |= dict.fromkeys(("name", "slot.name", "publication.name"), f"example_{number}")
+        deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
+    assert values(deployment, "hospital.public.beds", 1) == [{"id": 7, "__op": "r"}]
+    assert values(deployment, "outbox.event.stay", 1) == [{"bed": 7}]
+    for number in range(len(additions)):
+        deployment.worker.request("DELETE", f"/connectors/example_{number}")
+
+
+def change_until(stop: threading.Event, database: Database) -> None:
+    for turn in count():
+        if stop.wait(0.05):
+            return
+        at = turn * 7919 % ROWS
+        with suppress(psycopg.OperationalError):
+            database.execute(f"""
+                update beds set version = version + 1 where id between {at} and {at + 20};
+                delete from beds where id = {at + 1};
+                update beds set id = -id where id = {at + 2};
+                insert into beds values ({ROWS + 100 + turn}, 0)
+            """)
+
+
+def replayed(events: list[Any]) -> dict[int, int]:
+    """Return the version of each row. Fails if a change is missing, repeated or out of order."""
+    rows: dict[int, int] = {}
+    for event in filter(None, events):
+        if event["op"] == "d":
+            del rows[event["before"]["id"]]
+        else:
+            bed, version = event["after"]["id"], event["after"]["version"]
+            assert rows.get(bed) == (version - 1 if event["op"] == "u" else None), event
+            rows[bed] = version
+    return rows
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("outage", OUTAGES)
+def test_each_change_arrives_once_with_outages_in_the_snapshot_and_after_it(
+    deployment: Deployment, postgres: Postgres, database: Database, outage: str
+) -> None:
+    database.execute(
+        "create table beds (id int primary key, version int, note text default repeat('x', 500))"
+    )
+    database.execute(f"insert into beds select generate_series(1, {ROWS}), 0")
+    worker, stop, topic = deployment.worker, threading.Event(), f"{outage}.public.beds"
+    writer = threading.Thread(target=change_until, args=(stop, database))
+    writer.start()
+    try:
+        keys = database.capture_keys(deployment.through_network(postgres.port)) | JSON
+        worker.put(outage, CONNECTOR, topic_prefix=outage, slot_name=outage, max_batch_size=500, **keys)
+        for arrived in (1_000, ROWS + 1_000):
+            deployment.kafka.read(topic, arrived, timeout_ms=180_000)
+            deployment.interrupt(outage, postgres)
+    finally:
+        stop.set()
+        writer.join()
+    database.execute("create table last as select 1")
+    values(deployment, f"{outage}.public.last", 1)
+    events = values(deployment, topic)
+    assert replayed(events) == dict(database.execute("select id, version from beds"))
+    if outage != "broker":  # the snapshot was interrupted
+        assert len({each["source"]["lsn"] for each in events if each and each["op"] == "r"}) > 1
+    worker.request("DELETE", f"/connectors/{outage}")
+
+
+@pytest.mark.proof
+def test_bad_input_affects_only_itself_and_is_not_logged(deployment: Deployment, database: Database) -> None:
+    database.execute("""
+        create table notes (id text primary key, note text, mg numeric);
+        insert into notes values
+            ('a hush', repeat('hush', 1300000), 1), ('b hush', 'hush', 'NaN'), ('c', 'ok', 1)
+    """)
+    keys = database.capture_keys() | JSON | {"errors.tolerance": "all", "errors.log.enable": "true"}
+    keys["errors.deadletterqueue.topic.name"] = "failed"
+    deployment.worker.put("notes", CONNECTOR, topic_prefix="bad", slot_name="bad", **keys)
+    assert values(deployment, "bad.public.notes", 1)[0]["after"]["note"] == "ok"
+    assert len(deployment.kafka.read("failed", 2)) == 2
+    assert "hush" not in deployment.worker.log
