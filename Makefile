@@ -71,7 +71,7 @@ chaos: $(VENV)/test $(COMPILED) $(KAFKA)/complete
 fuzz: $(VENV)/test $(COMPILED)
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-bench: $(VENV)/test $(COMPILED) $(KAFKA)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
+bench: $(VENV)/test $(COMPILED) $(KAFKA)/complete $(FRAMEWORKS)/frameworks $(filter-out %/hapi-fhir/complete,$(JAVA_PEERS))
 	@$(RUN) -m bench $(ARGS)
 
 # Check the performance budgets (bench/budgets.toml), in two minutes.

@@ -137,7 +137,7 @@ def test_the_key_of_a_message_without_a_patient_is_its_facility() -> None:
 
 @pytest.mark.parametrize("size", [1, 2, 3, 7, 1000])
 def test_frames_do_not_depend_on_how_the_bytes_arrive(size: int) -> None:
-    data = frame(b"a\x1cb") + b"\r\n\x0bcut" + frame(b"x" * 11) + frame(b"y" * 10)
+    data = b"\x0b" + frame(b"a\x1cb") + b"\r\n\x0bcut" + frame(b"x" * 11) + frame(b"y" * 10)
     decoder, found = FrameDecoder(10), []
     for start in range(0, len(data), size):
         decoder.feed(data[start : start + size])

@@ -6,6 +6,7 @@ import socket
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
 
 _READ_BYTES = 2**16
+_KEEPALIVE_S = 60
 
 
 class Connection:
@@ -15,7 +16,10 @@ class Connection:
         self._reader, self._writer, self._decoder = reader, writer, FrameDecoder(bytes_max)
         self.peer = str((writer.get_extra_info("peername") or ["an unknown address"])[0])
         if not writer.is_closing():  # a feed can be quiet for hours, and a firewall would forget it
-            writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            own = writer.get_extra_info("socket")
+            own.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            if hasattr(socket, "TCP_KEEPIDLE"):
+                own.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, _KEEPALIVE_S)
 
     @property
     def is_closed(self) -> bool:

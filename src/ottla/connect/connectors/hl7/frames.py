@@ -46,6 +46,8 @@ class FrameDecoder:
         if self._size is None and not self._start():
             return None
         assert self._size is not None, "a frame has started"
+        if not self._size and self._input.startswith(_START):  # a repeated 0x0B cuts no message
+            self._input = self._input.lstrip(_START)
         mark = _MARK.search(self._input)
         end = mark.start() if mark else len(self._input) - self._input.endswith(b"\x1c")
         is_cut = mark is not None and mark[0] == _START
