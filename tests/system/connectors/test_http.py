@@ -90,7 +90,7 @@ def hapi_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     def is_ready() -> bool:
         assert process.poll() is None, "the server has ended"
         with suppress(OSError):
-            return bool(get(f"{url}/metadata"))
+            return bool(get(f"{url}/Patient"))
         return False
 
     with subprocess.Popen(command, cwd=directory) as process:
@@ -116,7 +116,7 @@ def test_repeats_change_nothing_in_hapi_and_the_source_reads_it_all(hapi_url: st
     parts = [each.resource for each in split(transaction(1))]
     values = [patient("1"), patient("1,2 &ü"), patient("3", birthDate="private"), transaction(12), *parts]
     config = keys(fhir_url=hapi_url, identifier_systems="urn:mrn", errors_tolerance="all")
-    with SinkDriver(FhirSink, config, timeout_ms=120_000) as sink:
+    with SinkDriver(FhirSink, config, timeout_ms=300_000) as sink:
         sink.write(*values)
         sink.restart()
         sink.write(patient("1", active=True))
@@ -135,7 +135,7 @@ def test_repeats_change_nothing_in_hapi_and_the_source_reads_it_all(hapi_url: st
         with SinkDriver(
             FhirSink, keys(fhir_url=hapi_url, behavior_on_null_values="delete"), timeout_ms=120_000
         ) as sink:
-            sink.write(None, None, key="Observation/o0")
+            sink.write(None, key="Observation/o0")
             sink.write({"resourceType": "Patient", "id": "p", "active": False})
         assert [each.key for each in source.read(1)] == ["Patient/p"]
 

@@ -90,4 +90,12 @@ def test_failed_entries_and_conflicts_are_noticed(
     answer_writes(server, *replies)
     with sink(server, errors_tolerance="all") as driver:
         driver.write({**transaction(1), "type": "batch"})
-    assert (driver.wrong_offsets, len(server.calls) - 1) == (wrong, len(replies))
+    assert (driver.wrong_offsets, len(server.calls)) == (wrong, len(replies))
+
+
+@pytest.mark.parametrize("reply", [Reply(404), Reply(200, b"<html>Log in")])
+def test_an_answer_of_another_server_neither_confirms_nor_refuses(server: SmallServer, reply: Reply) -> None:
+    server.answer = lambda _: reply if len(server.calls) <= 2 else Reply()
+    with sink(server) as driver:
+        driver.write(PATIENT)
+    assert len(server.calls) == 3

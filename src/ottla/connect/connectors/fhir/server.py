@@ -1,9 +1,10 @@
 """The REST interface of a FHIR server."""
 
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Any, Final, NamedTuple
 
-from ottla.connect.api.errors import DataError
+from ottla.connect.api.errors import DataError, Retry
 from ottla.connect.api.settings import setting
 from ottla.connect.connectors.fhir.resources import Resource, issue_codes
 from ottla.connect.connectors.http.bodies import as_json, parse_json
@@ -63,6 +64,8 @@ class Server:
         value: Any = None
         with suppress(DataError):
             value = parse_json(response.body)
+        if response.status < HTTPStatus.MULTIPLE_CHOICES and response.body.strip() and value is None:
+            raise Retry("The answer is not JSON. It may be a page of a proxy. Check fhir.url.")
         return Answer(response.status, value if isinstance(value, dict) else {}, server_time_s(response))
 
     async def aclose(self) -> None:

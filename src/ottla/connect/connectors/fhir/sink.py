@@ -25,6 +25,7 @@ from ottla.connect.connectors.outcomes import Outcomes
 from ottla.protocol.config_exception import ConfigException
 
 _GONE: Final = (404, 410)
+_OF_WRONG_ADDRESS: Final = (404, 405, 410)
 _CONFLICTS_MAX: Final = 3
 """409 can mean that another client has written at the same time, or that a rule forbids the change."""
 
@@ -55,8 +56,6 @@ class FhirSink(Sink, ServerKeys):
         self._is_checked, self._conflicts = False, 0
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
-        if not self._is_checked:
-            await self._check_server()
         for record in self._outcomes.pending(records):
             try:
                 await (self._delete(record) if record.value is None else self._update(record))
@@ -69,7 +68,10 @@ class FhirSink(Sink, ServerKeys):
         await self._server.aclose()
 
     async def _check_server(self) -> None:
-        """With a wrong address, or while the server starts, all records would seem to be wrong."""
+        """With a wrong address, or while the server starts, all records would seem to be wrong.
+
+        It runs only after a refusal, because a server can need very long for this request.
+        """
         answer = await self._server.call("GET", "metadata")
         if answer.resource.get("resourceType") != "CapabilityStatement":
             raise Retry(f"{answer.describe()} It has no CapabilityStatement. Check fhir.url.")
@@ -98,7 +100,7 @@ class FhirSink(Sink, ServerKeys):
         if 0 < self._conflicts <= _CONFLICTS_MAX:
             raise Retry(answer.describe())
         self._conflicts = 0
-        if answer.status in _GONE and answer.resource.get("resourceType") != "OperationOutcome":
+        if answer.status in _OF_WRONG_ADDRESS and not (self._is_checked and answer.resource):
             await self._check_server()
         if answer.status >= HTTPStatus.BAD_REQUEST and not (method == "DELETE" and answer.status in _GONE):
             raise DataError(answer.describe())
