@@ -98,6 +98,22 @@ class Postgres:
         Database(self.port, "postgres").execute(f"create database {name}")
         return Database(self.port, name)
 
+    def enable_tls(self, key_and_certificate: Path) -> None:
+        path = self.directory / "server.pem"
+        shutil.copy(key_and_certificate, path)
+        path.chmod(0o600)
+        os.chown(path, (self.directory / "data").stat().st_uid, -1)
+        self.stop()
+        with (self.directory / "data/postgresql.conf").open("a") as file:
+            file.write(f"ssl = on\nssl_cert_file = '{path}'\nssl_key_file = '{path}'\n")
+        self.start()
+
+    def stop(self) -> None:
+        """Shut down in order, as `pg_ctl stop` does."""
+        if self._process is not None:
+            self._process.send_signal(signal.SIGINT)
+            self._process.wait(60)
+
     def start(self) -> None:
         import psycopg
 

@@ -1,7 +1,9 @@
 """Change capture with PostgreSQL, without a worker."""
 
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 import psycopg
@@ -11,6 +13,7 @@ from ottla.connect import ConnectError, SourceRecord
 from ottla.connect.connectors.postgres.source import PostgresSource
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.testing import SinkDriver, SourceDriver
+from tests.support.certificates import create_certificates
 from tests.support.postgres import Database, Postgres
 from tests.support.waiting import wait_until
 from tests.system.connectors.debezium_cases import BEFORE, CHANGES
@@ -131,6 +134,41 @@ def test_it_continues_after_a_crash_of_the_database(database: Database, postgres
         postgres.start()
         database.execute("insert into beds values (2, 0)")
         assert summary(source.read(1)) == [("c", 2, 0)]
+
+
+def test_it_does_not_delay_a_shutdown_while_offsets_are_not_stored(
+    database: Database, postgres: Postgres
+) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source, ThreadPoolExecutor(1) as thread:
+        database.execute("insert into beds values (1, 0)")
+        source.stored_offset = lambda partition: None  # type: ignore[method-assign]
+        source.read(1)
+        stopped = thread.submit(postgres.stop)
+        wait_until(lambda: source.read() == [] and stopped.done())
+        stopped.result()
+        postgres.start()
+
+
+def test_all_connectors_check_the_certificate(database: Database, postgres: Postgres, tmp_path: Path) -> None:
+    certificates = create_certificates(tmp_path)
+    postgres.enable_tls(certificates.server)
+    url = f"{database.jdbc_keys()['connection.url']}?ssl=true"
+    keys = database.jdbc_keys() | {"auto.create": "true"}
+    with pytest.raises(ConnectError, match="certificate"):
+        SinkDriver(SqlSink, keys | {"connection.url": url}, timeout_ms=60_000)
+    keys["connection.url"] = f"{url}&sslrootcert={certificates.authority}"
+    with SinkDriver(SqlSink, keys, timeout_ms=60_000) as sink:
+        sink.write({"name": "a"})
+    with (
+        capture(database, database_sslmode="verify-full") as source,
+        pytest.raises(ConnectError, match="certificate"),
+    ):
+        source.read(1)
+    with capture(
+        database, database_sslmode="verify-full", database_sslrootcert=certificates.authority
+    ) as source:
+        assert summary(source.read(1)) == [("r", "a")]
 
 
 @pytest.mark.parametrize("is_created_again", [False, True])

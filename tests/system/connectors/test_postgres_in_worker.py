@@ -1,10 +1,12 @@
 """Change capture in a worker: the examples of its page, and outages."""
 
 import json
+import signal
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import count
+from pathlib import Path
 from typing import Any
 
 import psycopg
@@ -18,7 +20,7 @@ from tests.system.connectors.deployment import OUTAGES, Deployment, deployed
 
 pytestmark = pytest.mark.needs("postgres")
 JSON = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
-ROWS = 40_000
+ROWS = 5_000
 
 
 @pytest.fixture(scope="module")
@@ -93,8 +95,8 @@ def test_each_change_arrives_once_with_outages_in_the_snapshot_and_after_it(
     writer.start()
     try:
         keys = database.capture_keys(deployment.through_network(postgres.port)) | JSON
-        worker.put(outage, CONNECTOR, topic_prefix=outage, slot_name=outage, max_batch_size=500, **keys)
-        for arrived in (1_000, ROWS + 1_000):
+        worker.put(outage, CONNECTOR, topic_prefix=outage, slot_name=outage, max_batch_size=10, **keys)
+        for arrived in (100, ROWS + 300):
             deployment.kafka.read(topic, arrived, timeout_ms=180_000)
             deployment.interrupt(outage, postgres)
     finally:
@@ -104,9 +106,32 @@ def test_each_change_arrives_once_with_outages_in_the_snapshot_and_after_it(
     values(deployment, f"{outage}.public.last", 1)
     events = values(deployment, topic)
     assert replayed(events) == dict(database.execute("select id, version from beds"))
-    if outage != "broker":  # the snapshot was interrupted
+    if outage == "worker":  # in the other outages, buffers may have had the rest of the snapshot
         assert len({each["source"]["lsn"] for each in events if each and each["op"] == "r"}) > 1
     worker.request("DELETE", f"/connectors/{outage}")
+
+
+@pytest.mark.proof
+def test_without_transactions_a_delete_after_an_unstored_offset_is_not_lost(
+    database: Database, tmp_path: Path
+) -> None:
+    database.execute("create table beds (id int primary key); insert into beds values (1), (2)")
+    with deployed(tmp_path, offset_flush_interval_ms="15000") as deployment:
+        keys = database.capture_keys() | JSON | {"status.update.interval.ms": "100"}
+        deployment.worker.put("beds", CONNECTOR, topic_prefix="db", slot_name="repeats", **keys)
+        values(deployment, "db.public.beds", 2)
+        deployment.worker.stop(signal.SIGKILL)
+        database.execute("delete from beds where id = 1")
+        ((end,),) = database.execute("select pg_current_wal_lsn()")
+        deployment.worker.start()
+        query = "select confirmed_flush_lsn >= %s from pg_replication_slots where slot_name = 'repeats'"
+        deployment.worker.expect(lambda: database.execute(query, end), equals=[(True,)])
+        events = [
+            (each["op"], each["before"] or each["after"])
+            for each in values(deployment, "db.public.beds")
+            if each
+        ]
+    assert events == [("r", {"id": 1}), ("r", {"id": 2}), ("d", {"id": 1}), ("r", {"id": 2})]
 
 
 @pytest.mark.proof

@@ -10,7 +10,7 @@ from ottla.connect import ConnectError, DataError
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.connect.connectors.sql.source import SqlSource
 from ottla.testing import SinkDriver, SourceDriver
-from tests.support.postgres import Database
+from tests.support.postgres import PASSWORD, Database
 
 pytestmark = pytest.mark.needs("postgres")
 RESULTS = "create table results (id serial primary key, changed timestamptz not null default now())"
@@ -145,6 +145,39 @@ def test_a_refused_row_is_a_wrong_record_whose_error_has_no_content(
     """)
     with sink_of(database) as sink, pytest.raises(DataError, match=r"^(?!.*hush)"):
         sink.write(wrong)
+
+
+def test_no_value_in_any_column_fails_the_task(database: Database) -> None:
+    kinds = [
+        "int",
+        "numeric",
+        "real",
+        "bool",
+        "text",
+        "bytea",
+        "date",
+        "time",
+        "timestamp",
+        "interval",
+        "jsonb",
+        "uuid",
+        "int[]",
+        "text[]",
+        "inet",
+    ]
+    database.execute(f"create table test ({', '.join(f'c{at} {kind}' for at, kind in enumerate(kinds))})")
+    odd = [{"a": 1}, [1, "a", [None]], True, 2**63 - 1, 1e300, "", "\0"]
+    with sink_of(database, errors_tolerance="all") as sink:
+        sink.write(*({f"c{at}": value} for at in range(len(kinds)) for value in odd), {"c0": 7})
+    assert database.execute("select count(*) from test where c0 = 7") == [(1,)]
+
+
+def test_the_password_of_the_workers_user_is_not_used(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PGPASSWORD", PASSWORD)
+    with pytest.raises(ConnectError, match="no password"):
+        sink_of(database, connection_password="")
 
 
 def test_a_wrong_password_fails_the_task_and_is_not_shown(database: Database) -> None:

@@ -13,7 +13,7 @@ from ottla.protocol.java_regex import compile_java
 
 
 def _check_host(text: str) -> None:
-    if not re.fullmatch(r"[\w:][\w.:,-]*", text):
+    if not re.fullmatch(r"[\w:][\w.:-]*(,[\w:][\w.:-]*)*", text):
         raise ValueError("It must be a name or an address")
 
 
@@ -88,7 +88,7 @@ class CaptureKeys(Configurable):
     """The publication, which decides for which tables the server sends changes."""
     publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] = "all_tables"
     """`all_tables` creates a missing publication, and needs a superuser. `filtered` sets its tables to the
-    captured ones at each start, and needs their owner."""
+    captured ones at each start, and needs their owner and a publication for this connector alone."""
     publish_via_partition_root: bool = False
     """Whether a new publication treats a partitioned table as one table."""
     snapshot_mode: Literal["initial", "no_data", "never"] = "initial"

@@ -62,7 +62,14 @@ async def ensure_publication(session: Session, keys: CaptureKeys) -> None:
             raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
         create = f"CREATE PUBLICATION {name} FOR TABLE {tables}{options}"
         await _define(session, keys, f"ALTER PUBLICATION {name} SET TABLE {tables}" if found else create)
-    _warn(await published_tables(session, keys), keys)
+    published = await published_tables(session, keys)
+    _warn(published, keys)
+    plain = await session.query(f"{_TABLES} AND relkind = 'r' AND NOT relispartition")
+    missing = set(plain) - {(each.schema, each.name) for each in published}
+    if names := sorted(".".join(each) for each in missing if keys.captures_table(*each)):
+        _log.warning(
+            "These tables are not captured, because the publication %s lacks them: %s", name, ", ".join(names)
+        )
 
 
 async def _define(session: Session, keys: CaptureKeys, statement: str) -> None:

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal, NamedTuple
 
-from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.sql import debezium
@@ -81,7 +81,7 @@ class Planner:
         if record.key is None:
             raise DataError("The record has no key, which pk.mode=record_key needs.")
         if len(self.pk_fields) != 1:
-            raise ConnectError("The key of a record has no fields. Name its one column in pk.fields.")
+            raise DataError("The key of a record has no fields. Name its one column in pk.fields.")
         return {self.pk_fields[0]: record.key}, {self.pk_fields[0]: schema} if schema else _NO_SCHEMAS
 
     def _select(self, fields: dict[str, Any], part: str) -> dict[str, Any]:

@@ -13,7 +13,15 @@ from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA,
 from ottla.connect.connectors.sql.debezium import EPOCH, time_of_day
 
 _DIGITS: Final = ((2, Type.INT8), (4, Type.INT16), (9, Type.INT32), (18, Type.INT64))
-_BINARY: Final = (sa.LargeBinary, sa.BINARY, sa.VARBINARY, mysql.LONGBLOB, mysql.MEDIUMBLOB, mysql.TINYBLOB)
+_BINARY: Final = (
+    sa.LargeBinary,
+    sa.BINARY,
+    sa.VARBINARY,
+    mysql.LONGBLOB,
+    mysql.MEDIUMBLOB,
+    mysql.TINYBLOB,
+    mysql.BIT,
+)
 
 
 class Field(NamedTuple):

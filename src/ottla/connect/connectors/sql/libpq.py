@@ -16,7 +16,8 @@ _DEFAULTS: Final = {
     "keepalives_interval": "5",
     "keepalives_count": "3",
     "tcp_user_timeout": "60000",
-    # The logins in the home of the worker's user do not belong to a connector.
+    # The logins in the environment and the home of the worker's user do not belong to a connector.
+    "password": "",
     "passfile": _NO_FILE,
     "sslcert": _NO_FILE,
     "gssencmode": "disable",

@@ -1,4 +1,4 @@
-"""Turns the value of a field into the parameter for a column. A value that would change is refused."""
+"""Turns the value of a field into the parameter for a column."""
 
 from base64 import b64decode
 from collections.abc import Callable
@@ -16,7 +16,7 @@ from ottla.connect.connectors.sql.debezium import EPOCH, LOGICAL_TYPES, infinity
 
 Convert = Callable[[Any], Any]
 """Gets each value except None. Raises one of `WRONG_VALUE`."""
-WRONG_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError)
+WRONG_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, RecursionError)
 _JSON: Final = msgspec.json.Encoder(decimal_format="number")
 
 
@@ -47,7 +47,7 @@ class Parameters:
             is_micro = is_event and (precision is None or precision > 3)
             unit = timedelta(microseconds=1 if is_micro else 1000)
             if isinstance(column, sa.Time):
-                return lambda value: time_of_day(unit * value) if type(value) is int else value
+                return lambda value: time_of_day(unit * value) if type(value) is int else _text(value)
             return lambda value: self._timestamp(value, unit, has_zone=column.timezone)
         if isinstance(column, sa.JSON):
             return _json_or_text if is_event or schema is not None else _json

@@ -111,6 +111,10 @@ class Tables:
     def _column(self, name: str, change: Change, *, is_new_table: bool) -> sa.Column[Any]:
         if not (isinstance(name, str) and name.isprintable() and 0 < len(name.encode()) <= _NAME_BYTES_MAX):
             raise DataError(f"The name of a column must have 1 to {_NAME_BYTES_MAX} printable bytes.")
+        if self._database.dialect == "mysql" and ("%" in name or name.endswith(" ") or max(name) > "\uffff"):
+            raise DataError(
+                "MySQL or its driver can't use the name of a field for a column. Rename the field."
+            )
         is_key = is_new_table and name in change.key
         sql_type = column_type(
             change.schemas.get(name), change.values[name], self._database.dialect, is_key=is_key
