@@ -1,0 +1,1 @@
+"""Parses and compares Avro schemas (Avro specification 1.12)."""

@@ -1,0 +1,137 @@
+"""Checks an Avro schema, and resolves its names."""
+
+import re
+from collections import Counter
+from collections.abc import Iterable
+from typing import Any, Final
+
+from ottla.schemas.avro.types import NAMED, PRIMITIVES, Field, Type
+from ottla.schemas.avro.write import write
+from ottla.schemas.errors import InvalidSchema, shown
+from ottla.schemas.json_text import read_json
+from ottla.schemas.parsed import Dependencies, Parsed
+
+_NAME: Final = re.compile(r"[^\W\d]\w*")
+"""Like Java's library, which also accepts letters that are not ASCII."""
+_INNER_KEYS: Final = {"array": "items", "map": "values"}
+
+
+def parse(text: str, dependencies: Dependencies) -> Parsed:
+    """Raises InvalidSchema."""
+    named: dict[str, Type] = {}
+    for _, dependency in dependencies:
+        _Parser(named).type_of(read_json(dependency), "")
+    parser = _Parser(named)
+    root = parser.type_of(read_json(text), "")
+    referenced = named.keys() - parser.defined
+    plain, normalized = (write(root, referenced, is_sorted=each) for each in (False, True))
+    return Parsed("AVRO", plain, normalized, plain, normalized, root.name or None, root)
+
+
+class _Parser:
+    """Parses one text. It may define a referenced type again, as some serializers do."""
+
+    def __init__(self, named: dict[str, Type]) -> None:
+        self._named = named
+        self.defined: set[str] = set()
+
+    def type_of(self, schema: Any, namespace: str) -> Type:
+        match schema:
+            case str():
+                return self._find(schema, namespace)
+            case list():
+                return _union([self.type_of(each, namespace) for each in schema])
+            case {"type": str(kind)} if kind in (*NAMED, "error"):
+                return self._define(schema, namespace)
+            case {"type": "array" | "map" as kind}:
+                inner = self.type_of(_required(schema, _INNER_KEYS[kind], object), namespace)
+                return Type(kind, _without(schema, "type", _INNER_KEYS[kind]), inner=[inner])
+            case {"type": str(kind)} if kind in PRIMITIVES:
+                return Type(kind, _without(schema, "type"))
+            case {"type": str(name)}:
+                return self._find(name, namespace)
+        raise InvalidSchema(f'{shown(schema)} is not a type. Write a name, a list or {{"type": NAME}}.')
+
+    def _find(self, name: str, namespace: str) -> Type:
+        if name in PRIMITIVES:
+            return Type(name)
+        if found := self._named.get(_full_name(name, namespace)) or self._named.get(name):
+            return found
+        raise InvalidSchema(
+            f"the type {shown(name)} is not defined. Define it before its first use, or add a reference."
+        )
+
+    def _define(self, schema: dict[str, Any], namespace: str) -> Type:
+        if schema.get("namespace") is not None:
+            namespace = _required(schema, "namespace", str)
+        name = _full_name(_required(schema, "name", str), namespace)
+        kind = "record" if schema["type"] == "error" else schema["type"]
+        defined = Type(kind, _without(schema, "type", "name", "namespace", "fields"), name)
+        _check_names("The names of types", [defined.simple_name])
+        if name in self.defined or name in PRIMITIVES:
+            raise InvalidSchema(f"the type {shown(name)} is defined twice. The second time, write its name.")
+        self.defined.add(name)
+        self._named[name] = defined
+        defined.aliases = frozenset(_full_name(each, defined.namespace) for each in _aliases(schema))
+        if kind == "record":
+            fields = [self._field(each, defined.namespace) for each in _required(schema, "fields", list)]
+            _check_names(f"The fields of {shown(name)}", [each.name for each in fields])
+            defined.fields = {each.name: each for each in fields}
+        elif kind == "enum":
+            _check_names(f"The symbols of {shown(name)}", symbols := _required(schema, "symbols", list))
+            if schema.get("default") not in (None, *symbols):
+                raise InvalidSchema(f"the default of {shown(name)} is not one of its symbols.")
+        elif _required(schema, "size", int) < 0:
+            raise InvalidSchema(f"the size of {shown(name)} is negative.")
+        return defined
+
+    def _field(self, schema: Any, namespace: str) -> Field:
+        name = _required(schema, "name", str)
+        _aliases(schema)
+        type_ = self.type_of(_required(schema, "type", object), namespace)
+        return Field(name, type_, _without(schema, "name", "type"))
+
+
+def _union(branches: list[Type]) -> Type:
+    if any(each.kind == "union" for each in branches):
+        raise InvalidSchema("a union contains a union. Put all branches into one list.")
+    if twice := _repeated(each.name or each.kind for each in branches):
+        raise InvalidSchema(f"a union has the branch {shown(twice)} twice.")
+    return Type("union", inner=branches)
+
+
+def _check_names(owner: str, names: list[Any]) -> None:
+    for name in names:
+        if not isinstance(name, str) or not _NAME.fullmatch(name):
+            raise InvalidSchema(
+                f"{shown(name)} is not a name. {owner} have letters, digits and _, and no digit first."
+            )
+    if twice := _repeated(names):
+        raise InvalidSchema(f"{shown(twice)} appears twice. {owner} must differ.")
+
+
+def _aliases(schema: dict[str, Any]) -> list[str]:
+    aliases = schema.get("aliases", [])
+    if not isinstance(aliases, list) or not all(isinstance(each, str) for each in aliases):
+        raise InvalidSchema(f"the aliases of {shown(schema['name'])} must be a list of names.")
+    return aliases
+
+
+def _required(schema: Any, key: str, expected: type) -> Any:
+    value = schema.get(key) if isinstance(schema, dict) else None
+    if value is None or isinstance(value, bool) or not isinstance(value, expected):
+        form = {str: "a text", list: "a list", int: "an integer"}.get(expected, "a type")
+        raise InvalidSchema(f'"{key}" must be {form} in {shown(schema)}.')
+    return value
+
+
+def _repeated(names: Iterable[str]) -> str | None:
+    return next((name for name, count in Counter(names).items() if count > 1), None)
+
+
+def _without(schema: dict[str, Any], *keys: str) -> dict[str, Any]:
+    return {key: value for key, value in schema.items() if key not in keys}
+
+
+def _full_name(name: str, namespace: str) -> str:
+    return name.removeprefix(".") if "." in name or not namespace else f"{namespace}.{name}"

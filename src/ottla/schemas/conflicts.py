@@ -1,0 +1,53 @@
+"""Why a reader's schema can't read the data of a writer's schema, and how to change a schema safely."""
+
+from typing import Final, NamedTuple
+
+from ottla.schemas.errors import InvalidSchema, shown
+
+_STEPS_MAX: Final = 300_000
+"""About two seconds."""
+
+
+class Rule(NamedTuple):
+    """A rule of compatibility. The texts can contain `{reader}`, `{writer}` and the details of a conflict."""
+
+    name: str
+    problem: str
+    if_reader_is_new: str
+    """The advice for a change that is not backward compatible."""
+    if_writer_is_new: str
+    """The advice for a change that is not forward compatible."""
+
+    def at(self, path: str, **details: object) -> "Conflict":
+        return Conflict(self, path, tuple((name, shown(each)) for name, each in details.items()))
+
+
+class Conflict(NamedTuple):
+    """One place where a rule is broken."""
+
+    rule: Rule
+    path: str
+    details: tuple[tuple[str, str], ...]
+
+    def describe(self, old: str, *, is_reader_new: bool) -> str:
+        """Return the place, the rule and the advice. `old` names the other schema, such as `version 2`."""
+        reader, writer = ("the new schema", old) if is_reader_new else (old, "the new schema")
+        advice = self.rule.if_reader_is_new if is_reader_new else self.rule.if_writer_is_new
+        text = f"{self.rule.problem} {advice}".format(reader=reader, writer=writer, **dict(self.details))
+        return f"{shown(self.path)} breaks {self.rule.name}: {text}"
+
+
+class Budget:
+    """Bounds the work of one request. Small schemas can need exponentially many steps."""
+
+    def __init__(self) -> None:
+        self._steps = _STEPS_MAX
+
+    def spend(self, steps: int = 1) -> None:
+        """Raises InvalidSchema."""
+        self._steps -= steps
+        if self._steps < 0:
+            raise InvalidSchema(
+                "it is too complex to be compared with the earlier versions. Use fewer alternatives, "
+                "or a level of compatibility that is not transitive."
+            )

@@ -1,0 +1,42 @@
+"""Parses and compares schemas of any format."""
+
+from importlib import import_module
+from typing import Final
+
+from ottla.schemas.conflicts import Budget, Conflict, Rule
+from ottla.schemas.errors import InvalidSchema
+from ottla.schemas.parsed import Dependencies, Kind, Parsed
+
+FOLDERS: Final[dict[Kind, str]] = {"JSON": "json_schema", "PROTOBUF": "protobuf", "AVRO": "avro"}
+"""Each has `parse.parse` and `compare.compare`. They are imported on first use, as Protobuf's needs packages."""
+_OTHER_FORMAT: Final = Rule(
+    "SCHEMA_TYPE_CHANGED",
+    "{reader} is {ours}, and {writer} is {theirs}.",
+    "Use a new topic for another format.",
+    "Use a new topic for another format.",
+)
+_TOO_DEEP: Final = "its types are nested too deeply."
+
+
+def parse(kind: Kind, text: str, dependencies: Dependencies = ()) -> Parsed:
+    """Raises InvalidSchema."""
+    try:
+        parsed: Parsed = import_module(f"ottla.schemas.{FOLDERS[kind]}.parse").parse(text, dependencies)
+    except RecursionError:
+        raise InvalidSchema(_TOO_DEEP) from None
+    return parsed
+
+
+def compare(reader: Parsed, writer: Parsed, budget: Budget, *, is_lenient: bool = False) -> list[Conflict]:
+    """Return the first reasons why `reader` can't read all data of `writer`. Raises InvalidSchema.
+
+    `is_lenient` is for JSON Schemas: it assumes that writers only write the properties that they declare.
+    """
+    if reader.kind != writer.kind:
+        return [_OTHER_FORMAT.at("schemaType", ours=reader.kind, theirs=writer.kind)]
+    options = {"is_lenient": is_lenient} if reader.kind == "JSON" else {}
+    module = import_module(f"ottla.schemas.{FOLDERS[reader.kind]}.compare")
+    try:
+        return list(module.compare(reader.model, writer.model, budget, **options))
+    except RecursionError:
+        raise InvalidSchema(_TOO_DEEP) from None

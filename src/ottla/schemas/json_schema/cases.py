@@ -1,0 +1,96 @@
+"""Splits what a JSON Schema allows into cases, each with one type and without alternatives."""
+
+from collections.abc import Iterable, Iterator
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
+
+import re2
+
+from ottla.schemas.conflicts import Budget
+from ottla.schemas.json_schema.nodes import ANYTHING, TYPES, Node, Parts, enum_of, parts_of, type_of
+
+_ALL_VALUES: Final = {"null": enum_of([None]), "boolean": enum_of([False, True])}
+
+
+class Case(NamedTuple):
+    """A set of values. It can be larger than what the schema allows, but never smaller."""
+
+    parts: Parts
+    type: str
+    """`number` stands for the numbers that are not integers."""
+    json: str | None = None
+    """The JSON of `value`, if that is the only one."""
+    value: Any = None
+
+    def all(self, keyword: str) -> list[Any]:
+        """Return the values that the parts have for a keyword."""
+        return [each[keyword] for each in self.parts if keyword in each]
+
+    @property
+    def required(self) -> frozenset[str]:
+        return frozenset().union(*self.all("required"))
+
+    @property
+    def declared(self) -> list[str]:
+        """The names of the declared properties."""
+        return list({name: None for each in self.all("properties") for name in each})
+
+    def of_property(self, name: str) -> list[Node]:
+        return [each for part in self.parts for each in of_property(part, name, is_certain=True)]
+
+
+def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = frozenset()) -> Iterator[Case]:
+    """Yield cases that cover all values that all `nodes` allow. `done` are the lists that are split."""
+    parts = parts_of(nodes)
+    budget.spend(1 + len(parts))
+    lists = (part[key] for part in parts for key in ("anyOf", "oneOf") if key in part)
+    if (branches := next((each for each in lists if id(each) not in done), None)) is not None:
+        for branch in branches:
+            yield from cases_of((*parts, branch), budget, done | {id(branches)})
+        return
+    enums = [part["enum"] for part in parts if "enum" in part]
+    for type_ in TYPES:
+        if all(type_ in part.get("type", TYPES) for part in parts):
+            values = enums[0] if enums else _ALL_VALUES.get(type_)
+            if values is None:
+                yield Case(parts, type_)
+                continue
+            budget.spend(len(values) * len(enums) // 10)
+            for json, value in values.items():
+                if type_of(value) == type_ and all(json in each for each in enums):
+                    yield Case(parts, type_, json, value)
+
+
+def of_property(node: Node, name: str, *, is_certain: bool) -> list[Node]:
+    """Return the schemas that a node has for a property.
+
+    If a pattern can't be evaluated, `is_certain` leaves out what may apply, and otherwise includes it.
+    """
+    results = [(matches(pattern, name), each) for pattern, each in node.get("patternProperties", {}).items()]
+    found = [each for result, each in results if result or (result is None and not is_certain)]
+    if name in node.get("properties", ()):
+        return [node["properties"][name], *found]
+    is_matched = any(result or (result is None and is_certain) for result, _ in results)
+    return found if is_matched else [*found, node.get("additionalProperties", ANYTHING)]
+
+
+def of_item(node: Node, index: int) -> Node:
+    prefix = node.get("prefixItems", ())
+    found: Node = prefix[index] if index < len(prefix) else node.get("items", ANYTHING)
+    return found
+
+
+def matches(pattern: str, text: str) -> bool | None:
+    """Search in linear time. Returns None for a pattern that needs backtracking, or is invalid."""
+    compiled = _compiled(pattern)
+    return None if compiled is None else compiled.search(text) is not None
+
+
+@lru_cache(64)
+def _compiled(pattern: str) -> Any:
+    options = re2.Options()
+    options.log_errors, options.max_mem = False, 2**18
+    try:
+        return re2.compile(pattern, options)
+    except re2.error:
+        return None

@@ -1,0 +1,167 @@
+"""Decides whether a reader's JSON Schema allows every value that a writer's allows.
+
+The answer "compatible" is always right. Keywords that are too hard to compare, such as `not`, must be equal.
+"""
+
+from collections.abc import Iterable, Iterator
+from itertools import product
+from typing import Any, Final
+
+from ottla.schemas.assumptions import Assumptions
+from ottla.schemas.conflicts import Budget, Conflict
+from ottla.schemas.json_schema import rules
+from ottla.schemas.json_schema.cases import Case, cases_of, of_item, of_property
+from ottla.schemas.json_schema.limits import LIMITS, keeps_limit
+from ottla.schemas.json_schema.nodes import ANYTHING, NOTHING, TYPES, Node, parts_of
+
+_UNCHANGEABLE: Final = {
+    ("not",): TYPES,
+    ("if", "then", "else"): TYPES,
+    ("contains", "minContains", "maxContains"): ("array",),
+    ("propertyNames",): ("object",),
+    ("dependentRequired",): ("object",),
+    ("dependentSchemas",): ("object",),
+}
+"""Keywords that work together, and the types to which they apply."""
+_UNEVALUATED: Final = {"object": "unevaluatedProperties", "array": "unevaluatedItems"}
+"""Their meaning depends on all other keywords of their node."""
+
+
+def compare(reader: Node, writer: Node, budget: Budget, *, is_lenient: bool) -> list[Conflict]:
+    """Return why `reader` does not allow all data of `writer`."""
+    return _Comparison(budget, is_lenient).conflicts(reader, [writer], "$")
+
+
+class _Comparison:
+    def __init__(self, budget: Budget, is_lenient: bool) -> None:
+        self._budget, self._is_lenient = budget, is_lenient
+        self._assumptions, self._equalities = Assumptions(budget), Assumptions(budget)
+
+    def conflicts(self, reader: Node, writers: Iterable[Node], path: str) -> list[Conflict]:
+        """Compare a reader with the values that all `writers` allow."""
+        parts = parts_of(writers)
+        self._budget.spend(len(parts))
+
+        def compare_cases() -> Iterator[Conflict]:
+            if reader and not any(self._is_equal(reader, each) for each in parts):
+                for case in cases_of(parts, self._budget):
+                    yield from self._of_case(reader, case, path)
+
+        return self._assumptions.conflicts((reader, parts), compare_cases)
+
+    def _of_case(self, reader: Node, case: Case, path: str) -> list[Conflict]:
+        pair = reader, case.parts, case.type, case.json
+        return self._assumptions.conflicts(pair, lambda: self._compare(reader, case, path))
+
+    def _compare(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+        self._budget.spend(len(case.parts))
+        if case.type not in reader.get("type", TYPES):
+            yield rules.TYPE.at(path, type=case.type)
+            return
+        if "enum" in reader and case.json not in reader["enum"]:
+            yield rules.VALUE.at(path, value=case.json or f"any {case.type}")
+        for keyword in LIMITS.get(case.type, ()):
+            if keyword in reader and not keeps_limit(case, keyword, reader[keyword]):
+                yield rules.LIMIT.at(path, limit=f"{keyword}: {reader[keyword]}")
+        for each in reader.get("allOf", ()):
+            yield from self._of_case(each, case, path)
+        for keyword in ("anyOf", "oneOf"):
+            if keyword in reader and not self._has_same(case, reader, [keyword]):
+                yield from self._of_branches(reader[keyword], case, path, is_exclusive=keyword == "oneOf")
+        if case.type == "object":
+            yield from self._of_properties(reader, case, path)
+        elif case.type == "array":
+            for index in range(1 + max(len(each.get("prefixItems", ())) for each in (reader, *case.parts))):
+                writers = (of_item(each, index) for each in case.parts)
+                yield from self.conflicts(of_item(reader, index), writers, f"{path}[]")
+        yield from self._of_unchangeable(reader, case, path)
+
+    def _of_branches(
+        self, branches: list[Node], case: Case, path: str, *, is_exclusive: bool
+    ) -> list[Conflict]:
+        closest: list[Conflict] = []
+        for branch in sorted(branches, key=lambda each: not self._can_overlap(each, case)):
+            if not (conflicts := self._of_case(branch, case, path)):
+                is_checked = is_exclusive and not self._is_lenient
+                is_ambiguous = is_checked and sum(self._can_overlap(each, case) for each in branches) > 1
+                return [rules.AMBIGUOUS.at(path)] * is_ambiguous
+            closest = closest or conflicts
+        return closest or [rules.TYPE.at(path, type=case.type)]
+
+    def _of_properties(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+        required, declared = case.required, dict.fromkeys(case.declared)
+        self._budget.spend((len(required) + len(declared)) // 10)
+        for name in sorted(reader.get("required", frozenset()) - required):
+            yield rules.REQUIRED.at(f"{path}.{name}")
+        patterns = sum(len(each.get("patternProperties", ())) for each in (reader, *case.parts))
+        for name in declared | reader.get("properties", {}):
+            self._budget.spend(patterns + len(case.parts))
+            writers = case.of_property(name)
+            is_unknown = name not in declared and name not in required and not parts_of(writers)
+            for each in () if is_unknown and self._is_lenient else of_property(reader, name, is_certain=False):
+                conflicts = self.conflicts(each, writers, f"{path}.{name}")
+                if conflicts and (each is NOTHING or is_unknown):
+                    conflicts = [(rules.OPEN_WRITER if is_unknown else rules.CLOSED_READER).at(f"{path}.{name}")]
+                yield from conflicts
+        yield from self._of_other_properties(reader, case, path)
+
+    def _of_other_properties(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+        """Compare the properties that neither schema declares. None stands for those without a pattern."""
+        patterns = reader.get("patternProperties", {})
+        for pattern, ours in [*patterns.items(), (None, reader.get("additionalProperties", ANYTHING))]:
+            for writers in product(*(_of_others(each, pattern, patterns) for each in case.parts)):
+                self._budget.spend(len(patterns))
+                is_open = not parts_of(writers)
+                if not (is_open and self._is_lenient and case.declared):
+                    conflicts = self.conflicts(ours, writers, f"{path}.*")
+                    yield from [rules.CLOSED.at(path)] if conflicts and (is_open or ours is NOTHING) else conflicts
+
+    def _of_unchangeable(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+        for keywords, types in _UNCHANGEABLE.items():
+            is_used = case.type in types and reader.get(keywords[0], {}) != {}
+            if is_used and not self._has_same(case, reader, keywords):
+                yield rules.CHANGED.at(path, keyword=keywords[0])
+        keyword = _UNEVALUATED.get(case.type, "")
+        if reader.get(keyword) and not any(self._is_equal(reader, each) for each in case.parts):
+            yield rules.CHANGED.at(path, keyword=keyword)
+
+    def _can_overlap(self, reader: Node, case: Case, *, is_nested: bool = False) -> bool:
+        """Return False only if the reader allows no value of the case, judged by types and discriminators."""
+        for ours in cases_of([reader], self._budget):
+            if ours.type != case.type or (ours.json and case.json and ours.json != case.json):
+                continue
+            names = () if is_nested or case.type != "object" else ours.required | case.required
+            if all(self._can_share(ours, case, name) for name in names):
+                return True
+        return False
+
+    def _can_share(self, ours: Case, theirs: Case, name: str) -> bool:
+        reader = Node(allOf=ours.of_property(name))
+        cases = cases_of(theirs.of_property(name), self._budget)
+        return any(self._can_overlap(reader, each, is_nested=True) for each in cases)
+
+    def _has_same(self, case: Case, reader: Node, keywords: Iterable[str]) -> bool:
+        return any(all(self._is_equal(reader.get(k), each.get(k)) for k in keywords) for each in case.parts)
+
+    def _is_equal(self, ours: Any, theirs: Any) -> bool:
+        """Return whether nodes, or the values of a keyword, are the same but for annotations."""
+        if isinstance(ours, Node) and isinstance(theirs, Node):
+            differs = [rules.CHANGED.at("")]
+            return not self._equalities.conflicts(
+                (ours, theirs), lambda: [] if self._is_equal(dict(ours), dict(theirs)) else differs
+            )
+        if isinstance(ours, dict) and isinstance(theirs, dict):
+            self._budget.spend(len(ours) // 20)
+            return ours.keys() == theirs.keys() and all(self._is_equal(v, theirs[k]) for k, v in ours.items())
+        if isinstance(ours, list) and isinstance(theirs, list):
+            return len(ours) == len(theirs) and all(map(self._is_equal, ours, theirs))
+        return bool(ours == theirs)
+
+
+def _of_others(writer: Node, pattern: str | None, read_patterns: dict[str, Node]) -> list[Node]:
+    """Return schemas of a writer, of which one applies to each undeclared property that matches `pattern`."""
+    own = writer.get("patternProperties", {})
+    if pattern in own:
+        return [own[pattern]]
+    possible = [each for other, each in own.items() if pattern is not None or other not in read_patterns]
+    return [*possible, writer.get("additionalProperties", ANYTHING)]

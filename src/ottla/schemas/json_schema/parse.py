@@ -1,0 +1,205 @@
+"""Checks a JSON Schema, and resolves each `$ref` among its references. Nothing is ever fetched."""
+
+from collections.abc import Callable
+from graphlib import CycleError, TopologicalSorter
+from typing import Any, Final, NamedTuple
+from urllib.parse import unquote, urldefrag, urljoin
+
+from ottla.schemas.errors import InvalidSchema, shown
+from ottla.schemas.json_schema.nodes import ANYTHING, NOTHING, TYPES, Node, enum_of, type_of
+from ottla.schemas.json_text import read_json, write_json
+from ottla.schemas.parsed import Dependencies, Parsed
+
+_SCHEMAS: Final = (
+    *("items", "additionalProperties", "not", "if", "then", "else", "contains", "propertyNames"),
+    *("unevaluatedItems", "unevaluatedProperties"),
+)
+_LISTS: Final = ("allOf", "anyOf", "oneOf", "prefixItems")
+_MAPS: Final = ("properties", "patternProperties", "dependentSchemas")
+_COUNTS: Final = [f"{end}{of}" for end in ("min", "max") for of in ("Length", "Items", "Properties", "Contains")]
+_PLAIN: Final = {
+    **dict.fromkeys(_COUNTS, "integer"),
+    **dict.fromkeys(("minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"), "number"),
+    **dict.fromkeys(("pattern", "format", "contentEncoding"), "string"),
+    "uniqueItems": "boolean",
+}
+"""The keywords without schemas, and the types of their values."""
+_REFS: Final = ("$ref", "$dynamicRef", "$recursiveRef")
+_DATA: Final = ("enum", "const", "default", "examples")
+_NAMED_SCHEMAS: Final = (*_MAPS, "$defs", "definitions", "dependencies")
+_URI_LENGTH_MAX: Final = 2_000
+
+
+def parse(text: str, dependencies: Dependencies) -> Parsed:
+    """Raises InvalidSchema."""
+    schema, parser = read_json(text), _Parser()
+    for name, dependency in dependencies:
+        parser.add(read_json(dependency), name)
+    parser.add(schema, "")
+    root = parser.resolve(schema)
+    plain, normalized = write_json(schema), write_json(schema, is_sorted=True)
+    title = schema.get("title") if isinstance(schema, dict) else None
+    return Parsed("JSON", plain, normalized, plain, normalized, title if isinstance(title, str) else None, root)
+
+
+class _Scope(NamedTuple):
+    base: str
+    """The URI against which a `$ref` is resolved."""
+    is_old_draft: bool
+    """Up to draft 7, the keywords beside a `$ref` have no effect."""
+
+
+class _Parser:
+    def __init__(self) -> None:
+        self._by_uri: dict[str, Any] = {}
+        self._scopes: dict[int, _Scope] = {}
+        """By the `id` of an object of the JSON."""
+        self._nodes: dict[int, Node] = {}
+        self._pending: list[dict[str, Any]] = []
+
+    def add(self, document: Any, name: str) -> None:
+        self._by_uri[name] = document
+        draft = document.get("$schema", "") if isinstance(document, dict) else ""
+        self._index(document, _Scope(name, is_old_draft="/draft-0" in str(draft)))
+
+    def resolve(self, schema: Any) -> Node:
+        root = self._node(schema)
+        for each in self._pending:  # also visits the schemas that the loop appends
+            self._fill(self._nodes[id(each)], each)
+        in_place = ("allOf", "anyOf", "oneOf")
+        graph = {node: [each for key in in_place for each in node.get(key, ())] for node in self._nodes.values()}
+        try:
+            TopologicalSorter(graph).prepare()
+        except CycleError:
+            raise InvalidSchema("a $ref leads to itself, without a property or an item in between.") from None
+        return root
+
+    def _index(self, schema: Any, scope: _Scope, *, has_keywords: bool = True) -> None:
+        """Note the scope of each object, and the objects that have a URI of their own."""
+        if isinstance(schema, list):
+            for each in schema:
+                self._index(each, scope)
+        elif isinstance(schema, dict):
+            own = schema.get("$id", schema.get("id")) if has_keywords else None
+            if isinstance(own, str):
+                uri = _joined(scope.base, own).removesuffix("#")
+                self._by_uri[uri] = schema
+                scope = scope._replace(base=uri.partition("#")[0])
+            for key in ("$anchor", "$dynamicAnchor"):
+                if has_keywords and isinstance(anchor := schema.get(key), str):
+                    self._by_uri[f"{scope.base}#{anchor}"] = schema
+            self._scopes[id(schema)] = scope
+            for key, value in schema.items():
+                if not (has_keywords and key in _DATA):
+                    self._index(value, scope, has_keywords=not (has_keywords and key in _NAMED_SCHEMAS))
+
+    def _node(self, schema: Any) -> Node:
+        if isinstance(schema, bool):
+            return ANYTHING if schema else NOTHING
+        if not isinstance(schema, dict) or id(schema) not in self._scopes:
+            raise InvalidSchema(f'{shown(schema)} is not a schema. Write an object such as {{"type": "string"}}.')
+        if id(schema) not in self._nodes:
+            self._nodes[id(schema)] = Node()
+            self._pending.append(schema)
+        return self._nodes[id(schema)]
+
+    def _fill(self, node: Node, schema: dict[str, Any]) -> None:
+        scope = self._scopes[id(schema)]
+        targets = [self._target(_typed(schema, key, "string"), scope) for key in _REFS if key in schema]
+        keywords = {} if targets and scope.is_old_draft else _as_newest_draft(schema)
+        for key in keywords:
+            if (value := self._keyword(keywords, key)) is not None:
+                node[key] = value
+        if "const" in keywords:
+            targets.append(Node(enum=enum_of([keywords["const"]])))
+        if targets:
+            node["allOf"] = [*node.get("allOf", ()), *targets]
+
+    def _keyword(self, schema: dict[str, Any], key: str) -> Any:
+        """Return the value of a keyword for its node, or None if it restricts nothing."""
+        readers: dict[str, Callable[[], Any]] = {
+            "type": lambda: _types(schema[key]),
+            "enum": lambda: enum_of(_typed(schema, key, "array")),
+            "required": lambda: _names(schema[key]),
+            "dependentRequired": lambda: {k: _names(v) for k, v in _typed(schema, key, "object").items()},
+        }
+        if key in _SCHEMAS:
+            return self._node(schema[key])
+        if key in _LISTS:
+            return [self._node(each) for each in _typed(schema, key, "array")]
+        if key in _MAPS:
+            return {name: self._node(each) for name, each in _typed(schema, key, "object").items()}
+        if key == "multipleOf" and _typed(schema, key, "number") <= 0:
+            raise InvalidSchema('"multipleOf" must be greater than 0.')
+        return _typed(schema, key, _PLAIN[key]) if key in _PLAIN else readers.get(key, lambda: None)()
+
+    def _target(self, ref: str, scope: _Scope) -> Node:
+        for uri in (_joined(scope.base, ref), ref):  # the name of a reference is what `$ref` says
+            document, fragment = urldefrag(uri) if "#" in uri else (uri, "")
+            if uri in self._by_uri:
+                return self._node(self._by_uri[uri])
+            if document in self._by_uri and fragment[:1] in ("", "/"):
+                return self._node(_follow(self._by_uri[document], fragment, ref))
+        raise InvalidSchema(
+            f"the $ref {shown(ref)} is not among its references, and the registry fetches nothing. "
+            "Register that schema, and add a reference with this name."
+        )
+
+
+def _as_newest_draft(schema: dict[str, Any]) -> dict[str, Any]:
+    """Return the keywords of older drafts under the names that they have now."""
+    newest = dict(schema)
+    if isinstance(schema.get("items"), list):
+        newest |= {"prefixItems": schema["items"], "items": schema.get("additionalItems", True)}
+    for exclusive, inclusive in (("exclusiveMinimum", "minimum"), ("exclusiveMaximum", "maximum")):
+        if isinstance(schema.get(exclusive), bool) and newest.pop(exclusive) and inclusive in schema:
+            newest[exclusive] = newest.pop(inclusive)
+    if isinstance(schema.get("required"), bool):  # draft 3, whose validators are gone
+        del newest["required"]
+    if "dependencies" in schema:
+        pairs = _typed(schema, "dependencies", "object").items()
+        newest.setdefault("dependentRequired", {k: v for k, v in pairs if isinstance(v, list)})
+        newest.setdefault("dependentSchemas", {k: v for k, v in pairs if not isinstance(v, list)})
+    return newest
+
+
+def _follow(schema: Any, pointer: str, ref: str) -> Any:
+    """Return the target of a JSON pointer (RFC 6901)."""
+    for step in unquote(pointer).split("/")[1:]:
+        key = step.replace("~1", "/").replace("~0", "~")
+        try:
+            schema = schema[int(key) if isinstance(schema, list) else key]
+        except (LookupError, TypeError, ValueError):
+            raise InvalidSchema(f"the $ref {shown(ref)} has no target.") from None
+    return schema
+
+
+def _joined(base: str, ref: str) -> str:
+    try:
+        uri = base + ref if ref.startswith("#") else urljoin(base, ref)  # `urljoin` drops a base like urn:x
+        urldefrag(uri)
+    except ValueError:
+        raise InvalidSchema(f"{shown(ref)} is not a URI.") from None
+    if len(uri) > _URI_LENGTH_MAX:
+        raise InvalidSchema(f"the URI {shown(uri)} is too long.")
+    return uri
+
+
+def _typed(schema: dict[str, Any], key: str, expected: str) -> Any:
+    actual = type_of(schema[key])
+    if actual != expected and (actual, expected) != ("integer", "number"):
+        raise InvalidSchema(f'"{key}" must have the type {expected}, and is {shown(schema[key])}.')
+    return schema[key]
+
+
+def _types(given: Any) -> frozenset[str]:
+    names = given if isinstance(given, list) else [given]
+    if not all(each in TYPES for each in names):
+        raise InvalidSchema(f"{shown(given)} is not a type. The types are {', '.join(TYPES)}.")
+    return frozenset([*names, *["integer"] * ("number" in names)])
+
+
+def _names(given: Any) -> frozenset[str]:
+    if not isinstance(given, list) or not all(isinstance(each, str) for each in given):
+        raise InvalidSchema(f"required properties are a list of names, not {shown(given)}.")
+    return frozenset(given)

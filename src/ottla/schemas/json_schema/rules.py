@@ -1,0 +1,62 @@
+"""The rules of compatibility between JSON Schemas."""
+
+from typing import Final
+
+from ottla.schemas.conflicts import Rule
+
+_NEW_PROPERTY: Final = "Keep the type, and add a new optional property."
+_LENIENT: Final = "set the subject's compatibilityPolicy to LENIENT"
+
+TYPE: Final = Rule(
+    "TYPE_CHANGED", "{writer} can write {type}, which {reader} does not allow.", _NEW_PROPERTY, _NEW_PROPERTY
+)
+VALUE: Final = Rule(
+    "ENUM_ARRAY_NARROWED",
+    "{writer} can write {value}, which {reader} does not list.",
+    "Keep all values.",
+    "Readers of earlier versions would refuse it. Add a new optional property instead.",
+)
+LIMIT: Final = Rule(
+    "LIMIT_NARROWED",
+    "{reader} demands {limit}, and {writer} does not.",
+    "Keep the old limit, and check new data in the producer.",
+    "Keep the old limit.",
+)
+REQUIRED: Final = Rule(
+    "REQUIRED_ATTRIBUTE_ADDED",
+    "{reader} requires this property, and {writer} can leave it out.",
+    "Make it optional. In a Python type, give the field a default.",
+    "Keep it required.",
+)
+OPEN_WRITER: Final = Rule(
+    "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
+    "only {reader} declares this property. {writer} allows any other property, so its data can have this one "
+    "with another type.",
+    f'If producers write only declared properties, {_LENIENT}. New subjects can start with '
+    '"additionalProperties": false.',
+    f"Keep the property, or {_LENIENT}.",
+)
+CLOSED_READER: Final = Rule(
+    "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
+    "{writer} can write this property, and {reader} allows only those that it declares.",
+    "Keep it as an optional property.",
+    f'First register a version without "additionalProperties": false, and {_LENIENT}.',
+)
+CLOSED: Final = Rule(
+    "ADDITIONAL_PROPERTIES_REMOVED",
+    "{writer} allows other properties than the declared ones, and {reader} restricts them.",
+    f"Keep allowing them, or {_LENIENT}.",
+    f"Keep restricting them, or {_LENIENT}.",
+)
+AMBIGUOUS: Final = Rule(
+    "ONE_OF_AMBIGUOUS",
+    'data of {writer} can match several branches of the "oneOf" of {reader}, which is then invalid.',
+    'Use "anyOf", or give each branch a required property with its own "const".',
+    f"Keep the branches unchanged, or {_LENIENT}.",
+)
+CHANGED: Final = Rule(
+    "KEYWORD_CHANGED",
+    "{reader} has the keyword {keyword}, and {writer} does not have the same.",
+    "Keep it unchanged, or remove it.",
+    "Keep it unchanged.",
+)

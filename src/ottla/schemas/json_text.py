@@ -1,0 +1,34 @@
+"""Reads and writes the JSON in which Avro schemas and JSON Schemas are written."""
+
+from typing import Any, Final
+
+from msgspec import MsgspecError, json
+
+from ottla.schemas.errors import InvalidSchema
+
+_DEPTH_MAX: Final = 128
+
+
+def read_json(text: str) -> Any:
+    """Raises InvalidSchema."""
+    too_deep = InvalidSchema(f"it has more than {_DEPTH_MAX} levels.")
+    try:
+        value = json.decode(text)
+    except RecursionError:
+        raise too_deep from None
+    except (MsgspecError, UnicodeError) as error:
+        raise InvalidSchema(f"{error}.") from None
+    level = [value]
+    for _ in range(_DEPTH_MAX):
+        level = [inner for each in level for inner in _children(each)]
+        if not level:
+            return value
+    raise too_deep
+
+
+def write_json(value: Any, *, is_sorted: bool = False) -> str:
+    return json.encode(value, order="sorted" if is_sorted else None).decode()
+
+
+def _children(value: Any) -> Any:
+    return value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()

@@ -1,0 +1,1 @@
+"""Parses, prints and compares the files of Protocol Buffers."""

@@ -1,0 +1,150 @@
+"""Decides whether the messages of a writer's `.proto` file are read with their values by a reader's."""
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from google.protobuf.descriptor_pb2 import FieldDescriptorProto
+
+from ottla.schemas.assumptions import Assumptions
+from ottla.schemas.conflicts import Budget, Conflict, Rule
+from ottla.schemas.protobuf.parse import File
+
+_WIDER: Final = {
+    "bool": ("int32", "int64", "uint32", "uint64"),
+    "int32": ("int64", "enum"),
+    "uint32": ("int64", "uint64"),
+    "sint32": ("sint64",),
+    "enum": ("int32", "int64"),
+    "string": ("bytes",),
+}
+"""The types that read all values of a written type unchanged."""
+_NEW_FIELD: Final = "Keep the field, and add one with a new number."
+_TYPE: Final = Rule(
+    "FIELD_KIND_CHANGED", "{writer} writes {theirs}, which {reader} can't read as {ours}.", _NEW_FIELD, _NEW_FIELD
+)
+_REPEATED: Final = Rule(
+    "FIELD_LABEL_CHANGED", "{writer} can repeat it, and {reader} reads only one value.", _NEW_FIELD, _NEW_FIELD
+)
+_NUMBER: Final = Rule(
+    "FIELD_NUMBER_CHANGED",
+    "it has the number {theirs} in {writer}, and {ours} in {reader}, so its values would be lost.",
+    "Keep the number.",
+    "Keep the number.",
+)
+_REQUIRED: Final = Rule(
+    "REQUIRED_FIELD_ADDED",
+    "{reader} requires this field, and {writer} can leave it out.",
+    "Make it optional.",
+    "Keep it required.",
+)
+_ONEOF: Final = Rule(
+    "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
+    "{writer} can set {fields} together, and {reader} keeps only one of them.",
+    "Move at most one existing field into a new oneof.",
+    "Keep these fields in their oneof.",
+)
+_MEMBER: Final = Rule(
+    "ONEOF_FIELD_REMOVED",
+    "{reader} lacks this field of a oneof, and would see the oneof as unset.",
+    "Keep the field, and mark it as deprecated.",
+    "Add the field outside of the oneof.",
+)
+_MESSAGE: Final = Rule(
+    "MESSAGE_REMOVED",
+    "{writer} has this message, and {reader} does not.",
+    "Keep the message with its name.",
+    "Define it in another file, and import that with a reference.",
+)
+_PACKAGE: Final = Rule(
+    "PACKAGE_CHANGED",
+    "it is {theirs} in {writer}, and {ours} in {reader}.",
+    "Keep the package.",
+    "Keep the package.",
+)
+
+
+def compare(reader: File, writer: File, budget: Budget) -> Iterator[Conflict]:
+    """Yield why `reader` can't read all messages of `writer`."""
+    ours, theirs = reader.descriptor, writer.descriptor
+    if ours.package != theirs.package:
+        yield _PACKAGE.at("package", ours=ours.package, theirs=theirs.package)
+    else:
+        comparison = _Comparison(ours.pool, budget)
+        yield from comparison.assumptions.conflicts(
+            None, lambda: comparison.of_scope(theirs.message_types_by_name.values())
+        )
+
+
+class _Comparison:
+    def __init__(self, pool: Any, budget: Budget) -> None:
+        """`pool` has the reader's file and its imports."""
+        self._pool, self._budget, self.assumptions = pool, budget, Assumptions(budget)
+
+    def of_scope(self, written: Any) -> Iterator[Conflict]:
+        """A record can have any message of its file, also a nested one."""
+        for theirs in (each for each in written if not each.GetOptions().map_entry):
+            try:
+                ours = self._pool.FindMessageTypeByName(theirs.full_name)
+            except KeyError:
+                yield _MESSAGE.at(theirs.full_name)
+            else:
+                yield from self._of_message(ours, theirs)
+                yield from self.of_scope(theirs.nested_types)
+
+    def _of_message(self, ours: Any, theirs: Any) -> list[Conflict]:
+        pair = ours.full_name, theirs.full_name
+        return self.assumptions.conflicts(pair, lambda: self._of_fields(ours, theirs))
+
+    def _of_fields(self, reader: Any, writer: Any) -> Iterator[Conflict]:
+        self._budget.spend(len(reader.fields))
+        for ours in reader.fields:
+            path, theirs = ours.full_name, writer.fields_by_number.get(ours.number)
+            namesake = writer.fields_by_name.get(ours.name)
+            if namesake is not None and namesake.number != ours.number:
+                yield _NUMBER.at(path, ours=ours.number, theirs=namesake.number)
+            elif ours.is_required and (theirs is None or not theirs.is_required):
+                yield _REQUIRED.at(path)
+            elif theirs is not None:
+                yield from self._of_field(ours, theirs)
+        for oneof in reader.oneofs:
+            written = [each for f in oneof.fields if (each := writer.fields_by_number.get(f.number))]
+            if len({(each.containing_oneof or each).name for each in written}) > 1:
+                yield _ONEOF.at(oneof.full_name, fields=", ".join(each.name for each in written))
+        for oneof in writer.oneofs:
+            if len(oneof.fields) > 1:  # `optional` is a oneof with one field
+                lost = (each for each in oneof.fields if each.number not in reader.fields_by_number)
+                yield from (_MEMBER.at(each.full_name) for each in lost)
+
+    def _of_field(self, ours: Any, theirs: Any) -> Iterator[Conflict]:
+        read, written = _kind(ours), _kind(theirs)
+        is_closed = read == "enum" and ours.enum_type.is_closed and not _has_numbers(ours, theirs)
+        if (read != written and read not in _WIDER.get(written, ())) or is_closed or _name(ours) != _name(theirs):
+            yield _TYPE.at(ours.full_name, ours=_describe(ours), theirs=_describe(theirs))
+        elif theirs.is_repeated and not ours.is_repeated:
+            yield _REPEATED.at(ours.full_name)
+        elif ours.message_type is not None:
+            yield from self._of_message(ours.message_type, theirs.message_type)
+
+
+def _kind(field: Any) -> str:
+    is_map = field.message_type is not None and field.message_type.GetOptions().map_entry
+    return "map" if is_map else str(FieldDescriptorProto.Type.Name(field.type)).removeprefix("TYPE_").lower()
+
+
+def _name(field: Any) -> str | None:
+    """Return the name of a field's message. That of a map's entry follows from the field, and may change."""
+    return None if field.message_type is None or _kind(field) == "map" else str(field.message_type.full_name)
+
+
+def _has_numbers(ours: Any, theirs: Any) -> bool:
+    """Return whether a closed enum of proto2 knows all written values. It would drop the others."""
+    written = theirs.enum_type
+    if written is None or not written.is_closed:
+        return False
+    return all(each.number in ours.enum_type.values_by_number for each in written.values)
+
+
+def _describe(field: Any) -> str:
+    if field.enum_type is None:
+        return _name(field) or _kind(field)
+    return f"enum {', '.join(each.name for each in field.enum_type.values)}"

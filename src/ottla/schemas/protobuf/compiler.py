@@ -1,0 +1,95 @@
+"""Runs `protoc`, which is the only I/O of `schemas`. In its own process, a hostile file can't harm the caller."""
+
+import binascii
+import os
+import re
+import subprocess
+import sys
+from base64 import b64decode
+from importlib.util import find_spec
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+from google.protobuf.descriptor_pb2 import FileDescriptorProto, FileDescriptorSet
+from google.protobuf.message import DecodeError
+
+from ottla.schemas.errors import Code, InvalidSchema, Refusal, shown
+from ottla.schemas.parsed import Dependencies
+
+FILE_NAME: Final = "default"
+"""A registered file has no name of its own."""
+_TIMEOUT_S: Final = 10
+_ERRORS_MAX: Final = 5
+_RELATIVE_PATH: Final = re.compile(r"(?:\w[\w.+-]{0,200}/){0,30}\w[\w.+-]{0,200}", re.ASCII)
+_PROTOC: Final = """
+import os, resource, sys
+resource.setrlimit(resource.RLIMIT_DATA, (2**30, 2**30))
+sys.path.append(sys.argv[1])
+from grpc_tools._protoc_compiler import run_main
+sys.exit(run_main([os.fsencode(each) for each in sys.argv[1:]]))
+"""
+
+
+def compile_file(text: str, dependencies: Dependencies) -> list[Any]:
+    """Return the `FileDescriptorProto` of all imported files, and last that of `text`. Raises InvalidSchema.
+
+    Each text can also be a descriptor in base64.
+    """
+    tools, google_types = _folder_of("grpc_tools"), _folder_of("google.type")
+    includes = ("files", tools / "_proto", f"google/type={google_types}", Path(__file__).parent / "built_in")
+    command = [sys.executable, "-IS", "-c", _PROTOC, str(tools.parent), *(f"-I{each}" for each in includes)]
+    command += ["--descriptor_set_in=in", "--descriptor_set_out=out", "--include_imports", FILE_NAME]
+    try:
+        with TemporaryDirectory(prefix="ottla-") as directory:
+            _write(Path(directory), [*dependencies, (FILE_NAME, text)])
+            done = subprocess.run(command, cwd=directory, capture_output=True, timeout=_TIMEOUT_S, check=False)
+            if done.returncode != 0:
+                raise InvalidSchema(_reason(done.stderr.decode(errors="replace")))
+            return list(FileDescriptorSet.FromString(Path(directory, "out").read_bytes()).file)
+    except (subprocess.TimeoutExpired, DecodeError):
+        raise InvalidSchema("it is too large or nested too deeply to be compiled.") from None
+    except OSError as error:
+        raise Refusal(Code.STORE_ERROR, f"Protobuf's compiler can't run: {error.strerror}.") from None
+
+
+def serialized_file(text: str) -> Any:
+    """Return the `FileDescriptorProto` that a text has in base64, or None if it is another text."""
+    try:
+        return FileDescriptorProto.FromString(b64decode(text, validate=True)) if text else None
+    except (binascii.Error, ValueError, DecodeError):
+        return None
+
+
+def _write(directory: Path, files: Dependencies) -> None:
+    serialized = FileDescriptorSet()
+    (directory / "files").mkdir()
+    for name, text in files:
+        if not _RELATIVE_PATH.fullmatch(name):
+            raise InvalidSchema(f"the name of the reference {shown(name)} is not a path such as lab/unit.proto.")
+        if (file := serialized_file(text)) is not None:
+            file.name = name
+            serialized.file.append(file)
+            continue
+        path = directory / "files" / name
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            with path.open("xb") as output:
+                output.write(text.encode(errors="replace"))
+        except (FileExistsError, NotADirectoryError):
+            raise InvalidSchema(f"the name {shown(name)} is taken by another file or folder.") from None
+    (directory / "in").write_bytes(serialized.SerializeToString())
+
+
+def _reason(output: str) -> str:
+    lines = [each for each in output.splitlines() if "warning" not in each.lower()][:_ERRORS_MAX]
+    text = " ".join(re.sub(rf"^(?:files/)?{FILE_NAME}:(\d+):\d+:", r"line \1:", each)[:300] for each in lines)
+    advice = " Register each imported file, and add a reference with its name." * ("not found" in text)
+    return (text or "Protobuf's compiler has failed.") + advice
+
+
+def _folder_of(package: str) -> Path:
+    spec = find_spec(package)
+    if spec is None or not spec.submodule_search_locations:
+        raise ModuleNotFoundError(name=package)
+    return Path(os.path.abspath(next(iter(spec.submodule_search_locations))))  # noqa: PTH100  # keeps links

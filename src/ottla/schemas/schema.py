@@ -1,0 +1,60 @@
+"""A schema as a registry exchanges and stores it, with the field names of Confluent's JSON."""
+
+from hashlib import md5
+from typing import Any, Final
+from uuid import UUID
+
+from msgspec import Struct, field
+
+from ottla.schemas.json_text import write_json
+from ottla.schemas.parsed import Kind
+
+LATEST: Final = -1
+"""As a version: the highest one."""
+NUMBER_MAX: Final = 2**31 - 1
+"""The highest id, and the highest version."""
+
+
+class Reference(Struct, frozen=True, order=True):
+    """Another schema that a schema needs."""
+
+    name: str
+    """A type's full name in Avro, a `$ref` in JSON Schema, or an imported file in Protobuf."""
+    subject: str
+    version: int
+
+
+class Schema(Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The text of a schema, and what belongs to it."""
+
+    kind: Kind = field(name="schemaType", default="AVRO")
+    references: tuple[Reference, ...] = ()
+    metadata: dict[str, Any] | None = None
+    rule_set: dict[str, Any] | None = field(name="ruleSet", default=None)
+    """Rules that clients apply. The registry only keeps them."""
+    text: str = field(name="schema")
+
+    def guid_for(self, identity: str) -> str:
+        """Return the globally unique id of this schema, if its text has this identity."""
+        digest = md5(identity.encode(errors="replace"), usedforsecurity=False)
+        for each in self.references:
+            digest.update((each.name + each.subject).encode() + (each.version % 2**32).to_bytes(4))
+        for extra in filter(None, (self.metadata, self.rule_set)):
+            digest.update(write_json(extra, is_sorted=True).encode())
+        return str(UUID(bytes=digest.digest()))
+
+    def property_of(self, key: str) -> Any:
+        """Return a property of the metadata, or None."""
+        properties = (self.metadata or {}).get("properties")
+        return properties.get(key) if isinstance(properties, dict) else None
+
+
+class Version(Schema, frozen=True, kw_only=True, omit_defaults=True):
+    """A schema in a subject."""
+
+    subject: str
+    version: int
+    id: int
+    guid: str = ""
+    is_deleted: bool = field(name="deleted", default=False)
+    """Whether it is soft deleted. It can still be found by its id."""

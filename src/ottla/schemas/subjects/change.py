@@ -1,0 +1,26 @@
+"""What a command returns, and the check that all commands share."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+from ottla.schemas.errors import Code, Refusal
+from ottla.schemas.subjects.records import Record
+from ottla.schemas.subjects.state import State
+
+Result = TypeVar("Result")
+
+
+@dataclass(frozen=True)
+class Change(Generic[Result]):
+    """The result is true when all records are committed, and if no other record came in between."""
+
+    result: Result
+    records: Sequence[Record] = ()
+
+
+def check_writable(state: State, subject: str | None) -> None:
+    """Raises Refusal."""
+    if state.mode(subject).startswith("READONLY"):
+        owner = "The registry" if subject is None else f"Subject {subject}"
+        raise Refusal(Code.NOT_PERMITTED, f"{owner} is in read-only mode")

@@ -1,0 +1,61 @@
+"""The configuration and the mode of a subject, or of all subjects."""
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from ottla.schemas.errors import Code, Refusal, shown
+
+LEVELS: Final = ("NONE", *(f"{each}{end}" for end in ("", "_TRANSITIVE") for each in ("BACKWARD", "FORWARD", "FULL")))
+MODES: Final = ("READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT")
+LEVEL: Final = "compatibilityLevel"
+_POLICIES: Final = ("STRICT", "LENIENT")
+
+
+class Config(NamedTuple):
+    """What applies to a subject."""
+
+    level: str
+    is_lenient: bool
+    normalizes: bool
+    group: str | None
+    """A property of the metadata. Only versions with the same value are compared."""
+
+    @classmethod
+    def of(cls, stored: Mapping[str, Any]) -> "Config":
+        is_lenient = stored.get("compatibilityPolicy") == "LENIENT"
+        return cls(stored[LEVEL], is_lenient, bool(stored.get("normalize")), stored.get("compatibilityGroup"))
+
+
+def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the keys of a request as they are stored. Raises Refusal."""
+    stored: dict[str, Any] = {}
+    for key, value in given.items():
+        match key, value:
+            case _, None:
+                pass
+            case "compatibility" | "compatibilityLevel", _:
+                stored[LEVEL] = _choice("compatibility level", value, LEVELS, Code.INVALID_CONFIG)
+            case "compatibilityPolicy", _:
+                stored[key] = _choice("compatibility policy", value, _POLICIES, Code.INVALID_CONFIG)
+            case ("normalize", bool()) | ("compatibilityGroup", str()):
+                stored[key] = value
+            case _:
+                raise Refusal(
+                    Code.INVALID_CONFIG,
+                    f"The registry can't apply {shown(key)} with this value. It has compatibility, "
+                    "compatibilityPolicy, compatibilityGroup (a text) and normalize (true or false).",
+                )
+    if not stored:
+        raise Refusal(Code.INVALID_CONFIG, 'The configuration is empty. Send {"compatibility": "FULL"}, for example.')
+    return stored
+
+
+def checked_mode(given: object) -> str:
+    """Raises Refusal."""
+    return _choice("mode", given, MODES, Code.INVALID_MODE)
+
+
+def _choice(name: str, given: object, choices: tuple[str, ...], code: Code) -> str:
+    if not isinstance(given, str) or given.upper() not in choices:
+        raise Refusal(code, f"Invalid {name}. Valid values are {', '.join(choices).lower()}")
+    return given.upper()

@@ -1,0 +1,58 @@
+"""Reads and changes configurations and modes. None as a subject stands for all subjects."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from ottla.schemas.errors import Code, Refusal
+from ottla.schemas.subjects.change import Change, check_writable
+from ottla.schemas.subjects.config import checked_config, checked_mode
+from ottla.schemas.subjects.records import config_record, mode_record
+from ottla.schemas.subjects.state import State
+
+
+def find_config(state: State, subject: str | None, *, is_inherited: bool = False) -> dict[str, Any]:
+    """Return the keys that apply. Unless `is_inherited`, the subject must have its own. Raises Refusal."""
+    if subject is not None and subject not in state.configs and not is_inherited:
+        raise Refusal(Code.NO_CONFIG, f"Subject '{subject}' does not have subject-level compatibility configured")
+    return state.stored_config(subject)
+
+
+def set_config(state: State, subject: str | None, given: Mapping[str, Any]) -> Change[dict[str, Any]]:
+    """Change the keys that are given. Raises Refusal."""
+    keys = checked_config(given)
+    check_writable(state, subject)
+    shown = {key.removesuffix("Level"): value for key, value in keys.items()}
+    return Change(shown, [config_record(subject, state.configs.get(subject, {}) | keys)])
+
+
+def delete_config(state: State, subject: str | None) -> Change[dict[str, Any]]:
+    """Return the keys that applied before. Raises Refusal."""
+    if subject is not None and subject not in state.configs:
+        raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
+    check_writable(state, subject)
+    return Change(state.stored_config(subject), [config_record(subject, None)])
+
+
+def find_mode(state: State, subject: str | None, *, is_inherited: bool = False) -> str:
+    """Raises Refusal."""
+    if subject is not None and subject not in state.modes and not is_inherited:
+        raise Refusal(Code.NO_MODE, f"Subject '{subject}' does not have subject-level mode configured")
+    return state.mode(subject)
+
+
+def set_mode(state: State, subject: str | None, given: object, *, is_forced: bool) -> Change[str]:
+    """Raises Refusal."""
+    mode = checked_mode(given)
+    is_starting_import = mode == "IMPORT" != state.mode(subject)
+    subjects = state.subjects() if subject is None else [subject]
+    if is_starting_import and not is_forced and any(map(state.versions, subjects)):
+        text = "Cannot import since found existing subjects. To add to them, set force=true."
+        raise Refusal(Code.NOT_PERMITTED, text)
+    return Change(mode, [mode_record(subject, mode)])
+
+
+def delete_mode(state: State, subject: str | None) -> Change[str]:
+    """Return the mode that applied before. Raises Refusal."""
+    if subject is not None and subject not in state.modes:
+        raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
+    return Change(state.modes.get(subject, "READWRITE"), [mode_record(subject, None)])

@@ -1,0 +1,58 @@
+"""Deletes versions: first softly, so that their records can still be read, and then for good."""
+
+from collections.abc import Sequence
+
+from msgspec import structs
+
+from ottla.schemas.errors import Code, Refusal
+from ottla.schemas.schema import LATEST, Version
+from ottla.schemas.subjects import records
+from ottla.schemas.subjects.change import Change, check_writable
+from ottla.schemas.subjects.finding import find_version, find_versions
+from ottla.schemas.subjects.state import State
+
+_SOFT_DELETED = "was soft deleted. Set permanent=true to delete permanently"
+_NOT_SOFT_DELETED = "was not deleted first before being permanently deleted"
+
+
+def delete_subject(state: State, subject: str, *, is_permanent: bool) -> Change[list[int]]:
+    """Delete all versions, and return their numbers. Raises Refusal."""
+    versions, live = find_versions(state, subject, with_deleted=True), state.versions(subject)
+    if is_permanent and live:
+        raise Refusal(Code.SUBJECT_NOT_SOFT_DELETED, f"Subject '{subject}' {_NOT_SOFT_DELETED}")
+    if not is_permanent and not live:
+        raise Refusal(Code.SUBJECT_SOFT_DELETED, f"Subject '{subject}' {_SOFT_DELETED}")
+    deleted = live or versions
+    return Change([each.version for each in deleted], _delete(state, deleted, is_permanent))
+
+
+def delete_version(state: State, subject: str, number: int, *, is_permanent: bool) -> Change[int]:
+    """Delete one version, and return its number. Raises Refusal."""
+    version = find_version(state, subject, number, with_deleted=is_permanent or number != LATEST)
+    name = f"Subject '{subject}' Version {version.version}"
+    if is_permanent and not version.is_deleted:
+        raise Refusal(Code.VERSION_NOT_SOFT_DELETED, f"{name} {_NOT_SOFT_DELETED}")
+    if not is_permanent and version.is_deleted:
+        raise Refusal(Code.VERSION_SOFT_DELETED, f"{name} {_SOFT_DELETED}")
+    return Change(version.version, _delete(state, [version], is_permanent))
+
+
+def _delete(state: State, versions: Sequence[Version], is_permanent: bool) -> list[records.Record]:
+    subject, numbers = versions[0].subject, {each.version for each in versions}
+    check_writable(state, subject)
+    for version in versions:
+        for user in state.referring_to(version):
+            is_also_deleted = user.subject == subject and user.version in numbers
+            if not is_also_deleted and (is_permanent or not user.is_deleted):
+                raise Refusal(
+                    Code.REFERENCE_EXISTS,
+                    f"One or more references exist to the schema {{magic=1,keytype=SCHEMA,subject={subject},"
+                    f"version={version.version}}}. Delete the schema with the id {user.id} first.",
+                )
+    if is_permanent:
+        return [records.last_id_record(state.last_id), *map(records.tombstone, versions)]
+    changes = [records.version_record(structs.replace(each, is_deleted=True)) for each in versions]
+    if len(versions) == len(state.versions(subject)):  # the subject ends
+        changes += [records.config_record(subject, None)] * (subject in state.configs)
+        changes += [records.mode_record(subject, None)] * (subject in state.modes)
+    return changes

@@ -1,0 +1,58 @@
+"""Finds subjects, versions and ids, or refuses with Confluent's errors."""
+
+from typing import Final
+
+from ottla.schemas.errors import Code, Refusal, shown
+from ottla.schemas.schema import LATEST, NUMBER_MAX, Version
+from ottla.schemas.subjects.state import State
+
+_SUBJECT_LENGTH_MAX: Final = 1_000
+_RESERVED: Final = ("__GLOBAL", "__EMPTY", ".", "..", "")
+
+
+def subject_name(given: str) -> str:
+    """Return a subject without the prefix of the default context. Raises Refusal."""
+    name = given.removeprefix(":.:")
+    if name.startswith(":."):
+        raise Refusal(Code.INVALID_SUBJECT, "This registry has no contexts. Leave out the prefix `:.NAME:`.")
+    if name in _RESERVED or not name.isprintable() or len(name) > _SUBJECT_LENGTH_MAX:
+        raise Refusal(Code.INVALID_SUBJECT, f"The specified subject {shown(ascii(name)[1:-1])} is not valid.")
+    return name
+
+
+def version_number(given: str) -> int:
+    """Return the version in a path, or LATEST. Raises Refusal."""
+    if given.strip().lower() in ("latest", str(LATEST)):
+        return LATEST
+    if not (given.isascii() and given.isdecimal() and len(given) < 12 and 0 < int(given) <= NUMBER_MAX):
+        raise Refusal(
+            Code.INVALID_VERSION,
+            f"The specified version '{given[:50]}' is not a valid version id. Allowed values are between "
+            '[1, 2^31-1] and the string "latest"',
+        )
+    return int(given)
+
+
+def find_versions(state: State, subject: str, *, with_deleted: bool = False) -> list[Version]:
+    """Return at least one version, the oldest first. Raises Refusal."""
+    if versions := state.versions(subject, with_deleted=with_deleted):
+        return versions
+    raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
+
+
+def find_version(state: State, subject: str, number: int, *, with_deleted: bool = False) -> Version:
+    """Raises Refusal."""
+    found = state.version(subject, number)
+    if found is not None and (with_deleted or not found.is_deleted):
+        return found
+    versions = find_versions(state, subject, with_deleted=with_deleted)
+    if number == LATEST:
+        return versions[-1]
+    raise Refusal(Code.VERSION_NOT_FOUND, f"Version {number} not found.")
+
+
+def find_id(state: State, id_or_guid: int | str) -> list[Version]:
+    """Return all versions with an id, also the soft deleted ones. Raises Refusal."""
+    if versions := state.with_id(id_or_guid):
+        return versions
+    raise Refusal(Code.SCHEMA_NOT_FOUND, f"Schema {id_or_guid} not found")

@@ -1,0 +1,47 @@
+"""The records of the topic `_schemas`. Compaction needs the same keys as other registries, byte for byte."""
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from msgspec import json, to_builtins
+
+from ottla.schemas.schema import Version
+
+LAST_ID_SUBJECT: Final = "__last_id"
+"""The subject of a NOOP record, which other registries ignore."""
+
+
+class Record(NamedTuple):
+    """A record without a value deletes its key."""
+
+    key: bytes
+    value: bytes | None
+
+
+def version_record(version: Version) -> Record:
+    value = {**to_builtins(version), "deleted": version.is_deleted}
+    return tombstone(version)._replace(value=json.encode(value))
+
+
+def tombstone(version: Version) -> Record:
+    key = {"keytype": "SCHEMA", "subject": version.subject, "version": version.version, "magic": 1}
+    return Record(json.encode(key), None)
+
+
+def config_record(subject: str | None, config: Mapping[str, Any] | None) -> Record:
+    """None as the subject stands for all subjects."""
+    return _record("CONFIG", subject, config)
+
+
+def mode_record(subject: str | None, mode: str | None) -> Record:
+    return _record("MODE", subject, None if mode is None else {"mode": mode})
+
+
+def last_id_record(id_: int) -> Record:
+    """Keep the highest id when its schema is deleted for good. Records with this id may still exist."""
+    return _record("NOOP", LAST_ID_SUBJECT, {"id": id_})
+
+
+def _record(keytype: str, subject: str | None, value: Mapping[str, Any] | None) -> Record:
+    key = json.encode({"keytype": keytype, "subject": subject, "magic": 0})
+    return Record(key, None if value is None else json.encode(value))
