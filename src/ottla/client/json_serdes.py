@@ -126,6 +126,10 @@ class PydanticJson(Generic[T]):
             "validation_alias" in each for _, each in fields if "serialization_alias" in each
         )
 
+    def schema(self) -> dict[str, Any]:
+        """Return the JSON Schema of what `serialize` writes."""
+        return self._adapter.json_schema(by_alias=self._by_alias, mode="serialization")
+
     def serialize(self, data: T) -> bytes:
         if data is None:
             raise InvalidData("it is null")

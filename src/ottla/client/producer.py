@@ -174,7 +174,7 @@ class Producer(TransactionMethods):
         """
         if isinstance(topic, Topic) and topic.uses_schemas:
             await self._register(topic)
-        name, value, key = serialized(topic, value, key)
+        name, value, key, headers = serialized(topic, value, key, headers)
         if self._trace is None:
             return await self._send(name, value, key, headers, partition, timestamp_ms)
         with self._trace("send", name, headers or ()) as traced:
@@ -263,7 +263,7 @@ class Producer(TransactionMethods):
         else:
             if isinstance(topic, Topic) and topic.uses_schemas:
                 await self._register(topic)
-            name, value, key = serialized(topic, value, key)
+            name, value, key, headers = serialized(topic, value, key, headers)
         if self._trace is not None:
             with self._trace("create", name, headers or ()) as traced:
                 headers = traced
@@ -325,8 +325,13 @@ def _producing_spans() -> Callable[[str, str, Sequence[Header]], AbstractContext
     return producing
 
 
-def serialized(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[str, bytes | None, bytes | None]:
-    """Return the topic's name and the encoded value and key. Raises TypeError."""
+def serialized(
+    topic: str | Topic[Any, Any], value: Any, key: Any, headers: Sequence[Header]
+) -> tuple[str, bytes | None, bytes | None, Sequence[Header]]:
+    """Return the topic's name, the encoded value and key, and the headers. Raises TypeError."""
     if isinstance(topic, Topic):
-        return topic.name, *topic.serialize(value, key)
-    return topic, _RAW.serialize(value), _RAW.serialize(key)
+        value, key = topic.serialize(value, key)
+        if topic.id_headers:
+            value, key, headers = topic.ids_to_headers(value, key, headers or ())
+        return topic.name, value, key, headers
+    return topic, _RAW.serialize(value), _RAW.serialize(key), headers

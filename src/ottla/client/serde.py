@@ -38,10 +38,19 @@ class Serde(Protocol[T]):
 class RegistryError(KafkaError):
     """The schema registry refused a request, or can't be reached."""
 
+    def __init__(self, message: str, *, error_code: int | None = None, is_temporary: bool = False) -> None:
+        super().__init__(message)
+        self.error_code = error_code
+        """That of the response, such as 409 for an incompatible schema."""
+        self.is_temporary = is_temporary
+        """Whether the same request can succeed later."""
+
 
 @runtime_checkable
 class UsesSchemas(Protocol):
     """A serde that needs a schema registry before it converts anything."""
+
+    id_in_header: bool
 
     async def register(self, subject: str) -> None:
         """Make sure that the registry has the schema for writing."""
@@ -54,6 +63,9 @@ class UsesSchemas(Protocol):
 
     async def look_up(self, data: bytes) -> None:
         """Load the schema that `data` was written with. Raises ValueError if the registry lacks it."""
+
+    def header_size(self, data: bytes) -> int:
+        """Return how many bytes at the start of serialized data belong into a header."""
 
 
 class RawBytes:

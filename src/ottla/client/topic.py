@@ -1,13 +1,23 @@
 """Topics with the types of their keys and values."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla.client.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.invalid_data import describe_error
-from ottla.client.serde import RawBytes, RegistryError, Serde, all_schema_serdes, schema_serde, serde_for
+from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
+from ottla.client.serde import (
+    RawBytes,
+    RegistryError,
+    Serde,
+    UsesSchemas,
+    all_schema_serdes,
+    schema_serde,
+    serde_for,
+)
 from ottla.protocol.errors import KafkaError
+from ottla.protocol.records.records import Header
 
 if TYPE_CHECKING:  # the standard library has defaults for type variables from Python 3.13 on
     from typing_extensions import TypeVar as TypeVarWithDefault
@@ -42,6 +52,10 @@ class Topic(Generic[Key, Value]):
             for serde in all_schema_serdes(outer)
         ]
         self.uses_schemas = bool(self._subjects)
+        pairs = zip((KEY_HEADER, VALUE_HEADER), self._schema_serdes, strict=True)
+        self._by_header = {header: serde for header, serde in pairs if serde is not None}
+        self.id_headers = tuple(self._by_header)
+        """The headers in which the key and the value can have the ids of their schemas."""
 
     def __repr__(self) -> str:
         return f"Topic({self.name!r})"
@@ -58,18 +72,16 @@ class Topic(Generic[Key, Value]):
 
     def check_has_schemas(self, record: RawRecord) -> None:
         """Raise SchemaMissing if a schema of the record is not loaded yet, so `deserialize` would block."""
-        for data, serde in zip((record.key, record.value), self._schema_serdes, strict=True):
-            if serde is not None and data is not None and serde.needs_look_up(data):
-                raise SchemaMissing(self, record)
+        if any(serde.needs_look_up(data) for serde, data in self._parts_with_schemas(record)):
+            raise SchemaMissing(self, record)
 
     async def look_up_and_deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
         """Load the schemas of a record, and decode it. Raises UndecodableRecord."""
-        for data, serde in zip((record.key, record.value), self._schema_serdes, strict=True):
-            if serde is not None and data is not None:
-                try:
-                    await serde.look_up(data)
-                except ValueError as error:
-                    raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
+        for serde, data in self._parts_with_schemas(record):
+            try:
+                await serde.look_up(data)
+            except ValueError as error:
+                raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
         return self.deserialize(record)
 
     def serialize(self, value: Value | None, key: Key | None) -> tuple[bytes | None, bytes | None]:
@@ -81,13 +93,28 @@ class Topic(Generic[Key, Value]):
                 f"A record for topic {self.name} can't be encoded: {describe_error(error)}"
             ) from None
 
+    def ids_to_headers(
+        self, value: bytes | None, key: bytes | None, headers: Sequence[Header]
+    ) -> tuple[bytes | None, bytes | None, Sequence[Header]]:
+        """Move the ids of serdes with `id_in_header`. Ids in the given headers belong to another record."""
+        parts, kept = (
+            {KEY_HEADER: key, VALUE_HEADER: value},
+            [h for h in headers if h[0] not in self._by_header],
+        )
+        for name, serde in self._by_header.items():
+            if (data := parts[name]) is not None and (size := serde.header_size(data)):
+                kept.append((name, data[:size]))
+                parts[name] = data[size:]
+        return parts[VALUE_HEADER], parts[KEY_HEADER], kept
+
     def deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
         """Decode key and value. Raises UndecodableRecord, RegistryError."""
         part = "key"
+        whole = ids_from_headers(record, self.id_headers) if self.id_headers and record.headers else record
         try:
-            key = self.key.deserialize(record.key)
+            key = self.key.deserialize(whole.key)
             part = "value"
-            value = self.value.deserialize(record.value)
+            value = self.value.deserialize(whole.value)
         except (TypeError, ValueError) as error:
             raise UndecodableRecord(record, f"The {part} can't be decoded: {describe_error(error)}") from None
         except (ConnectionError, TimeoutError) as error:  # the record may be valid
@@ -95,8 +122,14 @@ class Topic(Generic[Key, Value]):
                 f"The {part}'s serde can't reach a service: {describe_error(error)}"
             ) from None
         return ConsumerRecord(
-            record.topic, record.partition, record.offset, record.timestamp, key, value, *record[6:]
+            record.topic, record.partition, record.offset, record.timestamp, key, value, *whole[6:]
         )
+
+    def _parts_with_schemas(self, record: RawRecord) -> Iterator[tuple[UsesSchemas, bytes]]:
+        whole = ids_from_headers(record, self.id_headers) if record.headers else record
+        for serde, data in zip(self._schema_serdes, (whole.key, whole.value), strict=True):
+            if serde is not None and data is not None:
+                yield serde, data
 
 
 def name_of(topic: str | Topic[Any, Any]) -> str:

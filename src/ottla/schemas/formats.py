@@ -8,7 +8,7 @@ from ottla.schemas.errors import InvalidSchema
 from ottla.schemas.parsed import Dependencies, Kind, Parsed
 
 FOLDERS: Final[dict[Kind, str]] = {"JSON": "json_schema", "PROTOBUF": "protobuf", "AVRO": "avro"}
-"""Each has `parse.parse` and `compare.compare`. They are imported on first use, as Protobuf's needs packages."""
+"""Each has `parse.parse` and `compare.compare`. They are imported on first use: Protobuf's needs packages."""
 _OTHER_FORMAT: Final = Rule(
     "SCHEMA_TYPE_CHANGED",
     "{reader} is {ours}, and {writer} is {theirs}.",

@@ -7,6 +7,7 @@ from typing import Any, Final, Protocol
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.murmur2 import key_hash
 from ottla.client.invalid_data import describe_error
+from ottla.client.topic import Topic
 from ottla.protocol.records.records import Header
 from ottla.streams.failures import WrongResult
 from ottla.streams.state.subscriptions import Response
@@ -35,6 +36,9 @@ def start_sink(
     serialize_key, serialize_value = sink.key.serialize, sink.value.serialize
     topic = topology.topic(sink.topic)
     partitioner = _partitioner(sink, is_output=topic == sink.topic)
+    typed = Topic(topic, key=sink.key, value=sink.value)
+    if typed.id_headers:
+        add = partial(_add_with_id_headers, typed, add)
 
     def write(key: Any, value: Any, timestamp: int) -> None:
         try:
@@ -50,6 +54,14 @@ def start_sink(
         add((topic, partition_hash, key_bytes, value_bytes, timestamp, current.headers))
 
     return write
+
+
+def _add_with_id_headers(
+    topic: Topic[Any, Any], add: Callable[[EncodedRecord], None], record: EncodedRecord
+) -> None:
+    name, partition_hash, key, value, timestamp, headers = record
+    value, key, headers = topic.ids_to_headers(value, key, headers)
+    add((name, partition_hash, key, value, timestamp, headers))
 
 
 def _write_to_chosen(sink: ChoosingSink, start: Callable[[Sink], RecordHandler]) -> RecordHandler:

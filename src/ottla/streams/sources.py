@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.invalid_data import InvalidData, describe_error
+from ottla.client.schema_ids import ids_from_headers
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.streams.state.segments import TIME_MAX
@@ -40,6 +41,7 @@ def _as_timestamp(time: object) -> int:
 
 def decoded_timestamp(source: Source, record: RawRecord) -> int | None:
     """Return the timestamp with which a task processes a record, or None if the record is undecodable."""
+    record = ids_from_headers(record, source.id_headers)
     try:
         key, value = source.key.deserialize(record.key), source.value.deserialize(record.value)
         if source.timestamp is None:
@@ -53,6 +55,7 @@ def decoded_timestamp(source: Source, record: RawRecord) -> int | None:
 
 def restore_if_decodable(store: Any, source: Source, record: RawRecord) -> None:
     """Apply a record to the store of a table that is a copy of its topic."""
+    record = ids_from_headers(record, source.id_headers)
     timestamp = decoded_timestamp(source, record)
     if record.key is not None and timestamp is not None:
         # Encode the key again, as the task does. The producer may have used another version of the schema.

@@ -8,6 +8,7 @@ from typing import Any, Literal
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.invalid_data import describe_error
+from ottla.client.schema_ids import ids_from_headers
 from ottla.client.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
@@ -41,8 +42,8 @@ from ottla.streams.topology import (
 )
 
 _Decoder = Callable[[bytes | None], Any]
-_StartedSource = tuple[_Decoder, _Decoder, TimestampExtractor | None, RecordHandler]
-"""The decoders of key and value, the extractor of timestamps, and the function that gets the records."""
+_StartedSource = tuple[_Decoder, _Decoder, TimestampExtractor | None, RecordHandler, tuple[str, ...]]
+"""The decoders of key and value, the extractor of timestamps, the handler of records, and `id_headers`."""
 
 
 class Task:
@@ -125,7 +126,13 @@ class Task:
         for node in self.subtopology.nodes:
             if isinstance(node, Source):
                 forward = TaskContext(self, node).forward
-                source = node.key.deserialize, node.value.deserialize, node.timestamp, forward
+                source = (
+                    node.key.deserialize,
+                    node.value.deserialize,
+                    node.timestamp,
+                    forward,
+                    node.id_headers,
+                )
                 started |= dict.fromkeys(map(self.topology.topic, node.topics), source)
         return started
 
@@ -184,7 +191,9 @@ class Task:
 
     def _process(self, record: RawRecord) -> None:
         topic, _, _, timestamp, key_bytes, value_bytes, _, _, _, _ = record
-        decode_key, decode_value, extract, forward = self._sources[topic]
+        decode_key, decode_value, extract, forward, id_headers = self._sources[topic]
+        if id_headers and record.headers:
+            _, _, _, _, key_bytes, value_bytes, self.headers, *_ = ids_from_headers(record, id_headers)
         try:
             key, value = decode_key(key_bytes), decode_value(value_bytes)
         except RegistryError:

@@ -4,11 +4,12 @@ import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, Final, Literal, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serde import Serde, all_schema_serdes, writes_sets
+from ottla.client.topic import Topic
 from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
@@ -102,7 +103,7 @@ class ProcessorContext(Protocol):
         """Call `function` regularly, but only when no earlier record is still on its way to the task."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Source:
     """Reads topics."""
 
@@ -113,6 +114,11 @@ class Source:
     timestamp: TimestampExtractor | None = None
     parents: tuple[str, ...] = ()
     stores: tuple[str, ...] = ()
+
+    @cached_property
+    def id_headers(self) -> tuple[str, ...]:
+        """The headers in which a record can have the ids of its schemas."""
+        return Topic(self.name, key=self.key, value=self.value).id_headers
 
 
 @dataclass(slots=True)
@@ -318,7 +324,12 @@ class Topology:
             topic: (stores[topic], source)
             for topic, source in subtopology.sources.items()
             if topic in stores
-            and (self.can_skip_records or source.timestamp is not None or all_schema_serdes(source.key))
+            and (
+                self.can_skip_records
+                or source.timestamp is not None
+                or all_schema_serdes(source.key)
+                or source.id_headers
+            )
         }
 
     def children(self, name: str) -> list[Node]:

@@ -15,13 +15,24 @@ if TYPE_CHECKING:
     from ottla.testing.connect.sink_driver import SinkDriver
     from ottla.testing.connect.source_driver import SourceDriver
     from ottla.testing.kafka import Kafka
+    from ottla.testing.registries import schema_registry
 
-__all__ = ["Kafka", "SinkDriver", "SourceDriver", "broker", "broker_process", "check_sink", "check_source"]
-_OF_CONNECT = {
+__all__ = [
+    "Kafka",
+    "SinkDriver",
+    "SourceDriver",
+    "broker",
+    "broker_process",
+    "check_sink",
+    "check_source",
+    "schema_registry",
+]
+_MODULES = {
     "SinkDriver": "connect.sink_driver",
     "SourceDriver": "connect.source_driver",
     "check_sink": "connect.checks",
     "check_source": "connect.checks",
+    "schema_registry": "registries",
 }
 
 
@@ -31,4 +42,4 @@ if not TYPE_CHECKING:  # type checkers would accept any misspelt name
         """Import the broker lazily: pytest loads this package even without the broker's dependencies."""
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(f"ottla.testing.{_OF_CONNECT.get(name, 'brokers')}"), name)
+        return getattr(import_module(f"ottla.testing.{_MODULES.get(name, 'brokers')}"), name)

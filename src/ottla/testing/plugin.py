@@ -1,7 +1,8 @@
 """Fixtures for pytest, which are available when the package is installed.
 
 `kafka` is a broker in this process, `kafka_process` one in its own process. Each starts once for all tests.
-`kafka_topic` is a new topic for each test. `streams_driver` runs an application of `ottla.streams`.
+`kafka_topic` is a new topic for each test, and `schema_registry_url` a new registry.
+`streams_driver` runs an application of `ottla.streams`.
 """
 
 from collections.abc import Callable, Iterator
@@ -56,6 +57,15 @@ def kafka_process() -> "Iterator[Kafka]":
 
     with broker_process() as running:
         yield running
+
+
+@pytest.fixture
+def schema_registry_url(kafka: "Kafka") -> Iterator[str]:
+    """The address of an empty schema registry, for Ottla's client and for any other."""
+    from ottla.testing.registries import schema_registry
+
+    with schema_registry(kafka) as url:
+        yield url
 
 
 @pytest.fixture

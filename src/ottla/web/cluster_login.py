@@ -1,11 +1,12 @@
 """Verifies credentials by logging in to the cluster with them, and asks it for the user's permissions."""
 
+from collections.abc import Collection
 from dataclasses import fields, replace
 from http import HTTPStatus
 from typing import Any, Final
 
 from ottla.client.cluster import Cluster
-from ottla.client.core.admin.permissions import cluster_permissions, topic_permissions
+from ottla.client.core.admin.permissions import cluster_permissions, permissions_by_topic
 from ottla.net.client_settings import ClientSettings, SaslMechanism
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import AuthenticationFailed, KafkaError
@@ -14,6 +15,7 @@ from ottla.web.users import Credentials, User, not_logged_in
 
 _SCRAM: Final[tuple[SaslMechanism, ...]] = ("SCRAM-SHA-512", "SCRAM-SHA-256")
 _WITH_PASSWORD: Final[tuple[SaslMechanism, ...]] = (*_SCRAM, "PLAIN")
+_TOPICS_PER_REQUEST: Final = 1_000
 _TIMEOUT_MS: Final = 10_000
 _ADVICE: Final = "Log in with your name and password for the Kafka cluster, or with a Bearer token."
 
@@ -45,7 +47,7 @@ class ClusterLogin:
     async def verify(self, credentials: Credentials) -> User:
         for settings in self._attempts(credentials):
             user = _ClusterUser(replace(settings, default_api_timeout_ms=_TIMEOUT_MS))
-            if await user.permissions(None) is not None:
+            if await user.load([None]):
                 return user
         raise not_logged_in(_ADVICE)
 
@@ -69,25 +71,31 @@ class _ClusterUser(User):
         self._permissions: dict[str | None, frozenset[Operation]] = {}
 
     async def require(self, operation: Operation, topic: str | None) -> None:
-        permitted = await self.permissions(topic)
-        if permitted is None:
-            raise not_logged_in(_ADVICE)
-        if operation not in permitted:
+        if not await self.permitted(operation, [topic]):
             resource = "the cluster" if topic is None else f"the topic {topic}"
             text = f"This request needs the Kafka permission {operation.name} on {resource}."
             raise HttpError(HTTPStatus.FORBIDDEN, text)
 
-    async def permissions(self, topic: str | None) -> frozenset[Operation] | None:
-        """Return None if the cluster refuses the login. Raises HttpError if it does not respond."""
-        if topic not in self._permissions:
+    async def permitted(self, operation: Operation, topics: Collection[Any]) -> Collection[str]:
+        if not await self.load(topics):
+            raise not_logged_in(_ADVICE)
+        return {each for each in topics if operation in self._permissions.get(each, ())}
+
+    async def load(self, topics: Collection[str | None]) -> bool:
+        """Ask for unknown permissions. Returns False if the cluster refuses the login. Raises HttpError."""
+        if missing := [each for each in topics if each not in self._permissions]:
             cluster = Cluster(self._settings.addresses, self._settings, lambda _: None)
             try:
-                call = cluster_permissions() if topic is None else topic_permissions(topic)
-                self._permissions[topic] = await cluster.call(call)
+                if None in missing:
+                    self._permissions[None] = await cluster.call(cluster_permissions())
+                names = [each for each in missing if each is not None]
+                for at in range(0, len(names), _TOPICS_PER_REQUEST):
+                    call = permissions_by_topic(names[at : at + _TOPICS_PER_REQUEST])
+                    self._permissions.update((await cluster.call(call)).items())
             except AuthenticationFailed:
-                return None
+                return False
             except KafkaError as error:
                 raise unavailable(f"The cluster can't check the login now: {error}") from None
             finally:
                 await cluster.close()
-        return self._permissions[topic]
+        return True

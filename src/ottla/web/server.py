@@ -52,7 +52,7 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
                 listen = partial(
                     listen, ssl=listener_context(service.tls), ssl_handshake_timeout=_HANDSHAKE_S
                 )
-            bound = await bind(listener, sockets)
+            bound = service.sockets or await bind(listener, sockets)
             for each in bound:
                 stack.push_async_callback(stop_listening, await listen(sock=each))
             listeners.append(listener._replace(port=bound[0].getsockname()[1]))

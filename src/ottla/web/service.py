@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from socket import socket
 
 from ottla.net.tls.settings import TlsSettings
 from ottla.web.listeners import Listener
@@ -15,6 +16,8 @@ class Service:
     name: str
     """For log lines, such as "The REST interface"."""
     listeners: Sequence[Listener]
+    sockets: Sequence[socket] = ()
+    """Those of the only listener, if another process has opened its port."""
     tls: TlsSettings | None = None
     """Required if a listener has the scheme `https`."""
     login: Login | None = None

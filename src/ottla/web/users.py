@@ -2,6 +2,7 @@
 
 import binascii
 from base64 import b64decode, b64encode
+from collections.abc import Collection
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final, Protocol
@@ -48,6 +49,11 @@ class User:
 
     async def require(self, operation: Operation, topic: str | None) -> None:
         """Raise HttpError unless Kafka allows this user an operation on a topic. None means the cluster."""
+
+    async def permitted(self, operation: Operation, topics: Collection[str]) -> Collection[str]:
+        """Return those of many topics on which Kafka allows an operation. Raises HttpError."""
+        del operation
+        return topics
 
 
 ANYONE: Final = User()

@@ -20,6 +20,8 @@ on first use. With FILE, run the node that this properties file configures, like
   --dir DIRECTORY        the same as DIRECTORY
   --port PORT            the port for clients (9092); 0 selects a free port, and prints
                          bootstrap.servers=HOST:PORT when clients can connect
+  --registry-port PORT   the port of the schema registry, which starts at its first request. Without FILE
+                         and --port it is 8081, and else there is no registry. `none` opens no port
   --secure               encrypt all connections, and require a login. DIRECTORY/client.properties is the
                          configuration for clients
   --temporary            use a new directory, and delete it when the node stops
@@ -28,7 +30,7 @@ on first use. With FILE, run the node that this properties file configures, like
   --env                  also read properties from KAFKA_* variables, like Kafka's image
   --log-format FORMAT    text (Kafka's pattern, the default) or json
 """
-_VALUED = ("--dir", "--port", "--nodes", "--override", "--log-format")
+_VALUED = ("--dir", "--port", "--registry-port", "--nodes", "--override", "--log-format")
 _NODES_MAX = 9
 
 
@@ -43,6 +45,8 @@ class StartArguments:
         self.properties_file: str | None = None
         self.directory: str | None = None
         self.port = 9092
+        self.registry_port: int | None = None
+        """0 opens no port. None leaves the choice to the other arguments."""
         self.nodes = 1
         self.temporary = self.secure = self.environment = self.help = False
         self.overrides: list[str] = []
@@ -127,6 +131,10 @@ def _set_option(given: StartArguments, name: str, value: str) -> None:
             if not value.isdecimal() or int(value) > 65_535:
                 raise UsageError(f"--port takes a number up to 65535, not '{value}'.")
             given.port = int(value)
+        case "--registry-port":
+            if value != "none" and not (value.isdecimal() and 0 < int(value) <= 65_535):
+                raise UsageError(f"--registry-port takes a number from 1 to 65535 or none, not '{value}'.")
+            given.registry_port = 0 if value == "none" else int(value)
         case "--nodes":
             if not value.isdecimal() or not 1 <= int(value) <= _NODES_MAX:
                 raise UsageError(f"--nodes takes a number from 1 to {_NODES_MAX}, not '{value}'.")
@@ -140,6 +148,8 @@ def _set_option(given: StartArguments, name: str, value: str) -> None:
 def _check(given: StartArguments) -> None:
     if given.properties_file is not None and (given.directory is not None or given.temporary):
         raise UsageError("The directory is the file's: log.dirs.")
+    if given.properties_file is not None and given.registry_port:
+        raise UsageError("With FILE, the registry is a command of its own: registry.")
     if given.temporary and given.directory is not None:
         raise UsageError("--temporary takes no directory.")
     if given.secure and (given.properties_file is not None or given.nodes > 1):
@@ -156,8 +166,14 @@ def _start(given: StartArguments) -> None:
 
     on_terminal = sys.stdout.isatty() and given.log_format == "text"
     configure_logging(given.log_format, level="WARN" if on_terminal else "INFO")
-    welcome = _print_secure_welcome if given.secure else _print_welcome
-    on_started = welcome if on_terminal else _print_address if given.port == 0 else _log_ready
+
+    def on_started(node: "Node") -> None:
+        services = _open_services(given, _addresses(node), node.config.log_dirs[0])
+        if on_terminal:
+            (_print_secure_welcome if given.secure else _print_welcome)(node, services)
+        else:
+            (_print_address if given.port == 0 else _log_ready)(node)
+
     environment = environment_properties(os.environ) if given.environment else {}
     if given.properties_file is not None:
         from ottla.net.jaas_file import with_jaas_file
@@ -173,7 +189,14 @@ def _start(given: StartArguments) -> None:
         if given.nodes > 1:
             from ottla.server.node.local_cluster.processes import run_cluster
 
-            run_cluster(directory, given.nodes, given.port, given.overrides, given.log_format)
+            run_cluster(
+                directory,
+                given.nodes,
+                given.port,
+                given.overrides,
+                given.log_format,
+                lambda addresses: _open_services(given, addresses, directory),
+            )
             return
         ports = choose_ports(given.port)
         properties = alone_properties(directory, ports)
@@ -185,6 +208,24 @@ def _start(given: StartArguments) -> None:
     finally:
         if given.temporary:
             _remove(directory)
+
+
+def _open_services(given: StartArguments, brokers: list[str], directory: str) -> str:
+    """Open the port of the schema registry, and return its line for the user."""
+    is_plain = given.port == 9092 and given.properties_file is None and not given.environment
+    port = 8081 * is_plain if given.registry_port is None else given.registry_port
+    if not port or not brokers:
+        return ""
+    from ottla.cli.shared.on_demand import serve_on_demand
+
+    url = f"{'https' if given.secure else 'http'}://localhost:{port}"
+    arguments = [f"--bootstrap-server={','.join(brokers)}", f"--override=listeners={url}"]
+    if given.secure:
+        from ottla.server.node.secure_start import CLIENT_FILE, KEYS_FILE
+
+        arguments += [f"--command-config={directory}/{CLIENT_FILE}"]
+        arguments += [f"--override=ssl.keystore.location={directory}/{KEYS_FILE}"]
+    return f"  schemas  {url}\n" if serve_on_demand("registry", port, arguments) else ""
 
 
 def _secure(directory: str, ports: "Ports") -> dict[str, str]:
@@ -246,24 +287,26 @@ def _addresses(node: "Node") -> list[str]:
     return [f"{each.host}:{each.port}" for each in node.config.advertised if each.kind == "broker"]
 
 
-def _print_welcome(node: "Node") -> None:
+def _print_welcome(node: "Node", services: str) -> None:
     """Print addresses and hints for a user at a terminal."""
-    _print(f"{_ready_line(node)}\n  data   {', '.join(node.config.log_dirs)}\n  stop   Ctrl-C\n")
+    _print(
+        f"{_ready_line(node)}\n{services}  data     {', '.join(node.config.log_dirs)}\n  stop     Ctrl-C\n"
+    )
 
 
-def _print_secure_welcome(node: "Node") -> None:
+def _print_secure_welcome(node: "Node", services: str) -> None:
     """Print how to connect to a node that requires a login, and how to add users."""
     from ottla.ottla_command import ottla_command
     from ottla.server.node.secure_start import CLIENT_FILE
 
-    _print_welcome(node)
+    _print_welcome(node, services)
     client, directory = node.config.advertised[0], node.config.log_dirs[0]
     server = ["--bootstrap-server", f"{client.host}:{client.port}"]
     server += ["--command-config", f"{directory}/{CLIENT_FILE}"]
     new_user = ["--alter", "--add-config", "SCRAM-SHA-512=[password=secret]"]
     new_user += ["--entity-type", "users", "--entity-name", "alice"]
     _print(
-        f"  login  with the configuration {directory}/{CLIENT_FILE}\n\n"
+        f"  login    with the configuration {directory}/{CLIENT_FILE}\n\n"
         f"List topics:  {ottla_command('topics', *server, '--list')}\n"
         f"Add a user:   {ottla_command('configs', *server, *new_user)}\n"
     )

@@ -117,7 +117,7 @@ class Producer(BlockingClient[producer.Producer]):
         timestamp_ms: int | None = None,
     ) -> RecordMetadata:
         """Write a record, and return its partition and offset. See `ottla.client.Producer.send`."""
-        name, value, key = _serialized(topic, value, key)
+        name, value, key, headers = _serialized(topic, value, key, headers)
         send = partial(
             self._client.send,
             name,
@@ -171,7 +171,7 @@ class Producer(BlockingClient[producer.Producer]):
         `on_delivery` runs in a thread of this producer. It may block, and may call any client.
         """
         self._caller.check_process()
-        name, value, key = _serialized(topic, value, key)
+        name, value, key, headers = _serialized(topic, value, key, headers)
         if on_delivery is not None:
             check_callback(on_delivery)
             self._callbacks.prepare()
@@ -234,10 +234,12 @@ class Producer(BlockingClient[producer.Producer]):
         return result
 
 
-def _serialized(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[str, bytes | None, bytes | None]:
+def _serialized(
+    topic: str | Topic[Any, Any], value: Any, key: Any, headers: Sequence[Header]
+) -> tuple[str, bytes | None, bytes | None, Sequence[Header]]:
     if isinstance(topic, Topic) and topic.uses_schemas:
         topic.register_blocking()
-    return producer.serialized(topic, value, key)
+    return producer.serialized(topic, value, key, headers)
 
 
 class _InlineExecutor(ThreadPoolExecutor):

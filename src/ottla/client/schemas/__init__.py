@@ -4,14 +4,16 @@ Install their packages with `pip install "path/to/ottla[schemas]"`.
 """
 
 from ottla.client.schemas.json_schema import JsonSchema
+from ottla.client.schemas.one_of import OneOf
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.serde import RegistryError
+from ottla.ottla_command import install_command
 
 try:
     from ottla.client.schemas.avro import Avro
     from ottla.client.schemas.protobuf import Protobuf
 except ModuleNotFoundError as error:
-    error.add_note("Install it with: pip install 'path/to/ottla[schemas]'")
+    error.add_note(f"Install it with: {install_command('schemas')}")
     raise
 
-__all__ = ["Avro", "JsonSchema", "Protobuf", "RegistryError", "SchemaRegistry"]
+__all__ = ["Avro", "JsonSchema", "OneOf", "Protobuf", "RegistryError", "SchemaRegistry"]

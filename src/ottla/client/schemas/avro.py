@@ -1,6 +1,5 @@
 """Avro with registered schemas."""
 
-import json
 import math
 from collections.abc import Sequence
 from datetime import datetime, time
@@ -15,9 +14,10 @@ from ottla.client.invalid_data import InvalidData
 from ottla.client.round_trip import check_reads_back, from_msgspec, is_equal
 from ottla.client.schemas.avro_defaults import convert_defaults
 from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
-from ottla.client.schemas.backends import Schema
-from ottla.client.schemas.registered import RegisteredSerde
+from ottla.client.schemas.avro_references import standing_alone, with_references
+from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
+from ottla.client.schemas.schema import Schema, parsed
 
 T = TypeVar("T")
 _FLOAT_PRECISION: Final = 2**-23
@@ -33,21 +33,36 @@ class Avro(RegisteredSerde[T]):
     """
 
     def __init__(
-        self, registry: SchemaRegistry, schema: str, type_: type[T], *, references: Sequence[str] = ()
+        self,
+        registry: SchemaRegistry,
+        schema: str,
+        type_: type[T],
+        *,
+        references: Sequence[str] = (),
+        subject_strategy: SubjectStrategy = "topic",
+        id_in_header: bool = False,
     ) -> None:
         """`schema` is the Avro schema as JSON text. `references` are the schemas of types that it only names.
 
-        The schema is registered with these types included.
+        Each of these is registered under its full name. Raises ValueError for an invalid schema.
         """
-        whole = _with_references(schema, references)
-        super().__init__(registry, Schema("AVRO", json.dumps(whole) if references else schema))
+        own = with_references(schema, references)
+        super().__init__(registry, own, parsed(own).name, subject_strategy, id_in_header)
+        whole = standing_alone(own)
         self._named: dict[str, Any] = {}
         self._type, self._parsed = type_, parse_schema(whole, self._named)
         named: dict[str, Any] = {}
         self._envelope = _parse_in_envelope(whole, named)
         convert_defaults(named)
-        self._writers: dict[Schema, Any] = {self._schema: self._envelope}
+        self._writers: dict[Schema, Any] = {self.schema: self._envelope}
         self._needs_names = _has_union_of_records(self._parsed, self._named)
+
+    def is_for_value(self, data: object) -> bool:
+        return type(data) is self._type
+
+    def is_for_content(self, content: bytes, schema: Schema) -> bool:
+        name = parsed(schema).name
+        return name == self.name or name in parsed(self.schema).model.aliases
 
     def _encode(self, data: T) -> bytes:
         out, datum = BytesIO(), None
@@ -57,7 +72,7 @@ class Avro(RegisteredSerde[T]):
         except Exception:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
             raise InvalidData(f"it does not match the Avro schema{self._invalid_field(datum)}") from None
         encoded = out.getvalue()
-        read = self._decode(encoded, self._schema)
+        read = self._decode(encoded, self.schema)
         if read != data:
             check_reads_back(without_names(data), read, _is_rounded)
         return encoded
@@ -65,9 +80,7 @@ class Avro(RegisteredSerde[T]):
     def _decode(self, data: bytes, schema: Schema) -> T:
         try:
             if schema not in self._writers:
-                self._writers[schema] = _parse_in_envelope(
-                    _with_references(schema.text, schema.references), {}
-                )
+                self._writers[schema] = _parse_in_envelope(standing_alone(schema), {})
             writer = self._writers[schema]
             reader = None if writer is self._envelope else self._envelope
             read: Any = schemaless_reader(BytesIO(data), writer, reader, return_record_name=self._needs_names)
@@ -120,26 +133,3 @@ def _has_union_of_records(schema: Any, named: dict[str, Any]) -> bool:
         return False
     inner = [schema.get("items"), schema.get("values"), *(each["type"] for each in schema.get("fields", ()))]
     return any(_has_union_of_records(each, named) for each in inner)
-
-
-def _with_references(text: str, references: Sequence[str]) -> Any:
-    """Return a schema in which the first use of each referenced type is replaced by its definition."""
-    unused = {_full_name(each["name"], each.get("namespace")): each for each in map(json.loads, references)}
-
-    def include(schema: Any, namespace: str | None) -> Any:
-        if isinstance(schema, list):
-            return [include(each, namespace) for each in schema]
-        if isinstance(schema, str):
-            definition = unused.pop(_full_name(schema, namespace), None) or unused.pop(schema, None)
-            return schema if definition is None else include({"namespace": "", **definition}, None)
-        if schema["type"] == "record":
-            inner = _full_name(schema["name"], schema.get("namespace", namespace)).rpartition(".")[0]
-            return {**schema, "fields": [include(each, inner) for each in schema["fields"]]}
-        types = {key: include(schema[key], namespace) for key in ("type", "items", "values") if key in schema}
-        return schema | types
-
-    return include(json.loads(text), None) if references else json.loads(text)
-
-
-def _full_name(name: str, namespace: str | None) -> str:
-    return f"{namespace}.{name}" if namespace and "." not in name else name

@@ -1,23 +1,52 @@
 """JSON with registered schemas."""
 
-from typing import TypeVar
+from typing import Any, Final, TypeVar, get_origin
 
 from msgspec.json import encode, schema
 
-from ottla.client.json_serdes import Json
-from ottla.client.schemas.backends import Schema
-from ottla.client.schemas.registered import RegisteredSerde
+from ottla.client.json_serdes import Json, PydanticJson, has_pydantic_model
+from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
+from ottla.client.schemas.schema import Schema, parsed
 
 T = TypeVar("T")
+_DRAFT: Final = "https://json-schema.org/draft/2020-12/schema"
 
 
 class JsonSchema(RegisteredSerde[T]):
-    """JSON as objects of `type_`: a dataclass or a `msgspec` struct. Its schema is made from the type."""
+    """JSON as objects of `type_`: a dataclass, a `msgspec` struct or a pydantic model.
 
-    def __init__(self, registry: SchemaRegistry, type_: type[T]) -> None:
-        super().__init__(registry, Schema("JSON", encode(schema(type_)).decode()))
-        self._json = Json(type_)
+    The schema is made from the type. It allows only the declared properties, so that each registry lets the
+    type gain a field with a default. This serde itself ignores other properties when it reads.
+    """
+
+    def __init__(
+        self,
+        registry: SchemaRegistry,
+        type_: type[T],
+        *,
+        additional_properties: bool = False,
+        subject_strategy: SubjectStrategy = "topic",
+        id_in_header: bool = False,
+    ) -> None:
+        """Set `additional_properties` for a subject whose `compatibilityPolicy` is LENIENT."""
+        self._json = PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)
+        made = self._json.schema() if isinstance(self._json, PydanticJson) else schema(type_)
+        if "$ref" in made and "title" not in made:  # the strategies for subjects take the title
+            made["title"] = made["$defs"][made["$ref"].rpartition("/")[2]].get("title")
+        for each in () if additional_properties else (made, *made.get("$defs", {}).values()):
+            if "properties" in each:
+                each.setdefault("additionalProperties", False)
+        made = {"$schema": _DRAFT, **{key: value for key, value in made.items() if value is not None}}
+        self._class: Any = get_origin(type_) or type_
+        text = encode(made).decode()
+        super().__init__(registry, Schema("JSON", text), made.get("title"), subject_strategy, id_in_header)
+
+    def is_for_value(self, data: object) -> bool:
+        return type(data) is self._class
+
+    def is_for_content(self, content: bytes, schema: Schema) -> bool:
+        return parsed(schema).name == self.name
 
     def _encode(self, data: T) -> bytes:
         return self._json.serialize(data)

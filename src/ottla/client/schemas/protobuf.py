@@ -1,32 +1,50 @@
 """Protocol Buffers with registered schemas."""
 
 from base64 import b64encode
-from itertools import islice
-from typing import TypeVar
+from functools import cache
+from typing import Any, Final, TypeVar
 
-from google.protobuf.descriptor import Descriptor
 from google.protobuf.message import DecodeError, EncodeError, Message
 
 from ottla.client.invalid_data import InvalidData
-from ottla.client.schemas.backends import Schema
-from ottla.client.schemas.registered import RegisteredSerde
+from ottla.client.schemas.message_indexes import message_at, read_indexes, write_indexes
+from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
-from ottla.protocol.wire.primitives import put_varint
+from ottla.client.schemas.schema import Schema, parsed
 
 M = TypeVar("M", bound=Message)
-_VARINT_CONTINUES = 0x80
-_TOO_DEEP_SIZE_MIN = 200
+_TOO_DEEP_SIZE_MIN: Final = 200
 """Parsers refuse more than 100 levels, and each level takes at least two bytes."""
+_BUILT_IN: Final = ("google/protobuf/", "google/type/", "confluent/")
+"""Files that each registry has."""
 
 
 class Protobuf(RegisteredSerde[M]):
-    """Messages of one generated class. The file that defines it may import only Google's standard types."""
+    """Messages of one generated class. Each file that it imports is registered under its name."""
 
-    def __init__(self, registry: SchemaRegistry, message: type[M]) -> None:
+    def __init__(
+        self,
+        registry: SchemaRegistry,
+        message: type[M],
+        *,
+        subject_strategy: SubjectStrategy = "topic",
+        id_in_header: bool = False,
+    ) -> None:
         descriptor = message.DESCRIPTOR
-        text = b64encode(descriptor.file.serialized_pb).decode()
-        super().__init__(registry, Schema("PROTOBUF", text))
-        self._message, self._indexes = message, _message_indexes(descriptor)
+        super().__init__(
+            registry, _schema_of(descriptor.file), descriptor.full_name, subject_strategy, id_in_header
+        )
+        self._message = message
+
+    def is_for_value(self, data: object) -> bool:
+        return isinstance(data, self._message)
+
+    def is_for_content(self, content: bytes, schema: Schema) -> bool:
+        file = self._message.DESCRIPTOR.file if schema is self.schema else parsed(schema).model.descriptor
+        return bool(message_at(file, read_indexes(content)[0]).full_name == self.name)
+
+    def _place(self) -> bytes:
+        return write_indexes(self._message.DESCRIPTOR)
 
     def _encode(self, data: M) -> bytes:
         if not isinstance(data, self._message):
@@ -40,39 +58,19 @@ class Protobuf(RegisteredSerde[M]):
                 self._message.FromString(content)
             except DecodeError:
                 raise InvalidData("it is nested too deeply to be read again") from None
-        return self._indexes + content
+        return content
 
     def _decode(self, data: bytes, schema: Schema) -> M:
         found: M = self._message()
         try:
-            found.ParseFromString(data[_indexes_size(data) :])
+            found.ParseFromString(data[1 if data[:1] == b"\0" else read_indexes(data)[1] :])
         except DecodeError:
             raise InvalidData(f"it is not a valid `{self._message.__name__}`") from None
         return found
 
 
-def _indexes_size(data: bytes) -> int:
-    """Return the size of the writer's message indexes. Its file can have the message in another place."""
-    if data[:1] == b"\0":
-        return 1
-    # A count and that many indexes follow, as zigzag varints. Only the last byte of a varint is below 128.
-    ends = (at + 1 for at, byte in enumerate(data) if byte < _VARINT_CONTINUES)
-    end = next(islice(ends, data[0] // 2, None), None) if data else None
-    if end is None or data[0] % 2 or data[0] >= _VARINT_CONTINUES:
-        raise InvalidData("its message indexes are invalid")
-    return end
-
-
-def _message_indexes(descriptor: Descriptor) -> bytes:
-    """Return where the message is in its file: the length of the path and its indexes, or 0 for the first."""
-    path: list[int] = []
-    while (parent := descriptor.containing_type) is not None:
-        path.insert(0, [each.name for each in parent.nested_types].index(descriptor.name))
-        descriptor = parent
-    path.insert(0, list(descriptor.file.message_types_by_name).index(descriptor.name))
-    if path == [0]:
-        return b"\0"
-    out = bytearray()
-    for number in (len(path), *path):
-        put_varint(out, number)
-    return bytes(out)
+@cache
+def _schema_of(file: Any) -> Schema:
+    imported = [each for each in file.dependencies if not each.name.startswith(_BUILT_IN)]
+    references = tuple((each.name, _schema_of(each)) for each in imported)
+    return Schema("PROTOBUF", b64encode(file.serialized_pb).decode(), references)

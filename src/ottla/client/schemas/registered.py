@@ -1,62 +1,107 @@
 """What all serdes with registered schemas share."""
 
 from abc import ABC, abstractmethod
-from struct import Struct
-from typing import Generic, TypeVar
+from typing import Generic, Literal, TypeVar, get_args
 
 from ottla.client.invalid_data import InvalidData
-from ottla.client.schemas.backends import Schema
+from ottla.client.schema_ids import id_prefix, split_id
 from ottla.client.schemas.registry import SchemaRegistry
+from ottla.client.schemas.schema import Schema, SchemaId
 from ottla.client.serde import RegistryError
 
 T = TypeVar("T")
-_HEADER = Struct(">bi")
-_MAGIC = 0
+SubjectStrategy = Literal["topic", "record", "topic_record"]
+"""The subject is `TOPIC-value`, the full name of the record, or `TOPIC-` and that name."""
+
+
+def subject_for(strategy: SubjectStrategy, topic_subject: str, name: str | None) -> str:
+    """Return the subject of a record with this full name. `topic_subject` is `TOPIC-key` or `TOPIC-value`."""
+    if strategy not in get_args(SubjectStrategy):
+        raise ValueError(f"subject_strategy must be one of {', '.join(get_args(SubjectStrategy))}.")
+    if strategy != "topic" and name is None:
+        raise ValueError(f"The subject strategy {strategy} needs a schema with a name, such as a record.")
+    topic = topic_subject.rpartition("-")[0]
+    return {"topic": topic_subject, "record": str(name), "topic_record": f"{topic}-{name}"}[strategy]
 
 
 class RegisteredSerde(ABC, Generic[T]):
     """Writes a magic byte and the id of the schema before the data."""
 
-    def __init__(self, registry: SchemaRegistry, schema: Schema) -> None:
-        self._registry, self._schema = registry, schema
-        self._header: bytes | None = None
+    def __init__(
+        self,
+        registry: SchemaRegistry,
+        schema: Schema,
+        name: str | None,
+        subject_strategy: SubjectStrategy,
+        id_in_header: bool,
+    ) -> None:
+        subject_for(subject_strategy, "", name)
+        self.registry, self.schema, self.name = registry, schema, name
+        self.subject_strategy, self.id_in_header = subject_strategy, id_in_header
+        self._prefix: bytes | None = None
+
+    def subject(self, topic_subject: str) -> str:
+        return subject_for(self.subject_strategy, topic_subject, self.name)
 
     async def register(self, subject: str) -> None:
-        """Register the schema. Called before a record is written. Raises RegistryError."""
-        self._use_id(await self._registry.register(subject, self._schema))
+        """Register the schema for `TOPIC-key` or `TOPIC-value`. Called before a record is written.
+
+        Raises RegistryError.
+        """
+        self._use_id(await self.registry.register(self.subject(subject), self.schema))
 
     def register_blocking(self, subject: str) -> None:
         """Like `register`, but block the thread until the registry responds."""
-        self._use_id(self._registry.register_blocking(subject, self._schema))
+        self._use_id(self.registry.register_blocking(self.subject(subject), self.schema))
 
     def needs_look_up(self, data: bytes) -> bool:
         """Return whether the schema that `data` was written with is not loaded yet."""
-        id_ = _schema_id(data)
-        return id_ is not None and id_ not in self._registry
+        id_, _ = split_id(data)
+        return id_ is not None and id_ not in self.registry
 
     async def look_up(self, data: bytes) -> None:
         """Load the schema that `data` was written with. Raises RegistryError, ValueError."""
-        id_ = _schema_id(data)
+        id_, _ = split_id(data)
         if id_ is not None:
-            await self._registry.find(id_)
+            await self.registry.find(id_)
+
+    def header_size(self, data: bytes) -> int:
+        """Return how many bytes at the start of serialized data belong into a header."""
+        return len(self._prefix or b"") if self.id_in_header and data else 0
 
     def serialize(self, data: T) -> bytes:
         if data is None:
             raise InvalidData("it is null")
-        if self._header is None:
+        if self._prefix is None:
             raise RegistryError("The schema has no id yet. Call `register(subject)` before `serialize`.")
-        return self._header + self._encode(data)
+        return self._prefix + self._encode(data)
 
     def deserialize(self, data: bytes | None) -> T:
         """Decode data. If its schema is not loaded yet, block the thread until the registry responds."""
-        id_ = None if data is None else _schema_id(data)
-        if data is None or id_ is None:
-            raise InvalidData("it was written without a schema")
-        return self._decode(data[_HEADER.size :], self._registry.find_blocking(id_))
+        schema, content = written_with(self.registry, data)
+        if schema.kind != self.schema.kind:
+            raise InvalidData(f"its schema is {schema.kind}, not {self.schema.kind}")
+        return self._decode(content, schema)
 
-    def _use_id(self, id_: int) -> None:
-        # A schema has the same id in all subjects.
-        self._header = self._header or _HEADER.pack(_MAGIC, id_)
+    @abstractmethod
+    def is_for_value(self, data: object) -> bool:
+        """Return whether an object has the type of this serde."""
+
+    @abstractmethod
+    def is_for_content(self, content: bytes, schema: Schema) -> bool:
+        """Return whether data of the same format was written with a type of this name."""
+
+    def _use_id(self, id_: SchemaId) -> None:
+        if self._prefix is None:  # a schema has the same id in all subjects
+            if self.id_in_header and id_.guid is None:
+                raise RegistryError("`id_in_header` needs a registry that gives its schemas GUIDs.")
+            self._prefix = (
+                id_prefix(id_.guid if self.id_in_header and id_.guid else id_.number) + self._place()
+            )
+
+    def _place(self) -> bytes:
+        """Return the bytes after the id, which name the type within the schema."""
+        return b""
 
     @abstractmethod
     def _encode(self, data: T) -> bytes: ...
@@ -66,8 +111,9 @@ class RegisteredSerde(ABC, Generic[T]):
         """Decode data that was written with `schema`. Raises ValueError."""
 
 
-def _schema_id(data: bytes) -> int | None:
-    if len(data) < _HEADER.size:
-        return None
-    magic, id_ = _HEADER.unpack_from(data)
-    return id_ if magic == _MAGIC else None
+def written_with(registry: SchemaRegistry, data: bytes | None) -> tuple[Schema, bytes]:
+    """Return the schema of data, and the bytes after its id. Raises RegistryError, ValueError."""
+    id_, size = split_id(data or b"")
+    if data is None or id_ is None:
+        raise InvalidData("it was written without a schema")
+    return registry.find_blocking(id_), data[size:]

@@ -1,53 +1,158 @@
 """The client of a schema registry, with its cache."""
 
 import asyncio
+from collections.abc import Callable, Mapping
+from typing import Any, Self
 
 from ottla.client.invalid_data import InvalidData
-from ottla.client.schemas.backends import MockClient, RestClient, Schema
+from ottla.client.schemas.mock_client import MockClient
+from ottla.client.schemas.references import with_references
+from ottla.client.schemas.rest_client import Found, Login, RestClient
+from ottla.client.schemas.schema import Schema, SchemaId
+from ottla.client.serde import RegistryError
+from ottla.net.tls.settings import CLIENT_KEYS, TlsSettings
+from ottla.schemas import schema as stored
+from ottla.schemas.errors import Code
 
 
 class SchemaRegistry:
     """A client of a schema registry. It caches schemas and ids, so that it requests each only once.
 
-    For tests, pass a URL such as `mock://lab`. The schemas are then kept in the memory of the process.
+    Example:
+        ```
+        registry = SchemaRegistry("http://localhost:8081")
+        ```
     """
 
     def __init__(
-        self, url: str, *, username: str | None = None, password: str | None = None, timeout_ms: int = 10_000
+        self,
+        url: str,
+        *,
+        username: str | None = None,
+        password: str | None = None,
+        token: str | Callable[[], str] | None = None,
+        auto_register: bool = True,
+        normalize: bool = False,
+        timeout_ms: int = 10_000,
+        ssl_truststore_location: str | None = None,
+        ssl_truststore_password: str | None = None,
+        ssl_truststore_certificates: str | None = None,
+        ssl_keystore_location: str | None = None,
+        ssl_keystore_password: str | None = None,
+        ssl_keystore_key: str | None = None,
+        ssl_keystore_certificate_chain: str | None = None,
+        ssl_key_password: str | None = None,
+        ssl_endpoint_identification_algorithm: str = "https",
     ) -> None:
-        is_mock = url.startswith("mock://")
-        self._backend = MockClient(url) if is_mock else RestClient(url, username, password, timeout_ms / 1000)
-        self._schemas: dict[int, Schema] = {}
-        self._ids: dict[tuple[str, Schema], int] = {}
+        """The arguments `ssl_…` are those of the Kafka clients.
 
-    def __contains__(self, schema_id: int) -> bool:
+        Args:
+            url: One address, or several with commas in between. With `mock://NAME`, the schemas are kept in
+                the memory of the process, and checked like in a real registry.
+            token: A bearer token, or a function that returns the current one.
+            auto_register: With False, schemas are only looked up. An unknown one raises RegistryError.
+            normalize: Whether schemas count as equal if they only have another order of attributes.
+
+        Raises:
+            ValueError: The URL is invalid.
+        """
+        tls = TlsSettings(
+            truststore_location=ssl_truststore_location,
+            truststore_password=ssl_truststore_password,
+            truststore_certificates=ssl_truststore_certificates,
+            keystore_location=ssl_keystore_location,
+            keystore_password=ssl_keystore_password,
+            keystore_key=ssl_keystore_key,
+            keystore_certificate_chain=ssl_keystore_certificate_chain,
+            key_password=ssl_key_password,
+            endpoint_identification_algorithm=ssl_endpoint_identification_algorithm,
+        )
+        login, is_mock = Login(username, password, token), url.startswith("mock://")
+        self._backend = MockClient(url) if is_mock else RestClient(url, login, tls, timeout_ms / 1000)
+        self._auto_register, self._normalize = auto_register, normalize
+        self._schemas: dict[int | str, Schema] = {}
+        self._ids: dict[tuple[str, Schema], SchemaId] = {}
+
+    @classmethod
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
+        """Return a client for the keys of Confluent's serializers, such as `schema.registry.url`.
+
+        The others are `basic.auth.user.info`, `bearer.auth.token`, `auto.register.schemas`,
+        `normalize.schemas` and `schema.registry.ssl.*`. Raises ValueError.
+        """
+        keys = {key.removeprefix("schema.registry."): text.strip() for key, text in properties.items()}
+        if "url" not in keys:
+            raise ValueError(
+                'Missing required configuration "schema.registry.url" which has no default value.'
+            )
+        arguments: dict[str, Any] = {key.replace(".", "_"): keys[key] for key in CLIENT_KEYS if key in keys}
+        if login := keys.get("basic.auth.user.info"):
+            arguments["username"], _, arguments["password"] = login.partition(":")
+        for key, name in (("auto.register.schemas", "auto_register"), ("normalize.schemas", "normalize")):
+            if keys.get(key, "true").lower() not in ("true", "false"):
+                raise ValueError(f"{key} must be true or false.")
+            arguments |= {name: keys[key].lower() == "true"} if key in keys else {}
+        return cls(keys["url"], token=keys.get("bearer.auth.token") or None, **arguments)
+
+    def __contains__(self, schema_id: int | str) -> bool:
         """Return whether a schema is loaded, so that `find` needs no request."""
         return schema_id in self._schemas
 
-    async def find(self, schema_id: int) -> Schema:
-        """Return a schema by its id. Raises RegistryError, or ValueError if the registry does not have it."""
+    async def find(self, schema_id: int | str) -> Schema:
+        """Return a schema by its id or GUID. Raises RegistryError, or ValueError if it does not exist."""
         if schema_id in self._schemas:
             return self._schemas[schema_id]
         return await asyncio.to_thread(self.find_blocking, schema_id)
 
-    def find_blocking(self, schema_id: int) -> Schema:
+    def find_blocking(self, schema_id: int | str) -> Schema:
         """Like `find`, but block the thread until the registry responds."""
         if schema_id not in self._schemas:
-            found = self._backend.find(schema_id)
-            if found is None:
-                raise InvalidData(f"the registry has no schema with the id {schema_id}")
-            self._schemas[schema_id] = found
+            try:
+                found = self._backend.find(schema_id)
+            except RegistryError as error:
+                if error.error_code != Code.SCHEMA_NOT_FOUND:
+                    raise
+                raise InvalidData(f"the registry has no schema with the id {schema_id}") from None
+            self._schemas[schema_id] = with_references(found, self._backend.version)
         return self._schemas[schema_id]
 
-    async def register(self, subject: str, schema: Schema) -> int:
+    def latest_blocking(self, subject: str) -> tuple[SchemaId, Schema]:
+        """Return the newest schema of a subject with its id. It is not cached. Raises RegistryError."""
+        found = self._backend.version(subject, stored.LATEST)
+        return SchemaId(found.id, found.guid), with_references(found, self._backend.version)
+
+    async def register(self, subject: str, schema: Schema) -> SchemaId:
         """Register a schema for a subject such as `vitals-value`. Returns its id. Raises RegistryError."""
         id_ = self._ids.get((subject, schema))
         return await asyncio.to_thread(self.register_blocking, subject, schema) if id_ is None else id_
 
-    def register_blocking(self, subject: str, schema: Schema) -> int:
+    def register_blocking(self, subject: str, schema: Schema) -> SchemaId:
         """Like `register`, but block the thread until the registry responds."""
         key = subject, schema
         if key not in self._ids:
-            self._ids[key] = id_ = self._backend.register(subject, schema)
-            self._schemas.setdefault(id_, schema)
+            found = self._register(subject, self._request_for(schema, {}))
+            self._ids[key] = SchemaId(found.id, found.guid)
+            self._schemas.setdefault(found.id, schema)
+            self._schemas.setdefault(found.guid or found.id, schema)
         return self._ids[key]
+
+    def _register(self, subject: str, request: stored.Schema) -> Found:
+        if self._auto_register:
+            return self._backend.register(subject, request, self._normalize)
+        try:
+            return self._backend.look_up(subject, request, self._normalize)
+        except RegistryError as error:
+            if error.error_code not in (Code.SUBJECT_NOT_FOUND, Code.SCHEMA_NOT_FOUND):
+                raise
+            text = f"The subject {subject} does not have this schema, and automatic registration is off."
+            raise RegistryError(f"{text} Register the schema first.", error_code=error.error_code) from None
+
+    def _request_for(self, schema: Schema, versions: dict[str, int]) -> stored.Schema:
+        """Register the references of a schema, each under its name. `versions` has those that are done."""
+        for name, each in schema.references:
+            if name not in versions:
+                request = self._request_for(each, versions)
+                version = self._register(name, request).version  # older registries respond only with the id
+                versions[name] = version or self._backend.look_up(name, request, self._normalize).version
+        references = tuple(stored.Reference(name, name, versions[name]) for name, _ in schema.references)
+        return stored.Schema(kind=schema.kind, text=schema.text, references=references)

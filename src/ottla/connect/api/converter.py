@@ -11,6 +11,8 @@ class Converter(Plugin, ABC):
     """Converts between the keys, values or headers of records and the bytes in Kafka."""
 
     is_only_for_headers: ClassVar[bool] = False
+    has_schema_ids: ClassVar[bool] = False
+    """Whether data begins with the id of its schema. If a record has it in a header, the worker moves it."""
 
     @abstractmethod
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:

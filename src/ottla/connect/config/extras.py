@@ -62,4 +62,15 @@ EXTRAS: Final[list[Extra]] = [
     # Object storage
     Extra("io.confluent.connect.s3.S3SinkConnector", "connectors.object_storage.sink.S3SinkConnector", "s3"),
     # Schema registry
+    Extra("io.confluent.connect.avro.AvroConverter", "converters.registered.avro.AvroConverter", "schemas"),
+    Extra(
+        "io.confluent.connect.json.JsonSchemaConverter",
+        "converters.registered.json_schema.JsonSchemaConverter",
+        "schemas",
+    ),
+    Extra(
+        "io.confluent.connect.protobuf.ProtobufConverter",
+        "converters.registered.protobuf.ProtobufConverter",
+        "schemas",
+    ),
 ]

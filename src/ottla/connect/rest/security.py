@@ -12,9 +12,8 @@ from ottla.net.client_settings import ClientSettings
 from ottla.net.jaas_file import login_modules
 from ottla.net.tls.settings import TlsSettings
 from ottla.protocol.config_exception import ConfigException, invalid
-from ottla.web.cluster_login import ClusterLogin, has_http_credentials, requires_login
 from ottla.web.listeners import Listener, parse_listener
-from ottla.web.own_logins import CertificateLogin, PasswordFile
+from ottla.web.logins import NoLogin, choose_login
 from ottla.web.peers import Peers
 from ottla.web.service import Service
 from ottla.web.tls import peer_context, tls_settings
@@ -80,19 +79,10 @@ def _listeners(key: str, texts: list[str]) -> list[Listener]:
 
 
 def _login(config: WorkerConfig, tls: TlsSettings | None) -> Login | None:
-    if (path := _password_file(config)) is not None:
-        return PasswordFile(path)
-    cluster = _cluster_settings(config)
-    if has_http_credentials(cluster):
-        return ClusterLogin(cluster)
-    if tls is not None and tls.client_auth == "required":
-        return CertificateLogin()
-    if requires_login(cluster) and not config.rest_behind_proxy:
-        raise ConfigException(
-            "The cluster requires a login, so the REST interface needs one too. The worker can't pass on the "
-            f"certificates or Kerberos tickets of its users. Set {_OWN_LOGINS}. {_OPT_OUT}"
-        )
-    return None
+    try:
+        return choose_login(_password_file(config), _cluster_settings(config), tls, config.rest_behind_proxy)
+    except NoLogin as error:
+        raise ConfigException(f"{error} Set {_OWN_LOGINS}. {_OPT_OUT}") from None
 
 
 def _cluster_settings(config: WorkerConfig) -> ClientSettings:

@@ -197,6 +197,7 @@ class _Validation:
         if plugin is not None and self._properties.get(name, "").strip():
             keys = keys_of(plugin, f"{name}.")
             self._check_keys([each for each in keys if each.name != f"{name}.converter.type"])
+            self._check_unknown(plugin, f"{name}.")
 
     def _find(self, name: str, kind: Callable[..., Plugin]) -> type[Plugin] | None:
         entry = self._entries[name]

@@ -5,6 +5,7 @@ from enum import StrEnum
 from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError, DataError, explain
 from ottla.connect.api.plugin import Plugin
@@ -81,6 +82,8 @@ class Pipeline:
         self.key_converter = create_converter("key", properties, worker)
         self.value_converter = create_converter("value", properties, worker)
         self.header_converter = create_converter("header", properties, worker)
+        by_header = {KEY_HEADER: self.key_converter, VALUE_HEADER: self.value_converter}
+        self._id_headers = [name for name, each in by_header.items() if each.has_schema_ids]
         self._source_class = configured.connector.class_name
         self._internal_topics = worker.internal_topics
         predicates = {
@@ -120,6 +123,8 @@ class Pipeline:
 
     def decode(self, raw: RawRecord) -> SinkRecord | None:
         """Return the record for a sink, or None if a transformation has dropped it. Raises StageError."""
+        if self._id_headers and raw.headers:
+            raw = ids_from_headers(raw, self._id_headers)
         topic, partition, offset, timestamp_ms, raw_key, raw_value, headers, _, _, _ = raw
         try:
             key_schema, key = self.key_converter.deserialize(topic, raw_key)

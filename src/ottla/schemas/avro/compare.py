@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from ottla.schemas.assumptions import Assumptions
 from ottla.schemas.avro.types import Field, Type
+from ottla.schemas.avro.values import is_scalar_of
 from ottla.schemas.conflicts import Budget, Conflict, Rule
 
 _PROMOTIONS: Final = {
@@ -51,7 +52,10 @@ _SYMBOLS: Final = Rule(
     'First give the enum a "default" in a version of its own.',
 )
 _SIZE: Final = Rule(
-    "FIXED_SIZE_MISMATCH", "{writer} writes {theirs} bytes, and {reader} reads {ours}.", _NEW_FIELD, _NEW_FIELD
+    "FIXED_SIZE_MISMATCH",
+    "{writer} writes {theirs} bytes, and {reader} reads {ours}.",
+    _NEW_FIELD,
+    _NEW_FIELD,
 )
 
 
@@ -122,15 +126,7 @@ class _Comparison:
                     self._is_value(value[name], each.type) if name in value else "default" in each.attributes
                     for name, each in type_.fields.items()
                 )
-            case "enum", str():
-                return value in type_.attributes["symbols"]
-            case kind, bool() | None:
-                return kind == ("null" if value is None else "boolean")
-            case "int" | "long" as kind, int():
-                return (value if value >= 0 else ~value).bit_length() < (32 if kind == "int" else 64)
-            case "float" | "double", int() | float() | "NaN" | "Infinity" | "-Infinity":
-                return True
-        return isinstance(value, str) and type_.kind in ("string", "bytes", "fixed")
+        return is_scalar_of(value, type_)
 
 
 def _branch_for(writer: Type, union: Type) -> Type | None:

@@ -55,7 +55,7 @@ class _Parser:
     def _find(self, name: str, namespace: str) -> Type:
         if name in PRIMITIVES:
             return Type(name)
-        if found := self._named.get(_full_name(name, namespace)) or self._named.get(name):
+        if found := self._named.get(full_name(name, namespace)) or self._named.get(name):
             return found
         raise InvalidSchema(
             f"the type {shown(name)} is not defined. Define it before its first use, or add a reference."
@@ -64,7 +64,7 @@ class _Parser:
     def _define(self, schema: dict[str, Any], namespace: str) -> Type:
         if schema.get("namespace") is not None:
             namespace = _required(schema, "namespace", str)
-        name = _full_name(_required(schema, "name", str), namespace)
+        name = full_name(_required(schema, "name", str), namespace)
         kind = "record" if schema["type"] == "error" else schema["type"]
         defined = Type(kind, _without(schema, "type", "name", "namespace", "fields"), name)
         _check_names("The names of types", [defined.simple_name])
@@ -72,7 +72,7 @@ class _Parser:
             raise InvalidSchema(f"the type {shown(name)} is defined twice. The second time, write its name.")
         self.defined.add(name)
         self._named[name] = defined
-        defined.aliases = frozenset(_full_name(each, defined.namespace) for each in _aliases(schema))
+        defined.aliases = frozenset(full_name(each, defined.namespace) for each in _aliases(schema))
         if kind == "record":
             fields = [self._field(each, defined.namespace) for each in _required(schema, "fields", list)]
             _check_names(f"The fields of {shown(name)}", [each.name for each in fields])
@@ -133,5 +133,5 @@ def _without(schema: dict[str, Any], *keys: str) -> dict[str, Any]:
     return {key: value for key, value in schema.items() if key not in keys}
 
 
-def _full_name(name: str, namespace: str) -> str:
+def full_name(name: str, namespace: str) -> str:
     return name.removeprefix(".") if "." in name or not namespace else f"{namespace}.{name}"

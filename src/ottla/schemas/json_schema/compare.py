@@ -71,10 +71,13 @@ class _Comparison:
         if case.type == "object":
             yield from self._of_properties(reader, case, path)
         elif case.type == "array":
-            for index in range(1 + max(len(each.get("prefixItems", ())) for each in (reader, *case.parts))):
-                writers = (of_item(each, index) for each in case.parts)
-                yield from self.conflicts(of_item(reader, index), writers, f"{path}[]")
+            yield from self._of_items(reader, case, path)
         yield from self._of_unchangeable(reader, case, path)
+
+    def _of_items(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+        for index in range(1 + max(len(each.get("prefixItems", ())) for each in (reader, *case.parts))):
+            writers = (of_item(each, index) for each in case.parts)
+            yield from self.conflicts(of_item(reader, index), writers, f"{path}[]")
 
     def _of_branches(
         self, branches: list[Node], case: Case, path: str, *, is_exclusive: bool
@@ -98,10 +101,14 @@ class _Comparison:
             self._budget.spend(patterns + len(case.parts))
             writers = case.of_property(name)
             is_unknown = name not in declared and name not in required and not parts_of(writers)
-            for each in () if is_unknown and self._is_lenient else of_property(reader, name, is_certain=False):
+            for each in (
+                () if is_unknown and self._is_lenient else of_property(reader, name, is_certain=False)
+            ):
                 conflicts = self.conflicts(each, writers, f"{path}.{name}")
                 if conflicts and (each is NOTHING or is_unknown):
-                    conflicts = [(rules.OPEN_WRITER if is_unknown else rules.CLOSED_READER).at(f"{path}.{name}")]
+                    conflicts = [
+                        (rules.OPEN_WRITER if is_unknown else rules.CLOSED_READER).at(f"{path}.{name}")
+                    ]
                 yield from conflicts
         yield from self._of_other_properties(reader, case, path)
 
@@ -114,7 +121,9 @@ class _Comparison:
                 is_open = not parts_of(writers)
                 if not (is_open and self._is_lenient and case.declared):
                     conflicts = self.conflicts(ours, writers, f"{path}.*")
-                    yield from [rules.CLOSED.at(path)] if conflicts and (is_open or ours is NOTHING) else conflicts
+                    yield from (
+                        [rules.CLOSED.at(path)] if conflicts and (is_open or ours is NOTHING) else conflicts
+                    )
 
     def _of_unchangeable(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         for keywords, types in _UNCHANGEABLE.items():

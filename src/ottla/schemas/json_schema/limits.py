@@ -47,4 +47,6 @@ def _is_above(case: Case, limit: float, *, sign: int, is_strict: bool) -> bool:
     if case.type == "integer":
         inclusive = [*map(ceil, inclusive), *(floor(each) + 1 for each in exclusive)]
     lowest, bound = max(inclusive, default=-inf), sign * limit
-    return bool(lowest > bound or (lowest == bound and not is_strict) or max(exclusive, default=-inf) >= bound)
+    return bool(
+        lowest > bound or (lowest == bound and not is_strict) or max(exclusive, default=-inf) >= bound
+    )

@@ -1,6 +1,7 @@
 """A parsed JSON Schema: a graph of nodes, which have the keywords of draft 2020-12 that restrict values."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from types import MappingProxyType
 from typing import Any, Final
 
 from ottla.schemas.json_text import write_json
@@ -13,6 +14,9 @@ class Node(dict[str, Any]):
 
     Nodes can form cycles, so they are equal only to themselves.
     """
+
+    source: Mapping[str, Any] = MappingProxyType({})
+    """Its JSON, which also has the annotations."""
 
     __eq__, __ne__, __hash__ = object.__eq__, object.__ne__, object.__hash__  # type: ignore[assignment]
 

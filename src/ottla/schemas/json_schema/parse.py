@@ -16,7 +16,9 @@ _SCHEMAS: Final = (
 )
 _LISTS: Final = ("allOf", "anyOf", "oneOf", "prefixItems")
 _MAPS: Final = ("properties", "patternProperties", "dependentSchemas")
-_COUNTS: Final = [f"{end}{of}" for end in ("min", "max") for of in ("Length", "Items", "Properties", "Contains")]
+_COUNTS: Final = [
+    f"{end}{of}" for end in ("min", "max") for of in ("Length", "Items", "Properties", "Contains")
+]
 _PLAIN: Final = {
     **dict.fromkeys(_COUNTS, "integer"),
     **dict.fromkeys(("minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"), "number"),
@@ -39,7 +41,9 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
     root = parser.resolve(schema)
     plain, normalized = write_json(schema), write_json(schema, is_sorted=True)
     title = schema.get("title") if isinstance(schema, dict) else None
-    return Parsed("JSON", plain, normalized, plain, normalized, title if isinstance(title, str) else None, root)
+    return Parsed(
+        "JSON", plain, normalized, plain, normalized, title if isinstance(title, str) else None, root
+    )
 
 
 class _Scope(NamedTuple):
@@ -67,7 +71,9 @@ class _Parser:
         for each in self._pending:  # also visits the schemas that the loop appends
             self._fill(self._nodes[id(each)], each)
         in_place = ("allOf", "anyOf", "oneOf")
-        graph = {node: [each for key in in_place for each in node.get(key, ())] for node in self._nodes.values()}
+        graph = {
+            node: [each for key in in_place for each in node.get(key, ())] for node in self._nodes.values()
+        }
         try:
             TopologicalSorter(graph).prepare()
         except CycleError:
@@ -97,14 +103,16 @@ class _Parser:
         if isinstance(schema, bool):
             return ANYTHING if schema else NOTHING
         if not isinstance(schema, dict) or id(schema) not in self._scopes:
-            raise InvalidSchema(f'{shown(schema)} is not a schema. Write an object such as {{"type": "string"}}.')
+            raise InvalidSchema(
+                f'{shown(schema)} is not a schema. Write an object such as {{"type": "string"}}.'
+            )
         if id(schema) not in self._nodes:
             self._nodes[id(schema)] = Node()
             self._pending.append(schema)
         return self._nodes[id(schema)]
 
     def _fill(self, node: Node, schema: dict[str, Any]) -> None:
-        scope = self._scopes[id(schema)]
+        node.source, scope = schema, self._scopes[id(schema)]
         targets = [self._target(_typed(schema, key, "string"), scope) for key in _REFS if key in schema]
         keywords = {} if targets and scope.is_old_draft else _as_newest_draft(schema)
         for key in keywords:

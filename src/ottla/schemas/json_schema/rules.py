@@ -32,7 +32,7 @@ OPEN_WRITER: Final = Rule(
     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
     "only {reader} declares this property. {writer} allows any other property, so its data can have this one "
     "with another type.",
-    f'If producers write only declared properties, {_LENIENT}. New subjects can start with '
+    f"If producers write only declared properties, {_LENIENT}. New subjects can start with "
     '"additionalProperties": false.',
     f"Keep the property, or {_LENIENT}.",
 )

@@ -20,10 +20,16 @@ _WIDER: Final = {
 """The types that read all values of a written type unchanged."""
 _NEW_FIELD: Final = "Keep the field, and add one with a new number."
 _TYPE: Final = Rule(
-    "FIELD_KIND_CHANGED", "{writer} writes {theirs}, which {reader} can't read as {ours}.", _NEW_FIELD, _NEW_FIELD
+    "FIELD_KIND_CHANGED",
+    "{writer} writes {theirs}, which {reader} can't read as {ours}.",
+    _NEW_FIELD,
+    _NEW_FIELD,
 )
 _REPEATED: Final = Rule(
-    "FIELD_LABEL_CHANGED", "{writer} can repeat it, and {reader} reads only one value.", _NEW_FIELD, _NEW_FIELD
+    "FIELD_LABEL_CHANGED",
+    "{writer} can repeat it, and {reader} reads only one value.",
+    _NEW_FIELD,
+    _NEW_FIELD,
 )
 _NUMBER: Final = Rule(
     "FIELD_NUMBER_CHANGED",
@@ -118,7 +124,11 @@ class _Comparison:
     def _of_field(self, ours: Any, theirs: Any) -> Iterator[Conflict]:
         read, written = _kind(ours), _kind(theirs)
         is_closed = read == "enum" and ours.enum_type.is_closed and not _has_numbers(ours, theirs)
-        if (read != written and read not in _WIDER.get(written, ())) or is_closed or _name(ours) != _name(theirs):
+        if (
+            (read != written and read not in _WIDER.get(written, ()))
+            or is_closed
+            or _name(ours) != _name(theirs)
+        ):
             yield _TYPE.at(ours.full_name, ours=_describe(ours), theirs=_describe(theirs))
         elif theirs.is_repeated and not ours.is_repeated:
             yield _REPEATED.at(ours.full_name)

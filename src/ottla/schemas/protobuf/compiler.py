@@ -1,4 +1,4 @@
-"""Runs `protoc`, which is the only I/O of `schemas`. In its own process, a hostile file can't harm the caller."""
+"""Runs `protoc`, the only I/O of `schemas`. In its own process, a hostile file can't harm the caller."""
 
 import binascii
 import os
@@ -22,6 +22,7 @@ FILE_NAME: Final = "default"
 _TIMEOUT_S: Final = 10
 _ERRORS_MAX: Final = 5
 _RELATIVE_PATH: Final = re.compile(r"(?:\w[\w.+-]{0,200}/){0,30}\w[\w.+-]{0,200}", re.ASCII)
+_NO_ERROR: Final = re.compile(r"^W\d{4} |^WARNING|: warning: ")
 _PROTOC: Final = """
 import os, resource, sys
 resource.setrlimit(resource.RLIMIT_DATA, (2**30, 2**30))
@@ -43,7 +44,9 @@ def compile_file(text: str, dependencies: Dependencies) -> list[Any]:
     try:
         with TemporaryDirectory(prefix="ottla-") as directory:
             _write(Path(directory), [*dependencies, (FILE_NAME, text)])
-            done = subprocess.run(command, cwd=directory, capture_output=True, timeout=_TIMEOUT_S, check=False)
+            done = subprocess.run(
+                command, cwd=directory, capture_output=True, timeout=_TIMEOUT_S, check=False
+            )
             if done.returncode != 0:
                 raise InvalidSchema(_reason(done.stderr.decode(errors="replace")))
             return list(FileDescriptorSet.FromString(Path(directory, "out").read_bytes()).file)
@@ -66,7 +69,9 @@ def _write(directory: Path, files: Dependencies) -> None:
     (directory / "files").mkdir()
     for name, text in files:
         if not _RELATIVE_PATH.fullmatch(name):
-            raise InvalidSchema(f"the name of the reference {shown(name)} is not a path such as lab/unit.proto.")
+            raise InvalidSchema(
+                f"the name of the reference {shown(name)} is not a path such as lab/unit.proto."
+            )
         if (file := serialized_file(text)) is not None:
             file.name = name
             serialized.file.append(file)
@@ -82,7 +87,7 @@ def _write(directory: Path, files: Dependencies) -> None:
 
 
 def _reason(output: str) -> str:
-    lines = [each for each in output.splitlines() if "warning" not in each.lower()][:_ERRORS_MAX]
+    lines = [each for each in output.splitlines() if not _NO_ERROR.search(each)][:_ERRORS_MAX]
     text = " ".join(re.sub(rf"^(?:files/)?{FILE_NAME}:(\d+):\d+:", r"line \1:", each)[:300] for each in lines)
     advice = " Register each imported file, and add a reference with its name." * ("not found" in text)
     return (text or "Protobuf's compiler has failed.") + advice

@@ -61,7 +61,10 @@ class _Writer:
                 yield from self._field(field, message.nested_type)
             elif index not in written:
                 written.add(index)
-                oneof, members = message.oneof_decl[index], [f for f in message.field if _oneof_index(f) == index]
+                oneof, members = (
+                    message.oneof_decl[index],
+                    [f for f in message.field if _oneof_index(f) == index],
+                )
                 lines = (line for each in members for line in self._field(each, message.nested_type))
                 yield from _block(f"oneof {oneof.name}", self._statements(oneof), lines)
         yield from self._definitions(message, message.nested_type, [*message.field, *message.extension])
@@ -79,7 +82,7 @@ class _Writer:
 
     def _is_map(self, field: Any) -> bool:
         is_message = field.type == _Field.TYPE_MESSAGE
-        return is_message and self._pool.FindMessageTypeByName(field.type_name[1:]).GetOptions().map_entry
+        return bool(is_message and self._pool.FindMessageTypeByName(field.type_name[1:]).GetOptions().map_entry)
 
     def _label(self, field: Any) -> str:
         is_implied = self._syntax != "proto2" or _oneof_index(field) is not None

@@ -17,23 +17,24 @@ def incompatibilities(parser: Parser, new: Schema, earlier: Sequence[Version], c
     """Return why a schema can't follow the `earlier` versions, the oldest first. Raises InvalidSchema."""
     parsed, budget = parser.parse(new), Budget()
     if config.group is not None:
-        earlier = [each for each in earlier if each.property_of(config.group) == new.property_of(config.group)]
-    for old in reversed(earlier if config.level.endswith("TRANSITIVE") else earlier[-1:]):
-        if texts := list(islice(_against(parser, parsed, old, config, budget), CONFLICTS_MAX)):
+        earlier = [
+            each for each in earlier if each.property_of(config.group) == new.property_of(config.group)
+        ]
+    for old in config.compared(earlier):
+        try:
+            old_parsed = parser.parse(old)
+        except InvalidSchema as error:  # another registry has accepted it
+            return [f"It can't be compared with version {old.version}. {error} Delete that version."]
+        if texts := list(
+            islice(conflicts_with(parsed, old_parsed, old.version, config, budget), CONFLICTS_MAX)
+        ):
             return texts
     return []
 
 
-def _against(parser: Parser, new: Parsed, old: Version, config: Config, budget: Budget) -> Iterator[str]:
-    direction, name = config.level.partition("_")[0], f"version {old.version}"
-    if direction == "NONE":
-        return
-    try:
-        parsed = parser.parse(old)
-    except InvalidSchema as error:  # another registry has accepted it
-        yield f"It can't be compared with {name}. {error} Delete that version, or set the level to NONE."
-        return
-    for reader, writer, is_reader_new in ((new, parsed, True), (parsed, new, False)):
-        if direction in ("FULL", "BACKWARD" if is_reader_new else "FORWARD"):
+def conflicts_with(new: Parsed, old: Parsed, number: int, config: Config, budget: Budget) -> Iterator[str]:
+    """Yield why a schema can't follow the version with this number. Raises InvalidSchema."""
+    for reader, writer, direction in ((new, old, "BACKWARD"), (old, new, "FORWARD")):
+        if config.level.startswith(("FULL", direction)):
             for conflict in compare(reader, writer, budget, is_lenient=config.is_lenient):
-                yield conflict.describe(name, is_reader_new=is_reader_new)
+                yield conflict.describe(f"version {number}", is_reader_new=direction == "BACKWARD")

@@ -1,11 +1,15 @@
 """The configuration and the mode of a subject, or of all subjects."""
 
-from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.schemas.errors import Code, Refusal, shown
 
-LEVELS: Final = ("NONE", *(f"{each}{end}" for end in ("", "_TRANSITIVE") for each in ("BACKWARD", "FORWARD", "FULL")))
+Item = TypeVar("Item")
+LEVELS: Final = (
+    "NONE",
+    *(f"{each}{end}" for end in ("", "_TRANSITIVE") for each in ("BACKWARD", "FORWARD", "FULL")),
+)
 MODES: Final = ("READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT")
 LEVEL: Final = "compatibilityLevel"
 _POLICIES: Final = ("STRICT", "LENIENT")
@@ -24,6 +28,12 @@ class Config(NamedTuple):
     def of(cls, stored: Mapping[str, Any]) -> "Config":
         is_lenient = stored.get("compatibilityPolicy") == "LENIENT"
         return cls(stored[LEVEL], is_lenient, bool(stored.get("normalize")), stored.get("compatibilityGroup"))
+
+    def compared(self, versions: Sequence[Item]) -> Sequence[Item]:
+        """Return the versions with which a new one is compared, the newest first."""
+        return (
+            [] if self.level == "NONE" else versions[::-1][: None if self.level.endswith("TRANSITIVE") else 1]
+        )
 
 
 def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
@@ -46,7 +56,9 @@ def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
                     "compatibilityPolicy, compatibilityGroup (a text) and normalize (true or false).",
                 )
     if not stored:
-        raise Refusal(Code.INVALID_CONFIG, 'The configuration is empty. Send {"compatibility": "FULL"}, for example.')
+        raise Refusal(
+            Code.INVALID_CONFIG, 'The configuration is empty. Send {"compatibility": "FULL"}, for example.'
+        )
     return stored
 
 

@@ -13,7 +13,9 @@ from ottla.schemas.subjects.state import State
 def find_config(state: State, subject: str | None, *, is_inherited: bool = False) -> dict[str, Any]:
     """Return the keys that apply. Unless `is_inherited`, the subject must have its own. Raises Refusal."""
     if subject is not None and subject not in state.configs and not is_inherited:
-        raise Refusal(Code.NO_CONFIG, f"Subject '{subject}' does not have subject-level compatibility configured")
+        raise Refusal(
+            Code.NO_CONFIG, f"Subject '{subject}' does not have subject-level compatibility configured"
+        )
     return state.stored_config(subject)
 
 

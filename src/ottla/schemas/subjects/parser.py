@@ -91,7 +91,9 @@ def _identity(parsed: Parsed, normalize: bool) -> str:
 
 def _why_missing(subject: str, number: int, found: Version | None, schema: Schema) -> str:
     if found is None:
-        return f"it refers to version {number} of {shown(subject)}, which does not exist. Register that first."
+        return (
+            f"it refers to version {number} of {shown(subject)}, which does not exist. Register that first."
+        )
     if found.kind != schema.kind:
         return f"it is {schema.kind}, and refers to {shown(subject)}, which is {found.kind}."
     return f"it has more than {_DEPENDENCIES_MAX} references."

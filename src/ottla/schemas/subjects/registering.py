@@ -20,7 +20,9 @@ class Registrar:
     def __init__(self, state: State) -> None:
         self._state, self.parser = state, Parser(state)
 
-    def look_up(self, subject: str, schema: Schema, *, normalize: bool = False, with_deleted: bool = False) -> Version:
+    def look_up(
+        self, subject: str, schema: Schema, *, normalize: bool = False, with_deleted: bool = False
+    ) -> Version:
         """Return the version of a subject that has this schema."""
         versions = find_versions(self._state, subject, with_deleted=with_deleted)
         normalize |= self._state.config(subject).normalizes
@@ -28,7 +30,9 @@ class Registrar:
             return found
         raise Refusal(Code.SCHEMA_NOT_FOUND, "Schema not found")
 
-    def check(self, subject: str, schema: Schema, number: int | None = None, *, normalize: bool = False) -> list[str]:
+    def check(
+        self, subject: str, schema: Schema, number: int | None = None, *, normalize: bool = False
+    ) -> list[str]:
         """Return why the subject would refuse a schema. With `number`, compare it with only this version."""
         config, versions = self._state.config(subject), self._state.versions(subject)
         normalize |= config.normalizes
@@ -39,7 +43,9 @@ class Registrar:
             return []
         return incompatibilities(self.parser, _inheriting(schema, versions), versions, config)
 
-    def register(self, subject: str, schema: Schema, number: int = 0, *, normalize: bool = False) -> Change[Version]:
+    def register(
+        self, subject: str, schema: Schema, number: int = 0, *, normalize: bool = False
+    ) -> Change[Version]:
         """Add a schema as the next version, unless the subject has it. `number` is the expected version."""
         state, config, versions = self._state, self._state.config(subject), self._state.versions(subject)
         normalize |= config.normalizes
@@ -53,7 +59,9 @@ class Registrar:
             raise Refusal(Code.INVALID_SCHEMA, "Version is not one more than previous version")
         for each in schema.references:
             if (target := state.version(each.subject, each.version)) is None or target.is_deleted:
-                raise InvalidSchema(f"version {each.version} of its reference {shown(each.subject)} is deleted.")
+                raise InvalidSchema(
+                    f"version {each.version} of its reference {shown(each.subject)} is deleted."
+                )
         schema = _inheriting(schema, versions)
         if texts := incompatibilities(self.parser, schema, versions, config):
             raise Refusal(
@@ -63,7 +71,9 @@ class Registrar:
             )
         return self._add(subject, self._next_version(subject), schema, *self._ids_for(schema))
 
-    def import_(self, subject: str, schema: Schema, id_: int, number: int = 0, guid: str = "") -> Change[Version]:
+    def import_(
+        self, subject: str, schema: Schema, id_: int, number: int = 0, guid: str = ""
+    ) -> Change[Version]:
         """Add a schema of another registry with its id, and without a check of compatibility."""
         state, schema = self._state, self._prepared(schema, normalize=False)
         namesakes = state.with_id(id_)
@@ -77,7 +87,9 @@ class Registrar:
         if not is_same:
             raise Refusal(Code.NOT_PERMITTED, f"Overwrite new schema with id {id_} is not permitted.")
         if (taken := state.version(subject, number)) is not None and taken.id != id_:
-            raise Refusal(Code.NOT_PERMITTED, f"Version {number} of {subject} exists, with the id {taken.id}.")
+            raise Refusal(
+                Code.NOT_PERMITTED, f"Version {number} of {subject} exists, with the id {taken.id}."
+            )
         guid = namesakes[0].guid if namesakes else guid or self._ids_for(schema)[1]
         return self._add(subject, number or self._next_version(subject), schema, id_, guid)
 
@@ -131,7 +143,9 @@ class Registrar:
         for each in candidates:
             if (each.kind, each.text) == (schema.kind, schema.text):
                 return each
-        return next((each for each in candidates if self.parser.is_same(each, parsed, normalize=normalize)), None)
+        return next(
+            (each for each in candidates if self.parser.is_same(each, parsed, normalize=normalize)), None
+        )
 
 
 def _inheriting(schema: Schema, versions: Sequence[Version]) -> Schema:

@@ -1,5 +1,6 @@
 """All subjects of a registry. Only `apply` changes them, and other threads may read meanwhile."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from msgspec import MsgspecError, Struct, json, structs
@@ -94,7 +95,9 @@ class State:
             case "CONFIG", None:
                 self.configs.pop(key.subject, None)
             case "CONFIG", dict() if value.get(LEVEL) in (None, *LEVELS):
-                self.configs[key.subject] = {k: v for k, v in value.items() if v is not None and k != "subject"}
+                self.configs[key.subject] = {
+                    k: v for k, v in value.items() if v is not None and k != "subject"
+                }
             case "MODE", None:
                 self.modes.pop(key.subject, None)
             case "MODE", {"mode": mode} if mode in MODES:
@@ -102,13 +105,15 @@ class State:
             case "NOOP", {"id": int(id_)}:
                 self.last_id = max(self.last_id, id_)
             case "DELETE_SUBJECT", {"version": int(last)}:
-                for each in (each for each in versions if each.version <= last):
-                    self._replace(each, structs.replace(each, is_deleted=True))
+                self._delete(each for each in versions if each.version <= last)
             case "CLEAR_SUBJECT", dict():
-                for each in (each for each in versions if each.is_deleted):
-                    self._replace(each, None)
+                self._delete((each for each in versions if each.is_deleted), is_permanent=True)
             case _, dict():
                 raise UnknownRecord("The registry does not know its type or its value.")
+
+    def _delete(self, versions: Iterable[Version], *, is_permanent: bool = False) -> None:
+        for each in versions:
+            self._replace(each, None if is_permanent else structs.replace(each, is_deleted=True))
 
     def _replace(self, old: Version | None, new: Version | None) -> None:
         """Add before removing, so that a reader in another thread never misses a version that stays."""

@@ -5,6 +5,7 @@ from contextlib import aclosing
 from typing import Final
 
 from ottla.client.core.producer.murmur2 import partition_for_key
+from ottla.client.serde import schema_serde
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.client import QueryClient
 from ottla.streams.queries.errors import Unavailable
@@ -43,7 +44,8 @@ class Router:
     async def answer(self, query: KeyQuery) -> Result:
         """Return the result of a query. Raises Unavailable, and ValueError or TypeError for a wrong query."""
         key_format, value_format = query.checked_formats(self._topology)
-        partitions = await self._partitions(query, key_format.serialize(query.key_in(key_format)) or b"")
+        key, serde = key_format.serialize(query.key_in(key_format)) or b"", schema_serde(key_format)
+        partitions = await self._partitions(query, key if serde is None else key[serde.header_size(key) :])
         timeout_ms = _STALE_TIMEOUT_MS if query.allow_stale else self._settings.request_timeout_ms
         position = set()
         async with aclosing(QueryClient(self._access, BYTES, timeout_ms)) as client:

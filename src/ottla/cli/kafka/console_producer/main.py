@@ -2,6 +2,7 @@
 
 import asyncio
 import sys
+from collections.abc import Callable
 from functools import partial
 
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
@@ -34,9 +35,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _produce(options: ProducerOptions) -> None:
-    if not options.reads_lines:
-        raise Failure(options.reader_class, "java.lang.ClassNotFoundException")
-    reader = LineReader(options.reader_properties())
+    reader = LineReader(options.reader_properties()).read if options.reads_lines else _registered(options)
     properties = options.properties()
     if "transactional.id" in properties.given:
         raise Failure(
@@ -48,10 +47,30 @@ def _produce(options: ProducerOptions) -> None:
     asyncio.run(_Session(options, properties.given, reader).run())
 
 
+def _registered(options: ProducerOptions) -> Callable[[str], Line]:
+    """Return a reader of JSON, whose data gets a registered schema. A key only gets one if it is named."""
+    from ottla.cli.shared.registered_json import RegisteredJson, kind_of
+
+    if (kind := kind_of(options.reader_class, "Reader")) is None:
+        raise Failure(options.reader_class, "java.lang.ClassNotFoundException")
+    properties = options.reader_properties()
+    reader, registered = LineReader(properties), RegisteredJson(properties)
+    for part in ("key", "value") if any(each.startswith("key.schema") for each in properties) else ("value",):
+        registered.prepare(kind, options.topic, part)
+
+    def read(text: str) -> Line:
+        key, value, headers = reader.read(text)
+        return Line(registered.encode("key", key), registered.encode("value", value), headers)
+
+    return read
+
+
 class _Session:
     """Reads lines and sends them."""
 
-    def __init__(self, options: ProducerOptions, properties: dict[str, str], reader: LineReader) -> None:
+    def __init__(
+        self, options: ProducerOptions, properties: dict[str, str], reader: Callable[[str], Line]
+    ) -> None:
         self._options, self._reader = options, reader
         self._properties = properties | {"bootstrap.servers": options.bootstrap}
         self._prompt = sys.stdin.isatty() and sys.stdout.isatty()
@@ -60,7 +79,7 @@ class _Session:
         async with producer(self._properties, "console-producer") as client:
             try:
                 async for line in lines(self._print_prompt):
-                    await self._send(client, self._reader.read(line))
+                    await self._send(client, self._reader(line))
             except Failure as failure:
                 # An invalid line is reported before the records of earlier lines are flushed.
                 sys.stderr.write(stack_trace(failure))

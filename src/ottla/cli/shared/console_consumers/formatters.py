@@ -7,6 +7,7 @@ from ottla.cli.java.exceptions import Failure
 from ottla.cli.shared.console_consumers.deserializers import Deserializer, deserializer
 from ottla.cli.shared.log_line import log
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers, split_id
 from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.protocol.records.records import Header
 
@@ -19,7 +20,9 @@ def formatter(class_name: str, properties: Mapping[str, str]) -> Formatter | Non
     """Return the formatter for a Java class name, or None if Ottla does not have it."""
     name = class_name.removeprefix(_PACKAGE)
     if name == class_name:
-        return None
+        from ottla.cli.shared.registered_json import RegisteredJson, kind_of
+
+        return kind_of(class_name, "Formatter") and _registered(properties, RegisteredJson(properties).decode)
     if name in ("DefaultMessageFormatter", "LoggingMessageFormatter"):
         # Kafka's logging formatter also logs at level INFO, which the tools do not show.
         return DefaultFormatter(properties)
@@ -30,10 +33,29 @@ def formatter(class_name: str, properties: Mapping[str, str]) -> Formatter | Non
     return coordinator_formatter(name)
 
 
+def _registered(properties: Mapping[str, str], decode: Deserializer) -> Formatter:
+    """Return a formatter for data with schemas. A key that has none is printed as text."""
+
+    def decode_key(data: bytes) -> str:
+        return data.decode(errors="replace") if split_id(data)[0] is None else decode(data)
+
+    null = properties.get("null.literal", "null")
+    inner = DefaultFormatter(
+        properties, decode_key, lambda data: null if data == null.encode() else decode(data)
+    )
+    return lambda record: inner(ids_from_headers(record, (KEY_HEADER, VALUE_HEADER)))
+
+
 class DefaultFormatter:
     """Prints the chosen parts of a record in Kafka's order."""
 
-    def __init__(self, properties: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        properties: Mapping[str, str],
+        key: Deserializer | None = None,
+        value: Deserializer | None = None,
+    ) -> None:
+        """`key` and `value` apply unless the properties name deserializers."""
         self._timestamp = _flag(properties, "print.timestamp")
         self._partition = _flag(properties, "print.partition")
         self._offset = _flag(properties, "print.offset")
@@ -46,8 +68,8 @@ class DefaultFormatter:
         self._line_end = properties.get("line.separator", "\n").encode()
         self._headers_separator = properties.get("headers.separator", ",").encode()
         self._null = properties.get("null.literal", "null").encode()
-        self._key_deserializer = _deserializer(properties, "key.deserializer")
-        self._value_deserializer = _deserializer(properties, "value.deserializer")
+        self._key_deserializer = _deserializer(properties, "key.deserializer") or key
+        self._value_deserializer = _deserializer(properties, "value.deserializer") or value
         self._headers_deserializer = _deserializer(properties, "headers.deserializer")
 
     def __call__(self, record: RawRecord) -> bytes:

@@ -85,7 +85,10 @@ class ConsoleConsumerOptions:
             if class_given:
                 properties[f"{name}.deserializer"] = class_given
         properties |= key_values(self._texts("formatter-property", "property"))
-        found = formatter(class_name, properties)
+        try:
+            found = formatter(class_name, properties)
+        except Failure as failure:
+            self._usage.end(str(failure))
         if found is None:
             self._usage.end(class_name)
         return found

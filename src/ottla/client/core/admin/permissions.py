@@ -1,5 +1,7 @@
 """Asks what a client may do (KIP-430)."""
 
+from collections.abc import Sequence
+
 from ottla.client.core.call import ANYONE, COORDINATOR_RETRIABLE, Call, Coordinator, raise_error
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -19,6 +21,22 @@ def topic_permissions(topic: str) -> Call[frozenset[Operation]]:
         include_topic_authorized_operations=True,
     )
     return Call("describeTopics", ANYONE, request, _permitted)
+
+
+def permissions_by_topic(topics: Sequence[str]) -> Call[dict[str, frozenset[Operation]]]:
+    """Like `topic_permissions` for many topics, which need not exist."""
+
+    def read(response: MetadataResponse) -> dict[str, frozenset[Operation]]:
+        return {
+            each.name or "": _operations(max(each.topic_authorized_operations, 0)) for each in response.topics
+        }
+
+    request = MetadataRequest(
+        topics=[MetadataRequestTopic(name=each) for each in topics],
+        allow_auto_topic_creation=False,
+        include_topic_authorized_operations=True,
+    )
+    return Call("describeTopics", ANYONE, request, read)
 
 
 def _permitted(response: MetadataResponse) -> frozenset[Operation]:

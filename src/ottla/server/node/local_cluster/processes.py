@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from ottla.net.channel import Channel, Disconnected
@@ -15,19 +15,23 @@ from ottla.server.node.stop_signals import on_stop_signal
 _ASK_AGAIN_S = 0.05
 _STOP_TIMEOUT_S = 30.0
 """Time after which a stopping node is killed."""
+OnReady = Callable[[list[str]], str]
+"""Gets the addresses of the brokers, and returns more lines for the user."""
 
 
-def run_cluster(directory: str, count: int, port: int, overrides: Sequence[str], log_format: str) -> None:
+def run_cluster(
+    directory: str, count: int, port: int, overrides: Sequence[str], log_format: str, on_ready: OnReady
+) -> None:
     """Run the nodes until a signal stops them or the last one ends.
 
     Raises ConfigException, StorageError, OSError.
     """
     nodes = local_nodes(Path(directory), count, port, overrides)
     prepare(nodes)
-    asyncio.run(_run(nodes, log_format))
+    asyncio.run(_run(nodes, log_format, on_ready))
 
 
-async def _run(nodes: Sequence[LocalNode], log_format: str) -> None:
+async def _run(nodes: Sequence[LocalNode], log_format: str, on_ready: OnReady) -> None:
     stop_requested, kill_requested = asyncio.Event(), asyncio.Event()
     on_stop_signal(lambda _: (kill_requested if stop_requested.is_set() else stop_requested).set())
     processes = [await _start(node, log_format) for node in nodes]
@@ -35,7 +39,7 @@ async def _run(nodes: Sequence[LocalNode], log_format: str) -> None:
         asyncio.create_task(_watch(node, process, stop_requested))
         for node, process in zip(nodes, processes, strict=True)
     ]
-    greeting = asyncio.create_task(_print_address(nodes))
+    greeting = asyncio.create_task(_print_address(nodes, on_ready))
     await asyncio.wait(
         (asyncio.create_task(stop_requested.wait()), asyncio.gather(*watching)),
         return_when=asyncio.FIRST_COMPLETED,
@@ -87,13 +91,14 @@ async def _watch(node: LocalNode, process: asyncio.subprocess.Process, stop_requ
         _print_line(f"Node {node.node_id} {how}: see {node.log}. Start it again: {again}")
 
 
-async def _print_address(nodes: Sequence[LocalNode]) -> None:
+async def _print_address(nodes: Sequence[LocalNode], on_ready: OnReady) -> None:
     """Wait until all nodes accept clients, and print the address."""
     for node in nodes:
         await _until_served(node.port)
     served = ",".join(f"localhost:{node.port}" for node in nodes)
+    services = on_ready(served.split(","))
     _print_line(f"{len(nodes)} nodes are ready: Kafka clients connect to {served}")
-    _print_line(f"  data   {nodes[0].folder.parent}\n  stop   Ctrl-C")
+    _print_line(f"{services}  data     {nodes[0].folder.parent}\n  stop     Ctrl-C")
 
 
 async def _until_served(port: int) -> None:

@@ -1,0 +1,91 @@
+"""`ottla schemas check`: compares the types of topics in the code with a registry, and changes nothing."""
+
+import os
+import sys
+from argparse import Namespace
+from collections.abc import Iterator
+from importlib import import_module
+from typing import Any
+
+from ottla.cli.commands.schemas.commands import Output, problems_of, verdict
+from ottla.client.schemas.references import with_references
+from ottla.client.schemas.rest_client import Found, RestClient, subject_path
+from ottla.client.schemas.schema import Schema, parsed
+from ottla.client.serde import RegistryError, all_schema_serdes
+from ottla.client.topic import Topic
+from ottla.schemas import schema as stored
+from ottla.schemas.conflicts import Budget
+from ottla.schemas.errors import Code
+from ottla.schemas.subjects.compatibility import conflicts_with
+from ottla.schemas.subjects.config import Config
+
+
+def check(client: RestClient, options: Namespace) -> Output:
+    """Raises RegistryError and ValueError."""
+    results: dict[str, list[str]] = {}
+    for name in options.topics:
+        schemas = [each for topic in _topics(name) for each in _schemas_of(topic)]
+        if not schemas:
+            raise ValueError(f"{name} has no Topic whose key or value has a schema, such as JsonSchema(…).")
+        for subject, schema in schemas:
+            _check(client, subject, schema, results)
+    lines = [line for subject, problems in results.items() for line in verdict(subject, problems)]
+    as_json = [{"subject": subject, "problems": problems} for subject, problems in results.items()]
+    return Output(lines, as_json, any(results.values()))
+
+
+def _check(client: RestClient, subject: str, schema: Schema, results: dict[str, list[str]]) -> Found | None:
+    """Add the results for a schema and its references. Returns its version, if it is registered."""
+    known = {name: _check(client, name, each, results) for name, each in schema.references}
+    problems = results.setdefault(subject, [])
+    if not all(known.values()):
+        problems += _local_problems(client, subject, schema)
+        return None
+    references = tuple(stored.Reference(name, name, each.version) for name, each in known.items() if each)
+    request = stored.Schema(kind=schema.kind, text=schema.text, references=references)
+    try:
+        return client.look_up(subject, request, normalize=False)
+    except RegistryError as error:
+        if error.error_code not in (Code.SUBJECT_NOT_FOUND, Code.SCHEMA_NOT_FOUND):
+            raise
+    problems += [each for each in problems_of(client, subject, request) if each not in problems]
+    return None
+
+
+def _local_problems(client: RestClient, subject: str, schema: Schema) -> list[str]:
+    """Compare here, because the registry can't read a schema whose references are not registered yet."""
+    try:
+        numbers = client.call("GET", f"{subject_path(subject)}/versions", list[int])
+    except RegistryError as error:
+        if error.error_code != Code.SUBJECT_NOT_FOUND:
+            raise
+        return []
+    config = Config.of(client.call("GET", f"{subject_path(subject, 'config')}?defaultToGlobal=true", dict))
+    budget = Budget()
+    return [
+        text
+        for number in config.compared(numbers)
+        for old in [parsed(with_references(client.version(subject, number), client.version))]
+        for text in conflicts_with(parsed(schema), old, number, config, budget)
+    ]
+
+
+def _schemas_of(topic: Topic[Any, Any]) -> Iterator[tuple[str, Schema]]:
+    for part, outer in (("key", topic.key), ("value", topic.value)):
+        for serde in all_schema_serdes(outer):
+            for each in getattr(serde, "serdes", [serde]):
+                yield each.subject(f"{topic.name}-{part}"), each.schema
+
+
+def _topics(name: str) -> list[Topic[Any, Any]]:
+    module_name, _, attribute = name.partition(":")
+    sys.path.insert(0, os.getcwd())
+    try:
+        found = vars(import_module(module_name.removesuffix(".py").replace("/", ".")))
+    except (Exception, SystemExit) as error:  # noqa: BLE001  # a module can raise anything
+        raise ValueError(
+            f"The module {module_name} can't be imported: {type(error).__name__}: {error}"
+        ) from None
+    return [
+        each for key, each in found.items() if isinstance(each, Topic) and attribute in ("", key, each.name)
+    ]

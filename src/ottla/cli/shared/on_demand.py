@@ -1,0 +1,59 @@
+"""A service beside `ottla start`. Its port is open, but its process starts only with the first request."""
+
+import asyncio
+import errno
+import logging
+import socket
+import sys
+from collections.abc import Sequence
+from typing import Final
+
+_PAUSE_S: Final = 1
+_log = logging.getLogger("kafka.server.KafkaRaftServer")
+
+
+def serve_on_demand(command: str, port: int, arguments: Sequence[str]) -> bool:
+    """Listen on localhost for a command that takes `--socket`. Returns False if the port is taken."""
+    sockets: list[socket.socket] = []
+    for family, host in ((socket.AF_INET, "127.0.0.1"), (socket.AF_INET6, "::1")):
+        try:
+            sockets.append(socket.create_server((host, port), family=family))
+        except OSError as error:
+            if not sockets or error.errno == errno.EADDRINUSE:  # a machine may lack IPv6
+                _log.warning(
+                    "The %s can't listen at port %d. Choose another with --%s-port.", command, port, command
+                )
+                for each in sockets:
+                    each.close()
+                return False
+    descriptors = [each.detach() for each in sockets]  # open until this process ends
+    _wait(descriptors, [sys.executable, "-m", "ottla", command, *arguments])
+    return True
+
+
+def _wait(descriptors: list[int], command: list[str]) -> None:
+    loop = asyncio.get_running_loop()
+
+    def start() -> None:
+        import subprocess
+
+        for each in descriptors:
+            loop.remove_reader(each)
+        # The process ends when its input closes, so also if this process is killed.
+        ours, theirs = socket.socketpair()
+        with theirs:
+            sockets = [f"--socket={each}" for each in descriptors]
+            process = subprocess.Popen(
+                [*command, *sockets], stdin=theirs.fileno(), pass_fds=descriptors, start_new_session=True
+            )
+
+        def restart() -> None:
+            loop.remove_reader(ours)
+            ours.close()
+            process.wait()
+            loop.call_later(_PAUSE_S, _wait, descriptors, command)
+
+        loop.add_reader(ours, restart)
+
+    for each in descriptors:
+        loop.add_reader(each, start)

@@ -1,0 +1,82 @@
+"""Confluent's formatters and readers for the console tools: JSON for people, registered schemas in Kafka."""
+
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, cast
+
+from ottla.cli.java.exceptions import Failure
+from ottla.client.serde import RegistryError
+from ottla.schemas.parsed import Kind
+
+if TYPE_CHECKING:
+    from ottla.client.schemas.schema import Schema
+
+_CLASS: Final = re.compile(
+    r"(?:io\.confluent\.kafka\.formatter\.(?:json\.|protobuf\.)?)?(Avro|JsonSchema|Protobuf)Message(\w+)"
+)
+_SERIALIZATION_EXCEPTION: Final = "org.apache.kafka.common.errors.SerializationException"
+
+
+def kind_of(class_name: str, role: str) -> Kind | None:
+    """Return the format of a class such as `AvroMessageFormatter`. `role` is `Formatter` or `Reader`."""
+    found = _CLASS.fullmatch(class_name)
+    return cast("Kind", found[1].removesuffix("Schema").upper()) if found and found[2] == role else None
+
+
+class RegisteredJson:
+    """All methods raise Failure."""
+
+    def __init__(self, properties: Mapping[str, str]) -> None:
+        from ottla.client.schemas import SchemaRegistry, as_json  # their packages are an extra
+
+        self._properties, self._as_json = (
+            {"schema.registry.url": "http://localhost:8081", **properties},
+            as_json,
+        )
+        with _as_failure("Invalid configuration"):
+            self._registry = SchemaRegistry.from_properties(self._properties)
+        self._writers: dict[str, tuple[bytes, Schema]] = {}
+
+    def decode(self, data: bytes) -> str:
+        """Return the JSON of data in any of the three formats."""
+        from ottla.client.schemas.registered import written_with
+
+        with _as_failure("Error deserializing a message"):
+            return self._as_json.to_json(*written_with(self._registry, data))
+
+    def prepare(self, kind: Kind, topic: str, part: str) -> None:
+        """Find or register the schema for `key` or `value`."""
+        from ottla.client.schema_ids import id_prefix
+        from ottla.client.schemas.schema import Schema
+
+        keys, subject = self._properties, f"{topic}-{part}"
+        with _as_failure(f"Error with the schema of the {part}"):
+            if f"{part}.schema.id" in keys:
+                schema = self._registry.find_blocking(number := int(keys[f"{part}.schema.id"]))
+            elif text := keys.get(f"{part}.schema") or _read(keys.get(f"{part}.schema.file")):
+                number = self._registry.register_blocking(subject, schema := Schema(kind, text)).number
+            else:
+                (number, _), schema = self._registry.latest_blocking(subject)
+        self._writers[part] = id_prefix(number), schema
+
+    def encode(self, part: str, text: bytes | None) -> bytes | None:
+        """Return the data for JSON, or the text itself if the part has no schema."""
+        if text is None or part not in self._writers:
+            return text
+        prefix, schema = self._writers[part]
+        with _as_failure(f"Error serializing the {part}"):
+            return prefix + self._as_json.from_json(schema, text)
+
+
+def _read(path: str | None) -> str | None:
+    return None if path is None else Path(path).read_text(encoding="utf-8-sig")
+
+
+@contextmanager
+def _as_failure(what: str) -> Iterator[None]:
+    try:
+        yield
+    except (RegistryError, ValueError, OSError) as error:
+        raise Failure(f"{what}: {error}", _SERIALIZATION_EXCEPTION) from None

@@ -1,0 +1,45 @@
+"""Where a record has the id of its schema: before its data, or in a header (Confluent's wire format).
+
+Serdes know only the first form. The functions here move ids from and to headers.
+"""
+
+from collections.abc import Sequence
+from struct import Struct
+from typing import Final
+from uuid import UUID
+
+from ottla.client.core.consumer.record import RawRecord
+
+KEY_HEADER: Final = "__key_schema_id"
+VALUE_HEADER: Final = "__value_schema_id"
+_NUMBER: Final = Struct(">bi")
+_GUID_MAGIC, _GUID_SIZE = b"\1", 17
+
+
+def id_prefix(id_: int | str) -> bytes:
+    """Return the bytes before the data: 0 and a number, or 1 and a GUID."""
+    return _NUMBER.pack(0, id_) if isinstance(id_, int) else _GUID_MAGIC + UUID(id_).bytes
+
+
+def split_id(data: bytes) -> tuple[int | str | None, int]:
+    """Return the id at the start of `data` and its size, or None and 0."""
+    if data[:1] == b"\0" and len(data) >= _NUMBER.size:
+        return _NUMBER.unpack_from(data)[1], _NUMBER.size
+    if data[:1] == _GUID_MAGIC and len(data) >= _GUID_SIZE:
+        return str(UUID(bytes=data[1:_GUID_SIZE])), _GUID_SIZE
+    return None, 0
+
+
+def ids_from_headers(record: RawRecord, names: Sequence[str]) -> RawRecord:
+    """Move the headers with these names before the key and the value.
+
+    The headers are removed, or they would describe other data when an application passes them on.
+    """
+    ids = {name: data or b"" for name, data in record.headers if name in names}
+    if not ids:
+        return record
+    key, value = (
+        None if data is None else ids.get(name, b"") + data
+        for name, data in ((KEY_HEADER, record.key), (VALUE_HEADER, record.value))
+    )
+    return record._replace(key=key, value=value, headers=tuple(h for h in record.headers if h[0] not in ids))

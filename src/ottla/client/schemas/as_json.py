@@ -1,0 +1,135 @@
+"""Converts between the data of any registered schema and JSON, for tools that people use."""
+
+import json
+from functools import lru_cache
+from typing import Any
+
+from google.protobuf import json_format
+from google.protobuf.message import DecodeError, EncodeError
+from google.protobuf.message_factory import GetMessageClass
+from jsonschema import Draft7Validator, validators
+from referencing import Registry, Resource
+from referencing.exceptions import Unresolvable
+from referencing.jsonschema import DRAFT7
+
+from ottla.client.invalid_data import InvalidData
+from ottla.client.schemas.avro_plain import PlainAvro, label_of
+from ottla.client.schemas.message_indexes import message_at, read_indexes
+from ottla.client.schemas.schema import Schema, parsed
+from ottla.schemas.avro.types import Type
+from ottla.schemas.avro.values import is_scalar_of
+
+
+def to_json(schema: Schema, content: bytes) -> str:
+    """Return the data after a schema's id as one line of JSON. Raises ValueError."""
+    try:
+        match schema.kind:
+            case "AVRO":
+                tree = _avro(schema).decode(content)
+            case "PROTOBUF":
+                message = read_message(schema, content)
+                tree = json_format.MessageToDict(message, descriptor_pool=message.DESCRIPTOR.file.pool)
+            case _:
+                tree = json.loads(content)
+    except (json.JSONDecodeError, UnicodeError, json_format.Error, TypeError, RecursionError):
+        raise InvalidData(f"it can't be read as {schema.kind}") from None
+    return json.dumps(
+        tree, separators=(",", ":"), ensure_ascii=False, default=lambda each: each.decode("latin-1")
+    )
+
+
+def from_json(schema: Schema, text: bytes) -> bytes:
+    """Return the data that follows a schema's id. Protobuf gets its first message. Raises ValueError."""
+    try:
+        tree = json.loads(text)
+        if schema.kind == "AVRO":
+            return _avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$"))
+        if schema.kind == "JSON":
+            check_json(schema, tree)
+            return text.strip()
+        file = parsed(schema).model.descriptor
+        message = json_format.ParseDict(
+            tree, GetMessageClass(message_at(file, [0]))(), descriptor_pool=file.pool
+        )
+        return b"\0" + bytes(message.SerializeToString(deterministic=True))
+    except (
+        json.JSONDecodeError,
+        UnicodeError,
+        json_format.Error,
+        EncodeError,
+        TypeError,
+        RecursionError,
+    ) as error:
+        raise InvalidData(str(error).partition("\n")[0]) from None
+
+
+def read_message(schema: Schema, content: bytes) -> Any:
+    """Return the Protobuf message after a schema's id. Raises ValueError."""
+    path, size = read_indexes(content)
+    try:
+        return GetMessageClass(message_at(parsed(schema).model.descriptor, path)).FromString(content[size:])
+    except DecodeError:
+        raise InvalidData("it is not valid Protobuf for its schema") from None
+
+
+def check_json(schema: Schema, tree: Any) -> None:
+    """Raise ValueError if a JSON Schema refuses a value. The text has only parts of the schema."""
+    try:
+        error = next(_validator(schema).iter_errors(tree), None)
+    except Unresolvable:
+        raise InvalidData("a $ref of its schema is not among the references") from None
+    if error is not None:
+        raise InvalidData(
+            f"it breaks the rule #/{'/'.join(map(str, error.absolute_schema_path))} of its schema"
+        )
+
+
+@lru_cache(100)
+def _validator(schema: Schema) -> Any:
+    """Return a validator that fetches nothing."""
+    known = [(name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()]
+    root = json.loads(schema.text)
+    return validators.validator_for(root, Draft7Validator)(root, registry=Registry().with_resources(known))
+
+
+@lru_cache(100)
+def _avro(schema: Schema) -> PlainAvro:
+    return PlainAvro(parsed(schema).model)
+
+
+def _avro_datum(tree: Any, type_: Type, path: str) -> Any:
+    """Check Avro's JSON. The value of a union may also lack its label."""
+    match type_.kind, tree:
+        case "union", _:
+            return _branch_datum(tree, type_, path)
+        case "record", dict() if tree.keys() <= type_.fields.keys():
+            return {
+                name: _avro_datum(tree.get(name, each.attributes.get("default")), each.type, f"{path}.{name}")
+                for name, each in type_.fields.items()
+            }
+        case "array", list():
+            return [_avro_datum(each, type_.inner[0], f"{path}[]") for each in tree]
+        case "map", dict():
+            return {key: _avro_datum(each, type_.inner[0], f"{path}[]") for key, each in tree.items()}
+    if not is_scalar_of(tree, type_):
+        fields = f" with the fields {', '.join(type_.fields)}" * bool(type_.fields)
+        raise InvalidData(f"Expected `{label_of(type_)}`{fields} - at `{path}`")
+    if type_.kind in ("float", "double"):
+        return float(tree)
+    return tree.encode("latin-1") if type_.kind in ("bytes", "fixed") else tree
+
+
+def _branch_datum(tree: Any, union: Type, path: str) -> Any:
+    branches = {label_of(each): each for each in union.inner}
+    if isinstance(tree, dict) and len(tree) == 1 and tree.keys() <= branches.keys():
+        [(label, tree)] = tree.items()
+        branches = {label: branches[label]}
+    failure = InvalidData(f"Expected `{union}` - at `{path}`")
+    for label, branch in branches.items():
+        try:
+            datum = _avro_datum(tree, branch, path)
+        except InvalidData as error:
+            failure = error if branch.fields else failure
+        else:
+            return None if branch.kind == "null" else {label: datum}
+    raise failure

@@ -1,0 +1,74 @@
+"""Avro data without a Python type, in the shape of Avro's JSON: a union's value is `{"string": "a"}`."""
+
+from collections.abc import Callable
+from io import BytesIO
+from itertools import count
+from typing import Any
+
+from fastavro import parse_schema, schemaless_reader, schemaless_writer
+
+from ottla.client.invalid_data import InvalidData
+from ottla.schemas.avro.types import Type
+
+
+def label_of(branch: Type) -> str:
+    return branch.name or branch.kind
+
+
+class PlainAvro:
+    """Encodes and decodes one type. Logical types stay numbers and bytes."""
+
+    def __init__(self, root: Type, is_labelled: Callable[[Type], bool] = lambda union: True) -> None:
+        """The values of unions that are not `is_labelled` have no dictionary around them."""
+        self._is_labelled, self._defined, self._numbers = is_labelled, set[str](), count()
+        self._schema = parse_schema(self._holder("value", root))
+
+    def decode(self, content: bytes) -> Any:
+        """Raises InvalidData."""
+        stream = BytesIO(content)
+        try:
+            read: Any = schemaless_reader(stream, self._schema, None)
+        except Exception as error:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
+            raise InvalidData(f"it is not valid Avro for its schema: {type(error).__name__}") from None
+        return read["value"]
+
+    def encode(self, datum: Any) -> bytes:
+        """Fastavro converts what it can, so the caller checks the types. Raises InvalidData."""
+        out = BytesIO()
+        try:
+            schemaless_writer(out, self._schema, {"value": datum})
+        except Exception:  # noqa: BLE001  # as in `decode`
+            raise InvalidData("it does not match the Avro schema") from None
+        return out.getvalue()
+
+    def _holder(self, label: str, type_: Type) -> dict[str, Any]:
+        """Return a record with one field, which has the same encoding as the field."""
+        name = f"ottla.Holder{next(self._numbers)}"
+        return {"type": "record", "name": name, "fields": [{"name": label, "type": self._json(type_)}]}
+
+    def _json(self, type_: Type) -> Any:
+        if type_.kind == "union":
+            is_labelled = self._is_labelled(type_)
+            return [
+                self._holder(label_of(each), each)
+                if is_labelled and each.kind != "null"
+                else self._json(each)
+                for each in type_.inner
+            ]
+        if type_.inner:
+            return {
+                "type": type_.kind,
+                "items" if type_.kind == "array" else "values": self._json(type_.inner[0]),
+            }
+        name = f"named.{type_.name}"  # fastavro would give a name without a dot the enclosing namespace
+        if not type_.name or name in self._defined:
+            return name if type_.name else type_.kind
+        self._defined.add(name)
+        own = {key: type_.attributes[key] for key in ("symbols", "size") if key in type_.attributes}
+        fields = [{"name": each.name, "type": self._json(each.type)} for each in type_.fields.values()]
+        return {
+            "type": type_.kind,
+            "name": name,
+            **own,
+            **({"fields": fields} if type_.kind == "record" else {}),
+        }

@@ -1,0 +1,53 @@
+"""The place of a Protobuf message in its file, which follows the id of the schema."""
+
+from typing import Any
+
+from ottla.client.invalid_data import InvalidData
+from ottla.protocol.wire.primitives import put_varint
+
+_DEPTH_MAX = 32
+
+
+def write_indexes(descriptor: Any) -> bytes:
+    """Return the length of the path and its indexes as zigzag varints, or 0 for the first message."""
+    path: list[int] = []
+    while (parent := descriptor.containing_type) is not None:
+        path.insert(0, [each.name for each in _messages(parent.nested_types)].index(descriptor.name))
+        descriptor = parent
+    path.insert(0, list(descriptor.file.message_types_by_name).index(descriptor.name))
+    out = bytearray()
+    for number in (0,) if path == [0] else (len(path), *path):
+        put_varint(out, number)
+    return bytes(out)
+
+
+def read_indexes(data: bytes) -> tuple[list[int], int]:
+    """Return the path at the start of `data`, and its size. Raises InvalidData."""
+    numbers: list[int] = []
+    zigzag = shift = 0
+    for size, byte in enumerate(data[: 5 * _DEPTH_MAX], 1):
+        zigzag, shift = zigzag | (byte & 0x7F) << shift, shift + 7
+        if byte < 0x80:
+            if zigzag % 2:
+                break
+            numbers.append(zigzag // 2)
+            zigzag = shift = 0
+            if len(numbers) > numbers[0]:
+                return numbers[1:] or [0], size
+    raise InvalidData("its message indexes are invalid")
+
+
+def message_at(file: Any, path: list[int]) -> Any:
+    """Return the descriptor of the message with this path in a file. Raises InvalidData."""
+    found, messages = None, list(file.message_types_by_name.values())
+    for index in path:
+        if index >= len(messages):
+            raise InvalidData("its message indexes are invalid")
+        found = messages[index]
+        messages = _messages(found.nested_types)
+    return found
+
+
+def _messages(nested: Any) -> list[Any]:
+    """The entries of maps do not count. The text of a file does not have them as messages."""
+    return [each for each in nested if not each.GetOptions().map_entry]

@@ -1,0 +1,50 @@
+"""The core of Ottla's registry in the memory of this process, for tests."""
+
+from collections.abc import Callable
+from threading import Lock
+from typing import ClassVar
+
+from ottla.client.schemas.rest_client import Found
+from ottla.client.serde import RegistryError
+from ottla.schemas.errors import Refusal
+from ottla.schemas.schema import Schema, Version
+from ottla.schemas.subjects.finding import find_id, find_version, subject_name
+from ottla.schemas.subjects.registering import Registrar
+from ottla.schemas.subjects.state import State
+
+
+class MockClient:
+    """All objects with the same URL share their schemas. It has the calls of `RestClient`."""
+
+    _by_url: ClassVar[dict[str, tuple[State, Registrar]]] = {}
+    _lock: ClassVar = Lock()
+
+    def __init__(self, url: str) -> None:
+        state = State()
+        self._state, self._registrar = self._by_url.setdefault(url, (state, Registrar(state)))
+
+    def find(self, id_: int | str) -> Found:
+        return self._call(lambda: find_id(self._state, id_)[0])
+
+    def version(self, subject: str, number: int) -> Found:
+        return self._call(lambda: find_version(self._state, subject, number))
+
+    def register(self, subject: str, schema: Schema, normalize: bool) -> Found:
+        def execute() -> Version:
+            change = self._registrar.register(subject_name(subject), schema, normalize=normalize)
+            for record in change.records:
+                self._state.apply(record)
+            return change.result
+
+        return self._call(execute)
+
+    def look_up(self, subject: str, schema: Schema, normalize: bool) -> Found:
+        return self._call(lambda: self._registrar.look_up(subject, schema, normalize=normalize))
+
+    def _call(self, work: Callable[[], Version]) -> Found:
+        try:
+            with self._lock:
+                found = work()
+        except Refusal as refusal:
+            raise RegistryError(f"The schema registry refused: {refusal}", error_code=refusal.code) from None
+        return Found(found.text, found.kind, found.references, found.id, found.guid, found.version)

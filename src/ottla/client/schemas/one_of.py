@@ -1,0 +1,66 @@
+"""Several types of events in one topic, each with its own schema."""
+
+from typing import Any, Generic, TypeVar
+
+from ottla.client.invalid_data import InvalidData
+from ottla.client.schemas.registered import RegisteredSerde, written_with
+
+T = TypeVar("T")
+
+
+class OneOf(Generic[T]):
+    """Writes an object with the serde of its class, and reads a record with the serde of its schema's name.
+
+    Example:
+        ```
+        serdes = [JsonSchema(registry, each, subject_strategy="topic_record") for each in (Admitted, Moved)]
+        stays = Topic("stays", key=str, value=OneOf(*serdes))
+        ```
+    """
+
+    def __init__(self, *serdes: RegisteredSerde[Any]) -> None:
+        """Raises ValueError unless each serde has a subject of its own."""
+        if not serdes or len({each.subject("") for each in serdes if each.name}) < len(serdes):
+            raise ValueError(
+                'Each serde needs its own name, and subject_strategy="topic_record" or "record".'
+            )
+        self.serdes, self._first = serdes, serdes[0]
+        self.id_in_header = any(each.id_in_header for each in serdes)
+
+    def serialize(self, data: T) -> bytes:
+        for serde in self.serdes:
+            if serde.is_for_value(data):
+                return serde.serialize(data)
+        raise InvalidData(f"Expected `{self._names()}`, got `{type(data).__name__}`")
+
+    def deserialize(self, data: bytes | None) -> T:
+        found: T = self._serde_of(data).deserialize(data)
+        return found
+
+    async def register(self, subject: str) -> None:
+        for serde in self.serdes:
+            await serde.register(subject)
+
+    def register_blocking(self, subject: str) -> None:
+        for serde in self.serdes:
+            serde.register_blocking(subject)
+
+    def needs_look_up(self, data: bytes) -> bool:
+        return any(each.needs_look_up(data) for each in self.serdes)
+
+    async def look_up(self, data: bytes) -> None:
+        for serde in self.serdes:
+            await serde.look_up(data)
+
+    def header_size(self, data: bytes) -> int:
+        return self._serde_of(data).header_size(data) if self.id_in_header else 0
+
+    def _serde_of(self, data: bytes | None) -> RegisteredSerde[Any]:
+        schema, content = written_with(self._first.registry, data)
+        for serde in self.serdes:
+            if serde.schema.kind == schema.kind and serde.is_for_content(content, schema):
+                return serde
+        raise InvalidData(f"its schema is none of `{self._names()}`")
+
+    def _names(self) -> str:
+        return " | ".join(str(each.name) for each in self.serdes)

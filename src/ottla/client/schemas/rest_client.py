@@ -1,0 +1,161 @@
+"""Calls a registry with Confluent's REST interface."""
+
+import ssl
+import time
+from base64 import b64encode
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cached_property
+from http import HTTPStatus
+from http.client import HTTPException
+from typing import Any, Final, NamedTuple
+from urllib.error import HTTPError
+from urllib.parse import quote, unquote, urlsplit
+from urllib.request import HTTPRedirectHandler, HTTPSHandler, OpenerDirector, Request, build_opener
+
+from msgspec import MsgspecError, Struct, json
+
+from ottla.client.serde import RegistryError
+from ottla.net.tls.settings import TlsSettings
+from ottla.schemas.parsed import Kind
+from ottla.schemas.schema import Reference, Schema
+
+_TYPE: Final = "application/vnd.schemaregistry.v1+json"
+_PAUSES_S: Final = (0, 0.05, 0.2)
+"""Before each round of attempts at all addresses."""
+_BYTES_MAX: Final = 2**28
+_TEXT_MAX: Final = 5_000
+
+
+class Found(Struct, rename={"kind": "schemaType", "text": "schema"}):
+    """The fields of a response about a schema. Each path and each registry leaves some of them out."""
+
+    text: str = ""
+    kind: Kind | None = None
+    references: tuple[Reference, ...] | None = None
+    id: int = 0
+    guid: str | None = None
+    version: int = 0
+
+
+class Login(NamedTuple):
+    """A name and a password, or a token."""
+
+    username: str | None = None
+    password: str | None = None
+    token: str | Callable[[], str] | None = None
+
+    def headers(self) -> dict[str, str]:
+        """Raises RegistryError."""
+        try:
+            token = self.token() if callable(self.token) else self.token
+        except Exception as error:
+            raise RegistryError(f"The function for the token has raised {type(error).__name__}.") from error
+        if token is not None:
+            return {"Authorization": f"Bearer {''.join(token.split())}"}
+        pair = b64encode(f"{self.username}:{self.password or ''}".encode()).decode()
+        return {} if self.username is None else {"Authorization": f"Basic {pair}"}
+
+
+class _Error(Struct):
+    error_code: int
+    message: str = ""
+
+
+class _NoRedirects(HTTPRedirectHandler):
+    """A redirect would take the login to another host."""
+
+    def redirect_request(self, *arguments: Any) -> None:
+        del arguments
+
+
+class RestClient:
+    """Ottla's registry, or Confluent's, Karapace or Apicurio. All calls block, and raise RegistryError."""
+
+    def __init__(self, urls: str, login: Login, tls: TlsSettings, timeout_s: float) -> None:
+        """`urls` has one address, or several with commas in between. Raises ValueError."""
+        self._urls, self._login, self._tls, self._timeout_s = list[str](), login, tls, timeout_s
+        for url in (urlsplit(each.strip().rstrip("/")) for each in urls.split(",")):
+            if url.scheme not in ("http", "https") or not url.hostname or url.port == 0:
+                raise ValueError(
+                    "The URL of a registry has the form http://HOST:PORT, https://HOST or mock://NAME."
+                )
+            if url.username is not None and login.username is None:
+                self._login = Login(unquote(url.username), unquote(url.password or ""), login.token)
+            self._urls.append(url._replace(netloc=url.netloc.rpartition("@")[2]).geturl())
+
+    def find(self, id_: int | str) -> Found:
+        found: Found = self.call("GET", f"/schemas/{'ids' if isinstance(id_, int) else 'guids'}/{id_}", Found)
+        return found
+
+    def version(self, subject: str, number: int) -> Found:
+        query = "latest" if number < 0 else f"{number}?deleted=true"
+        found: Found = self.call("GET", f"{subject_path(subject)}/versions/{query}", Found)
+        return found
+
+    def register(self, subject: str, schema: Schema, normalize: bool) -> Found:
+        path = f"{subject_path(subject)}/versions{'?normalize=true' * normalize}"
+        found: Found = self.call("POST", path, Found, schema)
+        return found
+
+    def look_up(self, subject: str, schema: Schema, normalize: bool) -> Found:
+        found: Found = self.call("POST", subject_path(subject) + "?normalize=true" * normalize, Found, schema)
+        return found
+
+    def call(self, method: str, path: str, type_: Any = Any, body: object = None) -> Any:
+        """Return the response as a `type_`. The request may be repeated, also at another address."""
+        ends_s = time.monotonic() + self._timeout_s  # noqa: TID251  # blocking code is not simulated
+        for pause_s in _PAUSES_S:
+            time.sleep(pause_s)
+            for url in self._urls:
+                try:
+                    return self._call_at(url, method, path, type_, body)
+                except RegistryError as error:
+                    if not error.is_temporary:
+                        raise
+                    failure = error
+                    self._urls = [*(each for each in self._urls if each != url), url]
+            if time.monotonic() > ends_s:  # noqa: TID251
+                break
+        raise failure
+
+    def _call_at(self, url: str, method: str, path: str, type_: Any, body: object) -> Any:
+        headers = {"Accept": _TYPE, "Content-Type": _TYPE, **self._login.headers()}
+        request = Request(url + path, body and json.encode(body), headers, method=method)  # type: ignore[arg-type]  # noqa: S310
+        try:
+            status, response = self._send(request)
+        except (OSError, HTTPException, ValueError) as error:  # callers take a ValueError for a wrong record
+            reason = getattr(error, "reason", error) if isinstance(error, OSError) else error
+            is_temporary = not isinstance(reason, ValueError)  # such as a certificate that is not trusted
+            text = f"The schema registry {url} can't be reached: {reason}"
+            raise RegistryError(text, is_temporary=is_temporary) from error
+        is_temporary = status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in (408, 429)
+        with suppress(MsgspecError):  # a proxy can respond with a web page
+            if status == HTTPStatus.OK:
+                return json.decode(response, type=type_)
+            refusal = json.decode(response, type=_Error)
+            text = f"The schema registry refused {method} {path}: {refusal.message[:_TEXT_MAX]}"
+            raise RegistryError(text, error_code=refusal.error_code, is_temporary=is_temporary)
+        text = f"The schema registry refused {method} {path}: HTTP {status} from {url}. Is it a registry?"
+        raise RegistryError(text, is_temporary=is_temporary)
+
+    def _send(self, request: Request) -> tuple[int, bytes]:
+        try:
+            with self._opener.open(request, timeout=self._timeout_s) as response:
+                return response.status, response.read(_BYTES_MAX)
+        except HTTPError as error:
+            with error:
+                return error.code, error.read(_BYTES_MAX)
+
+    @cached_property
+    def _opener(self) -> OpenerDirector:
+        context: ssl.SSLContext | None = None
+        if any(each.startswith("https") for each in self._urls):
+            from ottla.net.tls.contexts import client_context  # imports cryptography
+
+            context = client_context(self._tls)
+        return build_opener(_NoRedirects, HTTPSHandler(context=context))
+
+
+def subject_path(subject: str, resource: str = "subjects") -> str:
+    return f"/{resource}/{quote(subject, safe='')}"

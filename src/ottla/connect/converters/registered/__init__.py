@@ -1,0 +1,1 @@
+"""Converters whose schemas are in a registry, under the names of Confluent's classes."""

@@ -1,0 +1,47 @@
+"""The converter of Avro."""
+
+import json
+from dataclasses import replace
+from typing import Any
+
+from ottla.client.schemas.avro_plain import PlainAvro
+from ottla.client.schemas.schema import Schema as Registered
+from ottla.client.schemas.schema import parsed
+from ottla.connect.api.schema import Schema
+from ottla.connect.converters.registered import avro_values
+from ottla.connect.converters.registered.avro_schemas import AvroReader, AvroWriter
+from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
+
+
+class AvroConverter(RegisteredConverter):
+    """Reads and writes Avro, with its schemas in a registry."""
+
+    class_name = "io.confluent.connect.avro.AvroConverter"
+    kind = "AVRO"
+
+    def _text_of(self, schema: Schema) -> str:
+        return json.dumps(AvroWriter(self._default_of).write(schema, is_root=True), default=_latin_1)
+
+    def _encoder(self, registered: Registered, schema: Schema | None) -> Encoder:
+        root = parsed(registered).model
+        if root.kind == "bytes":  # as in Confluent's serializers, these have no length
+            return lambda value: bytes(avro_values.to_datum(value, root))
+        plain = PlainAvro(root, avro_values.is_labelled)
+        return lambda value: plain.encode(avro_values.to_datum(value, root))
+
+    def _decoder(self, registered: Registered) -> Decoder:
+        root = parsed(registered).model
+        decode = bytes if root.kind == "bytes" else PlainAvro(root, avro_values.is_labelled).decode
+        try:
+            schema = AvroReader(avro_values.default_of).read(root)
+        except NotInConnect:
+            schema = None
+        return lambda content: (schema, avro_values.from_datum(decode(content), root))
+
+    def _default_of(self, schema: Schema) -> Any:
+        alone = Registered("AVRO", self._text_of(replace(schema, default=None)))
+        return avro_values.to_datum(schema.default, parsed(alone).model)
+
+
+def _latin_1(data: bytes) -> str:
+    return data.decode("latin-1")

@@ -1,0 +1,202 @@
+"""Converts between Avro's schemas and Connect's, with the attributes `connect.*` of Confluent's converter."""
+
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, Final
+
+from ottla.connect.api.schema import (
+    DATE_SCHEMA,
+    DECIMAL_NAME,
+    TIME_SCHEMA,
+    TIMESTAMP_SCHEMA,
+    Schema,
+    Type,
+    decimal_schema,
+)
+from ottla.connect.converters.registered.base import NotInConnect
+from ottla.schemas.avro import types as avro
+
+UNION_NAME: Final = "io.confluent.connect.avro.Union"
+_NAMESPACE: Final = "io.confluent.connect.avro"
+_KINDS: Final = {
+    **dict.fromkeys((Type.INT8, Type.INT16, Type.INT32), "int"),
+    Type.INT64: "long", Type.FLOAT32: "float", Type.FLOAT64: "double",
+    Type.BOOLEAN: "boolean", Type.STRING: "string", Type.BYTES: "bytes",
+}
+_TYPES: Final = {
+    **{kind: type_ for type_, kind in _KINDS.items()},
+    "enum": Type.STRING, "fixed": Type.BYTES, "array": Type.ARRAY, "map": Type.MAP, "record": Type.STRUCT,
+}
+_LOGICAL: Final = {"date": DATE_SCHEMA, "time-millis": TIME_SCHEMA, "timestamp-millis": TIMESTAMP_SCHEMA}
+_PRECISION: Final = "connect.decimal.precision"
+_TYPES_MAX: Final = 100_000
+"""A named type is repeated wherever it is used, so a small schema can be a huge tree."""
+
+
+def logical_schema(type_: avro.Type) -> Schema | None:
+    """Return Connect's logical type for one of Avro."""
+    name, scale = type_.attributes.get("logicalType"), type_.attributes.get("scale", 0)
+    if name == "decimal" and type_.kind in ("bytes", "fixed") and isinstance(scale, int):
+        return decimal_schema(scale)
+    found = _LOGICAL.get(str(name))
+    return found if found is not None and _KINDS[found.type] == type_.kind else None
+
+
+def members_of(union: avro.Type) -> dict[str, avro.Type]:
+    """Return the branches that are not null. Several of them are the fields of a struct in Connect."""
+    branches = [each for each in union.inner if each.kind != "null"]
+    has_clash = len({each.simple_name or each.kind for each in branches}) < len(branches)
+    return {(each.name if has_clash else each.simple_name) or each.kind: each for each in branches}
+
+
+def is_map_of_entries(type_: avro.Type) -> bool:
+    """Return whether an array stands for a map whose keys are no texts."""
+    entry = type_.inner[0] if type_.kind == "array" else type_
+    is_marked = (
+        entry.attributes.get("connect.internal.type") == "MapEntry" or entry.name == f"{_NAMESPACE}.MapEntry"
+    )
+    return type_.kind == "array" and is_marked and entry.fields.keys() == {"key", "value"}
+
+
+class AvroWriter:
+    """Writes the JSON of one schema."""
+
+    def __init__(self, default_of: Callable[[Schema], Any]) -> None:
+        """`default_of` returns Avro's JSON for the default of a schema."""
+        self._default_of = default_of
+        self._records: list[tuple[str, Schema]] = []
+
+    def write(self, schema: Schema, *, is_root: bool = False) -> Any:
+        if schema.name == UNION_NAME:
+            members = [self.write(each, is_root=True) for each in schema.fields.values()]
+            return ["null", *members] if schema.optional else members
+        required = self._required(replace(schema, optional=False))
+        if is_root or not schema.optional:
+            return required
+        return ["null", required] if schema.default is None else [required, "null"]
+
+    def _required(self, schema: Schema) -> Any:
+        if schema.type is Type.STRUCT:
+            return self._record(schema)
+        keys, values = schema.key_schema, schema.value_schema
+        if values is None:
+            json: dict[str, Any] = {"type": _KINDS[schema.type]}
+        elif keys is None:
+            json = {"type": "array", "items": self.write(values)}
+        elif keys.type is Type.STRING and not keys.optional:
+            json = {"type": "map", "values": self.write(values)}
+        else:
+            entry = Schema(Type.STRUCT, name=f"{_NAMESPACE}.MapEntry", fields={"key": keys, "value": values})
+            json = {"type": "array", "items": self._record(entry, {"connect.internal.type": "MapEntry"})}
+        if schema.name == DECIMAL_NAME:
+            parameters = schema.parameters or {}
+            json |= {
+                "scale": int(parameters.get("scale", 0)),
+                "precision": int(parameters.get(_PRECISION, 64)),
+            }
+        logical = {DECIMAL_NAME: "decimal", **{each.name: name for name, each in _LOGICAL.items()}}.get(
+            schema.name
+        )
+        small = schema.type.lower() if schema.type in (Type.INT8, Type.INT16) else None
+        json |= _given({**_attributes(schema), "connect.type": small, "logicalType": logical})
+        return json if len(json) > 1 else json["type"]
+
+    def _record(self, schema: Schema, more: dict[str, Any] | None = None) -> Any:
+        wanted = ".".join(map(valid_name, (schema.name or f"{_NAMESPACE}.ConnectDefault").split(".")))
+        name, number = wanted, 1
+        while known := [each for taken, each in self._records if taken == name]:
+            if known[0].fields == schema.fields:
+                return name
+            number += 1
+            name = f"{wanted}{number}"
+        self._records.append((name, schema))
+        namespace, _, simple_name = name.rpartition(".")
+        fields = [self._field(key, each) for key, each in schema.fields.items()]
+        head = {"type": "record", "name": simple_name, "namespace": namespace, "fields": fields}
+        return head | _given(more or _attributes(schema))
+
+    def _field(self, name: str, schema: Schema) -> dict[str, Any]:
+        json = {"name": valid_name(name), "type": self.write(schema)}
+        json |= _given({"connect.name": name if name != json["name"] else None})
+        if schema.default is not None:
+            return json | {"default": self._default_of(schema)}
+        return json | {"default": None} if schema.optional else json
+
+
+class AvroReader:
+    """Returns the schema of Connect for one type. Raises NotInConnect."""
+
+    def __init__(self, default_of: Callable[[avro.Field], Any]) -> None:
+        """`default_of` returns the default of a field as a value of Connect."""
+        self._default_of, self._count = default_of, 0
+        self._entered: list[avro.Type] = []
+
+    def read(self, type_: avro.Type) -> Schema:
+        self._count += 1
+        if type_ in self._entered or self._count > _TYPES_MAX or type_.kind == "null":
+            raise NotInConnect
+        self._entered.append(type_)
+        schema = self._union(type_) if type_.kind == "union" else self._plain(type_)
+        self._entered.pop()
+        return schema
+
+    def _union(self, union: avro.Type) -> Schema:
+        members = {name: self.read(each) for name, each in members_of(union).items()}
+        fields = {name: each.as_optional() for name, each in members.items()}
+        schema = (
+            next(iter(members.values()))
+            if len(members) == 1
+            else Schema(Type.STRUCT, name=UNION_NAME, fields=fields)
+        )
+        return replace(schema, optional=len(members) < len(union.inner))
+
+    def _plain(self, type_: avro.Type) -> Schema:
+        attributes, kind = type_.attributes, _TYPES[type_.kind]
+        if logical := logical_schema(type_):
+            precision = {_PRECISION: str(attributes["precision"])} if "precision" in attributes else {}
+            return (
+                replace(logical, parameters={**logical.parameters, **precision})
+                if logical.parameters
+                else logical
+            )
+        parts: dict[str, Any] = {
+            "fields": {field_name(each): self._field(each) for each in type_.fields.values()}
+        }
+        if is_map_of_entries(type_):
+            key, value = (self.read(type_.inner[0].fields[each].type) for each in ("key", "value"))
+            kind, parts = Type.MAP, {"key_schema": key, "value_schema": value}
+        elif type_.inner:
+            keys = Schema(Type.STRING) if kind is Type.MAP else None
+            parts = {"key_schema": keys, "value_schema": self.read(type_.inner[0])}
+        elif type_.kind == "int" and attributes.get("connect.type") in ("int8", "int16"):
+            kind = Type(attributes["connect.type"].upper())
+        own_name = None if type_.name.startswith(f"{_NAMESPACE}.ConnectDefault") else type_.name or None
+        expected = {"name": str, "version": int, "doc": str, "parameters": dict}
+        found = {key: attributes.get(f"connect.{key}") for key in expected}
+        given: dict[str, Any] = {
+            key: value for key, value in found.items() if isinstance(value, expected[key])
+        }
+        return Schema(kind, **{"name": own_name, **given}, **parts)
+
+    def _field(self, field: avro.Field) -> Schema:
+        return replace(self.read(field.type), default=self._default_of(field))
+
+
+def field_name(field: avro.Field) -> str:
+    """Return the name in Connect, which may be one that Avro does not allow."""
+    return str(field.attributes.get("connect.name", field.name))
+
+
+def valid_name(name: str) -> str:
+    return re.sub(r"[^A-Za-z0-9_]|^(?=\d)|^$", "_", name)
+
+
+def _attributes(schema: Schema) -> dict[str, Any]:
+    parameters = schema.parameters and dict(schema.parameters)
+    keys = ("connect.doc", "connect.version", "connect.parameters", "connect.name")
+    return dict(zip(keys, (schema.doc, schema.version, parameters, schema.name), strict=True))
+
+
+def _given(attributes: dict[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in attributes.items() if value is not None}

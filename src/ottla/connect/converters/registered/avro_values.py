@@ -1,0 +1,138 @@
+"""Converts between the values of Connect and those that `PlainAvro` writes and reads."""
+
+from collections.abc import Mapping
+from datetime import date, time
+from decimal import Decimal
+from typing import Any, Final
+
+from ottla.client.schemas.avro_plain import label_of
+from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, Schema
+from ottla.connect.converters.registered.avro_schemas import (
+    field_name,
+    is_map_of_entries,
+    logical_schema,
+    members_of,
+)
+from ottla.connect.converters.values.numbers import decimal_from_bytes, decimal_to_bytes
+from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.connect.converters.values.wrong_value import WrongValue, type_name
+from ottla.schemas.avro.types import Field, Type
+from ottla.schemas.avro.values import is_scalar_of
+
+_PLAIN: Final = frozenset({type(None), bool, int, float, str, bytes, dict, list})
+
+
+def is_labelled(union: Type) -> bool:
+    """Return whether a union has more than one branch beside null."""
+    return sum(each.kind != "null" for each in union.inner) > 1
+
+
+def from_datum(datum: Any, type_: Type) -> Any:
+    """Raises DataError."""
+    if datum is None:
+        return None
+    match type_.kind:
+        case "record":
+            return {
+                field_name(each): from_datum(datum[name], each.type) for name, each in type_.fields.items()
+            }
+        case "union":
+            members = members_of(type_)
+            if len(members) == 1:
+                return from_datum(datum, *members.values())
+            return {name: from_datum(datum.get(label_of(each)), each) for name, each in members.items()}
+        case "array":
+            items = [from_datum(each, type_.inner[0]) for each in datum]
+            return {each["key"]: each["value"] for each in items} if is_map_of_entries(type_) else items
+        case "map":
+            return {key: from_datum(each, type_.inner[0]) for key, each in datum.items()}
+    logical = logical_schema(type_) if type_.attributes else None
+    return datum if logical is None else _logical_value(datum, logical)
+
+
+def to_datum(value: Any, type_: Type) -> Any:
+    """Raises DataError."""
+    if isinstance(value, Decimal | date | time) and type_.kind != "union":
+        value = _logical_datum(value, type_)
+    elif value.__class__ not in _PLAIN and type_.kind != "union":
+        value = simplified(value)
+    match type_.kind, value:
+        case "union", _:
+            return _to_branch(value, type_)
+        case "record", dict():
+            return _to_record(value, type_)
+        case "array", dict() if is_map_of_entries(type_):
+            return [to_datum({"key": key, "value": each}, type_.inner[0]) for key, each in value.items()]
+        case "array", list():
+            return [to_datum(each, type_.inner[0]) for each in value]
+        case "map", dict() if all(isinstance(each, str) for each in value):
+            return {key: to_datum(each, type_.inner[0]) for key, each in value.items()}
+        case "bytes" | "fixed", bytes() if len(value) == type_.attributes.get("size", len(value)):
+            return value
+        case kind, _ if kind not in ("bytes", "fixed") and is_scalar_of(value, type_):
+            return float(value) if kind in ("float", "double") else value
+    raise WrongValue(f"The type {type_name(value)}, or this value of it, does not fit Avro's {type_}.")
+
+
+def default_of(field: Field) -> Any:
+    """Return the default of a field as a value of Connect. Only those of primitives are kept."""
+    default, type_ = field.attributes.get("default"), field.type
+    type_ = type_.inner[0] if type_.kind == "union" and type_.inner and not is_labelled(type_) else type_
+    if not is_scalar_of(default, type_):
+        return None
+    is_bytes = type_.kind in ("bytes", "fixed")
+    return from_datum(
+        to_datum(str(default).encode("latin-1", "replace") if is_bytes else default, type_), type_
+    )
+
+
+def _to_record(value: Mapping[str, Any], record: Type) -> dict[str, Any]:
+    datum, count = {}, 0
+    for name, field in record.fields.items():
+        given = value.get(key := field_name(field))
+        count += key in value
+        is_defaulted = given is None and (key not in value or field.type.kind != "union")
+        try:
+            datum[name] = to_datum(default_of(field) if is_defaulted else given, field.type)
+        except WrongValue as error:
+            raise error.within(name) from None
+    if count < len(value):
+        raise WrongValue(f"The value has a field that Avro's {record} lacks. Drop it with ReplaceField.")
+    return datum
+
+
+def _to_branch(value: Any, union: Type) -> Any:
+    members = members_of(union)
+    if value is None and len(members) < len(union.inner):
+        return None
+    if len(members) == 1:
+        return to_datum(value, *members.values())
+    if isinstance(value, dict) and value.keys() <= members.keys():  # Connect's struct for a union
+        chosen = [name for name, each in value.items() if each is not None]
+        if len(chosen) == 1:
+            value, members = value[chosen[0]], {"": members[chosen[0]]}
+    for branch in members.values():
+        try:
+            return {label_of(branch): to_datum(value, branch)}
+        except WrongValue:
+            continue
+    raise WrongValue(f"The type {type_name(value)}, or this value of it, does not fit Avro's {union}.")
+
+
+def _logical_value(datum: Any, logical: Schema) -> Any:
+    if logical.name == DECIMAL_NAME:
+        return decimal_from_bytes(datum, logical)
+    if logical is DATE_SCHEMA:
+        return timestamp_at(datum * DAY_MS).date()
+    return timestamp_at(datum).time() if logical is TIME_SCHEMA else timestamp_at(datum)
+
+
+def _logical_datum(value: Decimal | date | time, type_: Type) -> Any:
+    logical = logical_schema(type_)
+    if logical is None or isinstance(value, Decimal) != (logical.name == DECIMAL_NAME):
+        return value
+    if isinstance(value, Decimal):
+        data = decimal_to_bytes(value, logical)
+        return data.rjust(type_.attributes.get("size", 0), b"\xff" if value < 0 else b"\0")
+    return to_ms(value) // DAY_MS if logical is DATE_SCHEMA else to_ms(value)

@@ -1,0 +1,186 @@
+"""What the converters for Avro, Protobuf and JSON Schema share: their keys, and the use of the registry."""
+
+from abc import abstractmethod
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import lru_cache
+from pathlib import Path
+from typing import Any, ClassVar, Final, Literal
+
+from ottla.client.invalid_data import InvalidData
+from ottla.client.schema_ids import id_prefix
+from ottla.client.schemas.registered import SubjectStrategy, subject_for, written_with
+from ottla.client.schemas.registry import SchemaRegistry
+from ottla.client.schemas.schema import Schema as Registered
+from ottla.client.schemas.schema import parsed
+from ottla.client.serde import RegistryError
+from ottla.connect.api.converter import Converter
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.settings import Secret, definitions, setting
+from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.connect.converters.values.wrong_value import TOO_DEEP
+from ottla.protocol.config_exception import ConfigException, java_text
+from ottla.schemas.parsed import Kind
+
+Encoder = Callable[[Any], bytes]
+Decoder = Callable[[bytes], tuple[Schema | None, Any]]
+_CACHE_SIZE: Final = 1_000
+_STRATEGIES: Final[dict[str, SubjectStrategy]] = {
+    "TopicNameStrategy": "topic",
+    "RecordNameStrategy": "record",
+    "TopicRecordNameStrategy": "topic_record",
+}
+_INFERRED: Final = {
+    str: Schema(Type.STRING),
+    bytes: Schema(Type.BYTES),
+    bool: Schema(Type.BOOLEAN),
+    int: Schema(Type.INT64),
+    float: Schema(Type.FLOAT64),
+}
+"""The schemas of values that have none."""
+
+
+def _check_strategy(name: str) -> None:
+    if name.rpartition(".")[2] not in _STRATEGIES:
+        raise ValueError(f"String must be one of: {', '.join(_STRATEGIES)}")
+
+
+class RegisteredConverter(Converter):
+    """Subclasses convert schemas and values, and raise DataError or InvalidData."""
+
+    kind: ClassVar[Kind]
+    has_schema_ids = True
+    refuses_unknown_keys = True
+
+    schema_registry_url: str = setting(importance="HIGH")
+    """The addresses of the registry, with commas in between."""
+    converter_type: Literal["key", "value"] = setting(default="value", importance="LOW")
+    """What the converter is used for. The worker sets this."""
+    auto_register_schemas: bool = True
+    """With `false`, the subject must have the schema of each record already."""
+    use_latest_version: bool = False
+    """Write all records with the newest schema that their subject had when the task first needed it.
+    Then records need no schema of their own."""
+    normalize_schemas: bool = False
+    """Whether schemas count as equal if they only have another order of attributes."""
+    key_subject_name_strategy: str = setting(default="TopicNameStrategy", check=_check_strategy)
+    """Or `RecordNameStrategy` or `TopicRecordNameStrategy`, also with Java's package."""
+    value_subject_name_strategy: str = setting(default="TopicNameStrategy", check=_check_strategy)
+    """The same for values."""
+    schemas_enable: bool = setting(default=True, importance="LOW")
+    """Many configurations have this key of `JsonConverter`. It has no meaning here, as at Confluent."""
+    basic_auth_credentials_source: Literal["URL", "USER_INFO"] = setting(default="URL", importance="LOW")
+    """With `USER_INFO`, `basic.auth.user.info` is required."""
+    basic_auth_user_info: Secret | None = None
+    """`NAME:PASSWORD` for the registry."""
+    bearer_auth_token: Secret | None = None
+    """A token for the registry."""
+    schema_registry_ssl_truststore_location: Path | None = None
+    """The certificates to trust, as PEM, PKCS12 or JKS. Default: those of the system."""
+    schema_registry_ssl_truststore_password: Secret | None = None
+    """The password of the trust store."""
+    schema_registry_ssl_keystore_location: Path | None = None
+    """The converter's own key with its certificates."""
+    schema_registry_ssl_keystore_password: Secret | None = None
+    """The password of the key store."""
+    schema_registry_ssl_key_password: Secret | None = None
+    """The password of the key."""
+
+    def __post_init__(self) -> None:
+        values = {each.key: getattr(self, each.attribute) for each in definitions(type(self))}
+        texts = {
+            k: v.value if isinstance(v, Secret) else java_text(v) for k, v in values.items() if v is not None
+        }
+        if self.basic_auth_credentials_source == "USER_INFO" and self.basic_auth_user_info is None:
+            raise ConfigException("basic.auth.user.info is missing, which USER_INFO needs.")
+        try:
+            self._registry = SchemaRegistry.from_properties(texts)
+        except ValueError as error:
+            raise ConfigException(f"schema.registry.url: {error}") from None
+        strategy = (
+            self.key_subject_name_strategy
+            if self.converter_type == "key"
+            else self.value_subject_name_strategy
+        )
+        self._strategy = _STRATEGIES[strategy.rpartition(".")[2]]
+        self._writers = SchemaCache[dict[str, tuple[bytes, Encoder]]](lambda _: {}, _CACHE_SIZE)
+        self._schemaless_writers: dict[str, tuple[bytes, Encoder]] = {}
+        self._decoder_of = lru_cache(_CACHE_SIZE)(self._decoder)
+        self._latest = lru_cache(_CACHE_SIZE)(self._registry.latest_blocking)
+
+    def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
+        if value is None:
+            return None
+        schema = schema or _INFERRED.get(type(value))
+        writers = self._schemaless_writers if schema is None else self._writers.get(schema)
+        with _as_connect_errors():
+            if topic not in writers:
+                writers[topic] = self._writer(f"{topic}-{self.converter_type}", schema)
+            prefix, encode = writers[topic]
+            return prefix + encode(value)
+
+    def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
+        if data is None:
+            return None, None
+        with _as_connect_errors():
+            registered, content = written_with(self._registry, data)
+            return self._decoder_of(self._of_this_kind(registered, DataError))(content)
+
+    @abstractmethod
+    def _text_of(self, schema: Schema) -> str:
+        """Return the schema of this format for one of Connect."""
+
+    @abstractmethod
+    def _encoder(self, registered: Registered, schema: Schema | None) -> Encoder:
+        """Return the function that writes values. They have `schema`, which can differ from `registered`."""
+
+    @abstractmethod
+    def _decoder(self, registered: Registered) -> Decoder:
+        """Return the function that reads the data after a schema's id."""
+
+    def _writer(self, topic_subject: str, schema: Schema | None) -> tuple[bytes, Encoder]:
+        if self.use_latest_version:
+            id_, registered = self._latest(self._subject(topic_subject, None if schema is None else schema.name))
+            self._of_this_kind(registered, ConnectError)
+        elif schema is None:
+            raise DataError(
+                f"The {self.converter_type} has no schema. Register one for the subject {topic_subject}, "
+                f"and set {self.converter_type}.converter.use.latest.version=true."
+            )
+        else:
+            registered = Registered(self.kind, self._text_of(schema))
+            id_ = self._registry.register_blocking(
+                self._subject(topic_subject, parsed(registered).name), registered
+            )
+        return id_prefix(id_.number), self._encoder(registered, schema)
+
+    def _subject(self, topic_subject: str, name: str | None) -> str:
+        try:
+            return subject_for(self._strategy, topic_subject, name)
+        except ValueError as error:
+            raise DataError(str(error)) from None
+
+    def _of_this_kind(self, registered: Registered, error: type[ConnectError]) -> Registered:
+        if registered.kind != self.kind:
+            raise error(
+                f"The schema is {registered.kind}, not {self.kind}. Use the converter of that format."
+            )
+        return registered
+
+
+@contextmanager
+def _as_connect_errors() -> Iterator[None]:
+    """A failure of the registry ends the task, which starts again. It never makes a record a dead letter."""
+    try:
+        yield
+    except RegistryError as error:
+        raise ConnectError(str(error)) from None
+    except InvalidData as error:
+        raise DataError(f"The data can't be converted: {error}") from None
+    except RecursionError:
+        raise DataError(TOO_DEEP) from None
+
+
+class NotInConnect(Exception):
+    """Connect has no schema for a type, such as a recursive one. Its values then have none."""

@@ -1,0 +1,154 @@
+"""The converter of JSON with a JSON Schema, with the keywords `connect.*` of Confluent's converter."""
+
+import json
+from dataclasses import replace
+from decimal import Decimal
+from typing import Any, Final, Literal
+
+from ottla.client.schemas.as_json import check_json
+from ottla.client.schemas.schema import Schema as Registered
+from ottla.client.schemas.schema import parsed
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.schema import DECIMAL_NAME, Schema, Type
+from ottla.connect.api.settings import setting
+from ottla.connect.converters.json.reading import ALLOWANCE, Rules, read_schemaless, reader_of
+from ottla.connect.converters.json.syntax import read_json, write_json
+from ottla.connect.converters.json.writing import Writers
+from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
+from ottla.schemas.json_schema.nodes import NOTHING, Node
+
+_JSON_TYPES: Final = {
+    **dict.fromkeys((Type.INT8, Type.INT16, Type.INT32, Type.INT64), "integer"),
+    Type.FLOAT32: "number", Type.FLOAT64: "number", Type.BYTES: "string", Type.STRING: "string",
+    Type.BOOLEAN: "boolean", Type.ARRAY: "array", Type.MAP: "object", Type.STRUCT: "object",
+}
+_TYPES: Final = {name: type_ for type_, name in _JSON_TYPES.items()}
+"""The last one of each JSON type."""
+_NODES_MAX: Final = 100_000
+
+
+class JsonSchemaConverter(RegisteredConverter):
+    """Reads and writes JSON, with its JSON Schemas in a registry."""
+
+    class_name = "io.confluent.connect.json.JsonSchemaConverter"
+    kind = "JSON"
+
+    decimal_format: Literal["BASE64", "NUMERIC"] = setting(default="BASE64", importance="LOW")
+    """How a Decimal is written: its unscaled bytes in Base64, or a JSON number."""
+    object_additional_properties: bool = False
+    """Whether the schemas that it registers allow other properties. If so, they can't gain a field."""
+
+    def _text_of(self, schema: Schema) -> str:
+        return write_json(self._json_of(replace(schema, optional=False))).decode()
+
+    def _encoder(self, registered: Registered, schema: Schema | None) -> Encoder:
+        write = self._json_writers().of(schema)
+
+        def encode(value: Any) -> bytes:
+            content = write_json(write(value))
+            if self.use_latest_version:
+                check_json(registered, json.loads(content))
+            return content
+
+        return encode
+
+    def _decoder(self, registered: Registered) -> Decoder:
+        rules = Rules(replaces_null=False)
+        try:
+            schema = _Reader().read(parsed(registered).model, ())
+            read = reader_of(schema, rules)
+        except (NotInConnect, DataError):
+            return lambda content: (None, read_schemaless(read_json(content, float)))
+
+        def decode(content: bytes) -> tuple[Schema, Any]:
+            rules.allowance = ALLOWANCE + 4 * len(content)
+            return schema, read(read_json(content, Decimal))
+
+        return decode
+
+    def _json_writers(self) -> Writers:
+        return Writers(False, self.decimal_format == "NUMERIC")
+
+    def _json_of(self, schema: Schema) -> dict[str, Any]:
+        is_number = schema.name == DECIMAL_NAME and self.decimal_format == "NUMERIC"
+        is_implied = schema.type in (Type.STRING, Type.BOOLEAN, Type.ARRAY, Type.STRUCT)
+        keywords = {
+            "type": "number" if is_number else _JSON_TYPES[schema.type],
+            "title": schema.name,
+            "description": schema.doc,
+            "connect.type": None if is_implied else schema.type.lower(),
+            "connect.version": schema.version,
+            "connect.parameters": schema.parameters and dict(schema.parameters),
+            **self._parts_of(schema),
+        }
+        given = {key: value for key, value in keywords.items() if value is not None}
+        return {"oneOf": [{"type": "null"}, given]} if schema.optional else given
+
+    def _parts_of(self, schema: Schema) -> dict[str, Any]:
+        keys, values = schema.key_schema, schema.value_schema
+        if schema.type is Type.STRUCT:
+            return {
+                "properties": {
+                    name: {"connect.index": at, **self._json_of(each)}
+                    for at, (name, each) in enumerate(schema.fields.items())
+                },
+                "additionalProperties": None if self.object_additional_properties else False,
+            }
+        if keys is not None and keys.type is not Type.STRING:
+            raise DataError("The keys of a map must be texts in JSON Schema. Use the converter of Avro.")
+        return {} if values is None else {"additionalProperties" if keys else "items": self._json_of(values)}
+
+
+class _Reader:
+    """Returns the schema of Connect for a node. Raises NotInConnect."""
+
+    def __init__(self) -> None:
+        self._count = 0
+
+    def read(self, node: Node, entered: tuple[Node, ...]) -> Schema:
+        self._count += 1
+        if node in entered or self._count > _NODES_MAX:
+            raise NotInConnect
+        entered = (*entered, node)
+        branches = [each for key in ("allOf", "anyOf", "oneOf") for each in node.get(key, ())]
+        others = [each for each in branches if each.get("type") != {"null"}]
+        if "type" not in node and len(others) == 1 and "properties" not in node:
+            inner = self.read(others[0], entered)
+            return inner.as_optional() if len(branches) > 1 else inner
+        types = node.get("type") or {
+            "string" if isinstance(each, str) else "" for each in node.get("enum", {}).values()
+        }
+        names = types - {"null"} - ({"integer"} if "number" in types else set())
+        if len(names) != 1 or not names <= _TYPES.keys() or any("enum" not in each for each in branches):
+            raise NotInConnect
+        return replace(self._of_type(node, min(names), entered), optional="null" in types)
+
+    def _of_type(self, node: Node, name: str, entered: tuple[Node, ...]) -> Schema:
+        source, others = node.source, node.get("additionalProperties")
+        stated = str(source.get("connect.type")).upper()
+        is_stated = _JSON_TYPES.get(stated) == name or stated == Type.BYTES  # type: ignore[call-overload]
+        type_, parts = Type(stated) if is_stated else _TYPES[name], dict[str, Any]()
+        if name == "array":
+            if "prefixItems" in node:
+                raise NotInConnect
+            parts = {"value_schema": self.read(node.get("items", Node()), entered)}
+        elif name == "object" and "properties" not in node:
+            type_ = Type.MAP
+            parts = {"key_schema": Schema(Type.STRING), "value_schema": self.read(others or Node(), entered)}
+        elif name == "object":
+            if "patternProperties" in node or (others and others is not NOTHING):
+                raise NotInConnect
+            type_, parts = Type.STRUCT, {"fields": self._fields(node, entered)}
+        is_named = name == "object" or "connect.version" in source  # other titles only repeat a field's name
+        described: dict[str, Any] = {"name": source.get("title") if is_named else None, "doc": source.get("description")}
+        described |= {key: source.get(f"connect.{key}") for key in ("version", "parameters")}
+        return Schema(type_, **described, **parts)
+
+    def _fields(self, node: Node, entered: tuple[Node, ...]) -> dict[str, Schema]:
+        fields = {}
+        for name, each in sorted(
+            node["properties"].items(), key=lambda pair: str(pair[1].source.get("connect.index", "")).zfill(9)
+        ):
+            is_required = name in node.get("required", ()) or "connect.index" in each.source
+            fields[name] = self.read(each, entered) if is_required else self.read(each, entered).as_optional()
+        return fields

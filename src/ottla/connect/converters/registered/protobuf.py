@@ -1,0 +1,172 @@
+"""The converter of Protobuf."""
+
+from datetime import date, datetime, time
+from decimal import Decimal
+from functools import lru_cache
+from typing import Any, Final
+
+from google.protobuf.message import EncodeError
+from google.protobuf.message_factory import GetMessageClass
+
+from ottla.client.schemas.as_json import read_message
+from ottla.client.schemas.message_indexes import message_at
+from ottla.client.schemas.schema import Schema as Registered
+from ottla.client.schemas.schema import parsed
+from ottla.connect.api.schema import Schema, decimal_schema
+from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
+from ottla.connect.converters.registered.protobuf_schemas import (
+    DECIMAL,
+    ProtobufReader,
+    ProtobufWriter,
+    is_map,
+    is_wrapper,
+    oneof_name,
+    parameters_of,
+)
+from ottla.connect.converters.values.numbers import decimal_from_bytes, decimal_to_bytes, scale_of
+from ottla.connect.converters.values.python_types import as_dict, simplified
+from ottla.connect.converters.values.times import timestamp_at, to_ms
+from ottla.connect.converters.values.wrong_value import WrongValue
+
+_INT64_MAX: Final = 2**63 - 1
+
+
+class ProtobufConverter(RegisteredConverter):
+    """Reads and writes Protobuf, with its schemas in a registry."""
+
+    class_name = "io.confluent.connect.protobuf.ProtobufConverter"
+    kind = "PROTOBUF"
+
+    def _text_of(self, schema: Schema) -> str:
+        return ProtobufWriter().write(schema)
+
+    def _encoder(self, registered: Registered, schema: Schema | None) -> Encoder:
+        class_ = GetMessageClass(message_at(parsed(registered).model.descriptor, [0]))
+
+        def encode(value: Any) -> bytes:
+            try:
+                return b"\0" + bytes(
+                    class_(**_arguments(value, class_.DESCRIPTOR)).SerializeToString(deterministic=True)
+                )
+            except (TypeError, ValueError, EncodeError):  # their texts quote the value
+                raise WrongValue(
+                    f"A field does not have its type in {class_.DESCRIPTOR.full_name}."
+                ) from None
+
+        return encode
+
+    def _decoder(self, registered: Registered) -> Decoder:
+        def decode(content: bytes) -> tuple[Schema | None, Any]:
+            message = read_message(registered, content)
+            try:
+                return _schema_of(message.DESCRIPTOR), _struct(message)
+            except ValueError:
+                raise WrongValue("A date or a time is invalid.") from None
+
+        return decode
+
+
+@lru_cache(1_000)
+def _schema_of(message: Any) -> Schema | None:
+    try:
+        return ProtobufReader().read(message)
+    except NotInConnect:
+        return None
+
+
+@lru_cache(1_000)
+def _places(message: Any) -> list[tuple[Any, str, str | None]]:
+    """Return each field with its name in Connect, and with the name of the struct of its oneof."""
+    return [
+        (each, parameters_of(each).get("connect.name", each.name), oneof_name(each))
+        for each in message.fields
+    ]
+
+
+def _struct(message: Any) -> dict[str, Any]:
+    struct: dict[str, Any] = {}
+    for field, name, oneof in _places(message.DESCRIPTOR):
+        raw = getattr(message, field.name)
+        if is_map(field):
+            value: Any = {key: _value(raw[key], field.message_type.fields[1]) for key in sorted(raw)}
+        elif field.is_repeated:
+            value = [_value(each, field) for each in raw]
+        else:
+            value = None if field.has_presence and not message.HasField(field.name) else _value(raw, field)
+        if oneof is None:
+            struct[name] = value
+        elif message.WhichOneof(field.containing_oneof.name) is None:
+            struct[oneof] = None
+        else:
+            struct.setdefault(oneof, {})[name] = value
+    return struct
+
+
+def _value(raw: Any, field: Any) -> Any:
+    if field.enum_type is not None:
+        known = field.enum_type.values_by_number.get(raw)
+        return f"UNKNOWN_ENUM_VALUE_{field.enum_type.name}_{raw}" if known is None else known.name
+    match field.message_type and field.message_type.full_name:
+        case None if raw.__class__ is int and raw > _INT64_MAX:
+            raise WrongValue(f"The field {field.name} does not fit into INT64.")
+        case None:
+            return raw
+        case "google.protobuf.Timestamp":
+            return timestamp_at(raw.seconds * 1000 + raw.nanos // 1_000_000)
+        case "google.type.Date":
+            return date(raw.year, raw.month, raw.day)
+        case "google.type.TimeOfDay":
+            return time(raw.hours, raw.minutes, raw.seconds, raw.nanos // 1_000_000 * 1000)
+        case name if name == DECIMAL:
+            return decimal_from_bytes(raw.value or b"\0", decimal_schema(raw.scale))
+    return _value(raw.value, field.message_type.fields[0]) if is_wrapper(field.message_type) else _struct(raw)
+
+
+def _arguments(value: Any, message: Any) -> dict[str, Any]:
+    """Return the arguments for the class of a message."""
+    match message.full_name, value:
+        case "google.protobuf.Timestamp", datetime():
+            seconds, rest_ms = divmod(to_ms(value), 1000)
+            return {"seconds": seconds, "nanos": rest_ms * 1_000_000}
+        case "google.type.Date", date():
+            return {"year": value.year, "month": value.month, "day": value.day}
+        case "google.type.TimeOfDay", time():
+            return {
+                "hours": value.hour,
+                "minutes": value.minute,
+                "seconds": value.second,
+                "nanos": value.microsecond * 1000,
+            }
+        case name, Decimal() if name == DECIMAL:
+            data = decimal_to_bytes(value, decimal_schema(scale_of(value)))
+            return {"value": data, "precision": len(value.as_tuple().digits), "scale": scale_of(value)}
+    given = {"value": value} if is_wrapper(message) else as_dict(value)
+    if given is None:
+        raise WrongValue(f"The message {message.full_name} needs a struct.")
+    for oneof in {oneof for _, _, oneof in _places(message) if oneof in given}:
+        given |= given.pop(oneof) or {}
+    arguments = {field.name: _argument(given.pop(name, None), field) for field, name, _ in _places(message)}
+    if given:
+        raise WrongValue(f"The value has a field that {message.full_name} lacks. Drop it with ReplaceField.")
+    return arguments
+
+
+def _argument(value: Any, field: Any) -> Any:
+    if value is None:
+        return None
+    if is_map(field) or field.is_repeated:
+        items, entry = simplified(value), field.message_type
+        if not isinstance(items, dict if is_map(field) else list):
+            raise WrongValue(f"The field {field.name} needs {'a map' if is_map(field) else 'an array'}.")
+        if isinstance(items, dict):
+            return {key: _item(each, entry.fields[1]) for key, each in items.items()}
+        return [_item(each, field) for each in items]
+    return _item(value, field)
+
+
+def _item(value: Any, field: Any) -> Any:
+    if value is None:
+        raise WrongValue("Protobuf has no null inside an array or a map.")
+    if field.message_type is not None:
+        return _arguments(value, field.message_type)
+    return value if isinstance(value, bool) else simplified(value)

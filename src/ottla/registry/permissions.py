@@ -1,0 +1,35 @@
+"""A user may do with a subject what Kafka lets the user do with its topic."""
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from ottla.protocol.authorization import Operation
+from ottla.web.users import User
+
+_OF_TOPIC: Final = re.compile(r"([\w.-]{1,249})-(?!.*\.proto$)[\w.]+", re.ASCII)
+"""TOPIC-key, TOPIC-value and TOPIC-RECORD."""
+
+
+def topic_of(subject: str) -> str | None:
+    """Return the topic of a subject. Subjects of record names and of imported files have none."""
+    found = _OF_TOPIC.fullmatch(subject)
+    return None if found is None else found[1]
+
+
+async def require(user: User, operation: Operation, subject: str | None) -> None:
+    """Raise HttpError unless the user may do this. None stands for all subjects.
+
+    All users may read the subjects without a topic, because many topics share them. To change one, a user
+    needs the permission on a topic with its name.
+    """
+    topic = subject and topic_of(subject)
+    if topic is not None or operation is not Operation.DESCRIBE:
+        await user.require(operation, topic or (subject and re.sub(r"[^A-Za-z0-9._-]", "_", subject)[:249]))
+
+
+async def visible(user: User, subjects: Iterable[str]) -> set[str]:
+    """Return the subjects that the user may read. Raises HttpError."""
+    topics = {each: topic_of(each) for each in subjects}
+    permitted = await user.permitted(Operation.DESCRIBE, set(filter(None, topics.values())))
+    return {subject for subject, topic in topics.items() if topic is None or topic in permitted}

@@ -1,0 +1,1 @@
+"""The REST interface: one file for each first part of a path."""

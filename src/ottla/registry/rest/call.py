@@ -1,0 +1,116 @@
+"""A request to the registry, with the parameters and bodies that many paths share."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+from uuid import UUID
+
+from msgspec import Struct, ValidationError, convert, field, to_builtins
+
+from ottla.protocol.authorization import Operation
+from ottla.registry import permissions
+from ottla.registry.config import RegistryConfig
+from ottla.registry.store import Store
+from ottla.schemas.errors import Code, InvalidSchema, Refusal
+from ottla.schemas.json_text import read_json
+from ottla.schemas.parsed import Kind
+from ottla.schemas.schema import Reference, Schema, Version
+from ottla.schemas.subjects.finding import subject_name, version_number
+from ottla.schemas.subjects.registering import Registrar
+from ottla.web.errors import HttpError
+from ottla.web.messages import Request
+
+Item = TypeVar("Item")
+
+
+class SchemaBody(Struct):
+    """A schema that a client sends. Clients write null or a number below 1 for what they leave out."""
+
+    schema: str
+    kind: Kind | None = field(name="schemaType", default=None)
+    references: tuple[Reference, ...] | None = None
+    metadata: dict[str, Any] | None = None
+    rule_set: dict[str, Any] | None = field(name="ruleSet", default=None)
+    id: int | None = None
+    guid: UUID | None = None
+    version: int | None = None
+
+    def to_schema(self) -> Schema:
+        extras: dict[str, Any] = {"metadata": self.metadata, "rule_set": self.rule_set}
+        return Schema(kind=self.kind or "AVRO", text=self.schema, references=self.references or (), **extras)
+
+
+@dataclass(frozen=True)
+class Call:
+    """All methods raise Refusal and HttpError."""
+
+    request: Request
+    store: Store
+    registrar: Registrar
+    config: RegistryConfig
+
+    async def subject(self, operation: Operation = Operation.DESCRIBE) -> str:
+        """Return the subject in the path, if the user may do this with it."""
+        name = subject_name(self.request.parts["subject"])
+        await permissions.require(self.request.user, operation, name)
+        return name
+
+    async def subject_or_all(self, operation: Operation = Operation.DESCRIBE) -> str | None:
+        """Like `subject`, for paths that stand for all subjects if they name none."""
+        if self.request.parts.get("subject", "").removeprefix(":.:") not in ("", "__GLOBAL"):
+            return await self.subject(operation)
+        await permissions.require(self.request.user, operation, None)
+        return None
+
+    async def visible(self, versions: Sequence[Version]) -> list[Version]:
+        """Return the versions that the user may read."""
+        subjects = await permissions.visible(self.request.user, (each.subject for each in versions))
+        return [each for each in versions if each.subject in subjects]
+
+    @property
+    def version(self) -> int:
+        return version_number(self.request.parts["version"])
+
+    def flag(self, name: str) -> bool:
+        return self.request.parameter(name).lower() == "true"
+
+    def page(self, items: Sequence[Item]) -> Sequence[Item]:
+        """Apply the parameters `offset` and `limit`."""
+        try:
+            offset, limit = (int(self.request.parameter(each) or 0) for each in ("offset", "limit"))
+        except ValueError:
+            raise HttpError(400, "The parameters offset and limit must be numbers.") from None
+        return items[max(offset, 0) :][: limit if limit > 0 else None]
+
+    def json_object(self) -> dict[str, Any]:
+        if not isinstance(body := self.request.json(), dict):
+            raise HttpError(422, "The body must be a JSON object.")
+        return body
+
+    async def schema_body(self) -> SchemaBody:
+        """Return the schema in the body. Errors can quote its references, so the user must see these."""
+        given = self.json_object()
+        if not given.get("schema"):
+            raise Refusal(Code.INVALID_SCHEMA, "Empty schema")
+        read_json(self.request.body.decode(errors="replace"))  # bounds the levels of the metadata
+        try:
+            body = convert(given, SchemaBody, strict=False)
+        except ValidationError as error:
+            advice = " Send the schema as a text, with its quotes escaped." * ("$.schema`" in str(error))
+            raise InvalidSchema(f"{error}.{advice}") from None
+        subjects = {each.subject for each in body.references or ()}
+        for hidden in subjects - await permissions.visible(self.request.user, subjects):
+            await permissions.require(self.request.user, Operation.DESCRIBE, hidden)
+        return body
+
+    async def shown(self, version: Version, *, with_place: bool = True) -> dict[str, Any]:
+        """Return the JSON of a version. With `format=serialized`, Protobuf is a descriptor in base64."""
+        shown: dict[str, Any] = to_builtins(version)
+        if version.kind == "PROTOBUF" and self.request.parameter("format") == "serialized":
+            parsed = await self.store.compute(lambda: self.registrar.parser.parse(version))
+            shown["schema"] = parsed.model.serialized
+        return (
+            shown
+            if with_place
+            else {k: v for k, v in shown.items() if k not in ("subject", "version", "deleted")}
+        )

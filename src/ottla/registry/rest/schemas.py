@@ -1,0 +1,55 @@
+"""`/schemas`: the schemas of all subjects, by their ids."""
+
+from ottla.protocol.authorization import Operation
+from ottla.registry import permissions
+from ottla.registry.rest.call import Call
+from ottla.registry.rest.subjects import subjects_with_prefix
+from ottla.schemas.formats import FOLDERS
+from ottla.schemas.schema import Version
+from ottla.schemas.subjects.finding import find_id
+
+
+async def list_types(_: Call) -> object:
+    return list(FOLDERS)
+
+
+async def list_schemas(call: Call) -> object:
+    state, with_deleted, first = call.store.state, call.flag("deleted"), -1 if call.flag("latestOnly") else 0
+    subjects = subjects_with_prefix(call)
+    versions = [each for name in subjects for each in state.versions(name, with_deleted=with_deleted)[first:]]
+    return call.page(await call.visible(versions))
+
+
+async def get_schema(call: Call) -> object:
+    shown = await call.shown((await _versions(call))[0], with_place=False)
+    return {**shown, "maxId": call.store.state.last_id} if call.flag("fetchMaxId") else shown
+
+
+async def get_text(call: Call) -> object:
+    return (await call.shown((await _versions(call))[0]))["schema"].encode()
+
+
+async def list_subjects(call: Call) -> object:
+    return call.page(sorted({subject for subject, _ in await _places(call)}))
+
+
+async def list_versions(call: Call) -> object:
+    return call.page([{"subject": subject, "version": number} for subject, number in await _places(call)])
+
+
+async def _places(call: Call) -> list[tuple[str, int]]:
+    versions = await _versions(call)
+    return sorted(
+        (each.subject, each.version) for each in versions if call.flag("deleted") or not each.is_deleted
+    )
+
+
+async def _versions(call: Call) -> list[Version]:
+    """Return the versions with the id in the path that the user may read, and at least one."""
+    text = call.request.parts["id"]
+    is_number = text.isascii() and text.isdecimal() and len(text) < 12
+    versions = find_id(call.store.state, int(text) if is_number else text[:50].lower())
+    visible = await call.visible(versions)
+    if not visible:  # "not found" would let a consumer skip the record
+        await permissions.require(call.request.user, Operation.DESCRIBE, versions[0].subject)
+    return visible or versions[:1]

@@ -1,0 +1,118 @@
+"""`/subjects` and `/compatibility`: the versions of subjects."""
+
+from typing import Any
+
+from ottla.protocol.authorization import Operation
+from ottla.registry import permissions
+from ottla.registry.rest.call import Call
+from ottla.schemas.errors import Code, Refusal
+from ottla.schemas.schema import Version
+from ottla.schemas.subjects import deleting
+from ottla.schemas.subjects.finding import find_version, find_versions
+
+
+async def list_subjects(call: Call) -> object:
+    state, only_deleted = call.store.state, call.flag("deletedOnly")
+    names = [
+        each
+        for each in subjects_with_prefix(call)
+        if (not only_deleted if state.versions(each) else only_deleted or call.flag("deleted"))
+    ]
+    return call.page(sorted(await permissions.visible(call.request.user, names)))
+
+
+def subjects_with_prefix(call: Call) -> list[str]:
+    prefix = call.request.parameter("subjectPrefix").removeprefix(":*:").removeprefix(":.:")
+    return [each for each in call.store.state.subjects() if each.startswith(prefix)]
+
+
+async def list_versions(call: Call) -> object:
+    only_deleted = call.flag("deletedOnly")
+    versions = find_versions(
+        call.store.state, await call.subject(), with_deleted=only_deleted or call.flag("deleted")
+    )
+    return call.page([each.version for each in versions if each.is_deleted or not only_deleted])
+
+
+async def get_version(call: Call) -> object:
+    return await call.shown(await _version(call))
+
+
+async def get_text(call: Call) -> object:
+    return (await call.shown(await _version(call)))["schema"].encode()
+
+
+async def list_referring(call: Call) -> object:
+    users = await call.visible(call.store.state.referring_to(await _version(call)))
+    return call.page(sorted({each.id for each in users if not each.is_deleted}))
+
+
+async def get_by_metadata(call: Call) -> object:
+    """Return the newest version whose metadata has all the given properties."""
+    keys, values = (
+        [text for name, text in call.request.parameters if name == each] for each in ("key", "value")
+    )
+    versions = find_versions(call.store.state, await call.subject(), with_deleted=call.flag("deleted"))
+    for version in reversed(versions):
+        if [version.property_of(key) for key in keys] == values:
+            return await call.shown(version)
+    raise Refusal(Code.SCHEMA_NOT_FOUND, "Schema not found")
+
+
+async def look_up(call: Call) -> object:
+    subject, schema = await call.subject(), (await call.schema_body()).to_schema()
+    options = {"normalize": call.flag("normalize"), "with_deleted": call.flag("deleted")}
+    return await call.shown(
+        await call.store.compute(lambda: call.registrar.look_up(subject, schema, **options))
+    )
+
+
+async def register(call: Call) -> object:
+    subject, body = await call.subject(Operation.WRITE), await call.schema_body()
+    schema, id_, number = body.to_schema(), max(body.id or 0, 0), max(body.version or 0, 0)
+    if id_:  # the ids of all subjects are one sequence
+        await permissions.require(call.request.user, Operation.ALTER_CONFIGS, None)
+    version = await call.store.execute(
+        lambda: (
+            call.registrar.import_(subject, schema, id_, number, str(body.guid or ""))
+            if id_
+            else call.registrar.register(subject, schema, number, normalize=call.flag("normalize"))
+        )
+    )
+    return await call.shown(version)
+
+
+async def check_compatibility(call: Call) -> object:
+    subject, schema = await call.subject(), (await call.schema_body()).to_schema()
+    number, normalize = call.version if "version" in call.request.parts else None, call.flag("normalize")
+    texts = await call.store.compute(
+        lambda: call.registrar.check(subject, schema, number, normalize=normalize)
+    )
+    messages: dict[str, Any] = {"messages": texts} if call.flag("verbose") else {}
+    return {"is_compatible": not texts, **messages}
+
+
+async def delete_subject(call: Call) -> object:
+    subject, is_permanent = await call.subject(Operation.DELETE), call.flag("permanent")
+    return await call.store.execute(
+        lambda: deleting.delete_subject(call.store.state, subject, is_permanent=is_permanent)
+    )
+
+
+async def delete_version(call: Call) -> object:
+    state, subject, is_permanent = (
+        call.store.state,
+        await call.subject(Operation.DELETE),
+        call.flag("permanent"),
+    )
+    # A command is repeated if its commit is uncertain, and must then not delete the next `latest`.
+    number = deleting.delete_version(state, subject, call.version, is_permanent=is_permanent).result
+    return await call.store.execute(
+        lambda: deleting.delete_version(state, subject, number, is_permanent=is_permanent)
+    )
+
+
+async def _version(call: Call) -> Version:
+    return find_version(
+        call.store.state, await call.subject(), call.version, with_deleted=call.flag("deleted")
+    )

@@ -1,0 +1,124 @@
+"""Runs commands, and writes their records. Any instance can write, without a leader.
+
+All instances have the same transactional id, so the start of a producer fences all others. A command runs on
+the state after that start. If its transaction commits, then no other instance has written in between.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager, suppress
+from typing import Final, TypeVar
+
+from ottla.client import Producer
+from ottla.net.system_entropy import SystemEntropy
+from ottla.protocol.errors import AuthorizationFailed, KafkaError, RecordTooLarge
+from ottla.registry.config import RegistryConfig
+from ottla.registry.topic_reader import TopicReader
+from ottla.schemas.errors import Code, Refusal
+from ottla.schemas.subjects.change import Change
+from ottla.schemas.subjects.records import Record
+
+Result = TypeVar("Result")
+_BACKOFF_MIN_MS, _BACKOFF_MAX_MS = 20, 1_000
+_CLOSE_S: Final = 1
+
+
+class Store:
+    """The state of a registry, and the way to change it."""
+
+    def __init__(self, config: RegistryConfig) -> None:
+        self.reader = TopicReader(config)
+        self.state = self.reader.state
+        self._config, self._transactional_id = config, f"schema-registry-{config.topic}"
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="schemas")
+        self._writing = asyncio.Lock()
+        self._producer: Producer | None = None
+        """Only one whose transactions have all committed."""
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Raises ConfigException and KafkaError."""
+        try:
+            async with self.reader.reading():
+                yield
+        finally:
+            self._thread.shutdown(wait=False, cancel_futures=True)
+            await self._close_producer()
+
+    async def compute(self, work: Callable[[], Result]) -> Result:
+        """Run a function that parses or compares schemas. Look-ups go on meanwhile."""
+        return await asyncio.get_running_loop().run_in_executor(self._thread, work)
+
+    async def execute(self, command: Callable[[], Change[Result]]) -> Result:
+        """Return the result of a command when its records are committed and applied. Raises Refusal."""
+        applied = self.reader.applied
+        change, failure, backoff_ms = await self.compute(command), "", _BACKOFF_MIN_MS
+        if not change.records:
+            return change.result
+        with suppress(TimeoutError):
+            async with asyncio.timeout(self._config.timeout_ms / 1000), self._writing:
+                while True:
+                    try:
+                        async with self._fencing() as producer:
+                            if applied != self.reader.applied:
+                                applied = self.reader.applied
+                                change = await self.compute(command)
+                            await self._write(producer, change.records)
+                        return change.result
+                    except (AuthorizationFailed, RecordTooLarge) as error:
+                        raise self._refusal(error) from None
+                    except KafkaError as error:
+                        failure = f" {error}"
+                    await asyncio.sleep(
+                        SystemEntropy().below(backoff_ms) / 1000
+                    )  # let another instance finish
+                    backoff_ms = min(2 * backoff_ms, _BACKOFF_MAX_MS)
+        text = (
+            f"Kafka has not confirmed the change within {self._config.timeout_ms} ms. Send it again.{failure}"
+        )
+        raise Refusal(Code.TIMED_OUT, text)
+
+    @asynccontextmanager
+    async def _fencing(self) -> AsyncIterator[Producer]:
+        """Yield a producer that is fenced unless the state has all records."""
+        try:
+            await self.reader.check_topic()
+            if self._producer is None:
+                self._producer = Producer(
+                    **self._config.client, transactional_id=self._transactional_id, linger_ms=0
+                )
+                self._producer.cluster.never_created = frozenset({self._config.topic})
+                await self._producer.start()
+                await self.reader.catch_up()
+            yield self._producer
+        except Refusal:
+            raise
+        except BaseException:
+            await self._close_producer()
+            raise
+
+    async def _write(self, producer: Producer, records: Sequence[Record]) -> None:
+        if records:
+            async with producer.transaction():
+                for key, value in records[:-1]:
+                    await producer.enqueue(self._config.topic, value, key=key, partition=0)
+                last = await producer.send(
+                    self._config.topic, records[-1].value, key=records[-1].key, partition=0
+                )
+            await self.reader.wait_for(last.offset + 1)
+
+    async def _close_producer(self) -> None:
+        producer, self._producer = self._producer, None
+        if producer is not None:
+            with suppress(TimeoutError, KafkaError):
+                async with asyncio.timeout(_CLOSE_S):
+                    await producer.close()
+
+    def _refusal(self, error: KafkaError) -> Refusal:
+        if isinstance(error, RecordTooLarge):
+            return Refusal(Code.TOO_LARGE, "The schema is too large. Split it into parts with references.")
+        needed = (
+            f"WRITE on the topic {self._config.topic} and on the transactional id {self._transactional_id}"
+        )
+        return Refusal(Code.STORE_ERROR, f"The registry's own user needs the Kafka permission {needed}.")

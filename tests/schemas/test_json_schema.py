@@ -1,0 +1,94 @@
+"""JSON Schemas are checked without any download, and compared by the values that they allow."""
+
+import json
+from typing import Any
+
+import pytest
+
+from ottla.schemas.errors import InvalidSchema
+from ottla.schemas.formats import parse
+from tests.schemas.comparing import broken
+
+INT, TEXT, NULL = {"type": "integer"}, {"type": "string"}, {"type": "null"}
+
+
+def open_(*required: str, **properties: Any) -> dict[str, Any]:
+    return {"type": "object", "properties": properties, "required": required}
+
+
+def closed(*required: str, **properties: Any) -> dict[str, Any]:
+    return open_(*required, **properties) | {"additionalProperties": False}
+
+
+def tagged(tag: str, **properties: Any) -> dict[str, Any]:
+    return closed("tag", tag={"const": tag}, **properties)
+
+
+@pytest.mark.parametrize(
+    ("reader", "writer", "expected"),
+    [
+        ({"type": "number"}, INT, ""),
+        (INT, {"type": "number"}, "$ TYPE_CHANGED"),
+        ({"anyOf": [INT, NULL]}, {"type": ["null", "integer"]}, ""),
+        (closed(a=INT, b=INT), closed(a=INT), ""),
+        (closed("b", a=INT, b=INT), closed(a=INT), "$.b REQUIRED_ATTRIBUTE_ADDED"),
+        (closed(a=INT), closed(a=INT, b=INT), "$.b PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL"),
+        (open_(a=INT, b=INT), open_(a=INT), "$.b PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"),
+        (open_(a=INT), open_(a=INT, b=INT), ""),
+        (closed(a=INT), open_(a=INT), "$ ADDITIONAL_PROPERTIES_REMOVED"),
+        (open_(a={"items": TEXT}), open_(a={"items": INT}), "$.a[] TYPE_CHANGED"),
+        ({"enum": [1, 2]}, {"enum": [1.0]}, ""),
+        ({"enum": [1]}, {"enum": [True]}, "$ ENUM_ARRAY_NARROWED"),
+        (TEXT | {"maxLength": 2, "pattern": "^a"}, {"enum": ["a", "ab"]}, ""),
+        (TEXT | {"maxLength": 2}, TEXT, "$ LIMIT_NARROWED"),
+        (INT | {"minimum": 1}, INT | {"minimum": 0, "exclusiveMinimum": True}, ""),
+        ({"multipleOf": 0.1}, {"multipleOf": 0.3}, ""),
+        ({"oneOf": [tagged("a", x=INT), tagged("b")]}, {"oneOf": [tagged("a")]}, ""),
+        ({"oneOf": [open_(a=INT), open_(b=INT)]}, open_(a=INT), "$ ONE_OF_AMBIGUOUS"),
+        (INT | {"not": {"const": 1}}, INT, "$ KEYWORD_CHANGED"),
+        (closed(a=INT, next={"$ref": "#"}), closed(next={"$ref": "#"}), ""),
+        ({"$ref": "#/$defs/a", "$defs": {"a": INT}}, {"$ref": "#/$defs/a", "$defs": {"a": TEXT}}, "$ TYPE_CHANGED"),
+    ],
+)
+def test_a_conflict_names_its_property_and_its_rule(reader: Any, writer: Any, expected: str) -> None:
+    assert broken("JSON", reader, writer) == expected
+
+
+def test_the_lenient_policy_lets_an_open_schema_gain_and_lose_an_optional_property() -> None:
+    old, new = open_(a=INT), open_(a=INT, b=INT)
+    assert broken("JSON", new, old, is_lenient=True) == broken("JSON", old, new, is_lenient=True) == ""
+    assert broken("JSON", open_(a=TEXT), old, is_lenient=True) == "$.a TYPE_CHANGED"
+
+
+@pytest.mark.parametrize(
+    ("schema", "reason"),
+    [
+        ({"$ref": "http://127.0.0.1:9/a.json"}, "fetches nothing"),
+        ({"$ref": "file:///etc/passwd"}, "fetches nothing"),
+        ({"$ref": "#/nowhere"}, "has no target"),
+        ({"anyOf": [{"$ref": "#"}]}, "leads to itself"),
+        ({"type": "int"}, "`int` is not a type"),
+        ({"minLength": "1"}, "must have the type integer"),
+        ({"properties": {"a": "string"}}, "`string` is not a schema"),
+        ([], "is not a schema"),
+    ],
+)
+def test_an_invalid_schema_is_refused_with_the_reason(schema: Any, reason: str) -> None:
+    with pytest.raises(InvalidSchema, match=reason):
+        parse("JSON", json.dumps(schema))
+
+
+@pytest.mark.parametrize("ref", ["bed.json", "bed.json#/properties/a", "https://ward.example/bed"])
+def test_a_ref_finds_a_reference_by_its_name_or_its_id(ref: str) -> None:
+    bed = json.dumps(open_(a=INT) | {"$id": "https://ward.example/bed"})
+    assert parse("JSON", json.dumps({"$id": "https://lab.example/x", "$ref": ref}), [("bed.json", bed)])
+
+
+def test_a_pattern_that_backtracks_costs_linear_time() -> None:
+    assert broken("JSON", {"pattern": "^(a+)+$"}, {"const": "a" * 100 + "b"}) == "$ LIMIT_NARROWED"
+
+
+def test_exponentially_many_alternatives_are_refused() -> None:
+    writer = {"allOf": [{"anyOf": [{"minLength": each}, {"maxLength": each}]} for each in range(60)]}
+    with pytest.raises(InvalidSchema, match="too complex"):
+        broken("JSON", {"minLength": 0}, writer)

@@ -1,0 +1,64 @@
+"""Files of Protocol Buffers are compiled, printed and compared. Each compilation starts a process."""
+
+import pytest
+
+from ottla.schemas.errors import InvalidSchema
+from ottla.schemas.formats import parse
+from tests.schemas.comparing import broken
+
+pytestmark = pytest.mark.integration
+PROTO3 = """syntax = "proto3"; package a.b;
+import "google/type/date.proto"; import "confluent/meta.proto"; import public "x/u.proto";
+option java_package = "é\\"";
+message V {
+  int32 a_b = 1 [(confluent.field_meta) = {doc: "x"}, json_name = "c"]; map<string, V> m = 2; optional string s = 3;
+  oneof o { google.type.Date d = 4; U u = 5; }
+  enum E { A = 0; reserved 3 to 5; } reserved 9, 11 to max; reserved "z"; message I {}
+}
+service S { rpc Call(V) returns (stream V); }"""
+PROTO2 = """syntax = "proto2"; message V { required string a = 1 [default = "\\n"]; optional bytes b = 2 [default = "\\377"];
+optional group G = 3 { repeated int32 c = 4 [packed = true]; } extensions 100 to 200; }
+extend V { optional int32 e = 100; }"""
+EDITION = 'edition = "2023"; message V { int32 a = 1 [features.field_presence = IMPLICIT]; reserved z; }'
+
+
+@pytest.mark.parametrize("text", [PROTO3, PROTO2, EDITION])
+def test_a_descriptor_is_stored_as_a_text_with_the_same_meaning(text: str) -> None:
+    imported = [("x/u.proto", 'syntax = "proto3"; package a.b; message U {}')]
+    original = parse("PROTOBUF", text, imported)
+    again = parse("PROTOBUF", original.model.serialized, imported)
+    assert "message V {" in again.text
+    assert again.identity == original.identity
+
+
+@pytest.mark.parametrize(
+    ("reader", "writer", "expected"),
+    [
+        ("int64 b = 1; bytes c = 2; int32 d = 3;", "int32 a = 1; string c = 2; bool e = 4;", ""),
+        ("int32 a = 1; string b = 2;", "int64 a = 1; repeated string b = 2;", "V.a FIELD_KIND_CHANGED, V.b FIELD_LABEL_CHANGED"),
+        ("int32 a = 2;", "int32 a = 1; message I {}", "V.a FIELD_NUMBER_CHANGED, V.I MESSAGE_REMOVED"),
+        (
+            "oneof o { int32 a = 1; int32 b = 2; }",
+            "int32 a = 1; oneof p { int32 b = 2; int32 c = 3; }",
+            "V.o MULTIPLE_FIELDS_MOVED_TO_ONEOF, V.c ONEOF_FIELD_REMOVED",
+        ),
+    ],
+)
+def test_a_conflict_names_its_field_and_its_rule(reader: str, writer: str, expected: str) -> None:
+    ours, theirs = (f'syntax = "proto3"; message V {{ {each} }}' for each in (reader, writer))
+    assert broken("PROTOBUF", ours, theirs) == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "name", "reason"),
+    [
+        ("message V { optional Bed a = 1; }", "a.proto", '^Invalid schema: line 1: "Bed" is not defined'),
+        ('import "../../etc/passwd";', "a.proto", "not found"),
+        ("message V {}", "../a.proto", "is not a path"),
+        ("message V {" * 20_000, "a.proto", "recursion limit"),
+    ],
+    ids=["undefined", "import", "reference", "nested"],
+)
+def test_an_invalid_file_is_refused_with_the_reason(text: str, name: str, reason: str) -> None:
+    with pytest.raises(InvalidSchema, match=reason):
+        parse("PROTOBUF", text, [(name, "")])
