@@ -7,6 +7,7 @@ from decimal import Decimal
 from enum import Enum
 from traceback import format_exception
 from typing import Any
+from uuid import uuid4
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -76,7 +77,7 @@ class Custom:
 
 
 def json_schema(type_: Any) -> Serde[Any]:
-    serde = JsonSchema(SchemaRegistry("mock://round-trips"), type_)
+    serde = JsonSchema(SchemaRegistry(f"mock://{uuid4()}"), type_)
     serde.register_blocking("values")
     return serde
 

@@ -33,7 +33,7 @@ few_examples = settings(max_examples=10, deadline=None, suppress_health_check=[H
 
 @pytest.fixture(scope="module")
 def url() -> Iterator[str]:
-    with schema_registry() as running:
+    with schema_registry("NONE") as running:
         yield running
 
 
@@ -205,7 +205,7 @@ def test_json_with_a_schema_is_exchanged_with_confluent(
 
 
 def protobuf(message: Any) -> Protobuf[Any]:
-    serde = Protobuf(SchemaRegistry("mock://protobuf"), message)
+    serde = Protobuf(SchemaRegistry(f"mock://{message.DESCRIPTOR.file.name}"), message)
     serde.register_blocking("events-value")
     return serde
 
@@ -278,13 +278,14 @@ def test_a_field_that_an_older_record_lacks_has_its_default_in_the_logical_type(
 
     old, new = record("Visit", bed="int"), record("Visit", bed="int")
     new["fields"].append({"name": "added", "type": type_, "default": default})
-    writer, reader = (avro("mock://defaults", schema(each), type(value({}))) for each in (old, new))
+    mock = f"mock://{outermost}-{type_}"
+    writer, reader = (avro(mock, schema(each), type(value({}))) for each in (old, new))
     assert reader.deserialize(writer.serialize(value({"bed": 1}))) == value({"bed": 1, "added": expected})
 
 
 @pytest.mark.parametrize("type_", ["int", {"type": "int"}, ["null", "int"]])
 def test_an_avro_int_has_32_bits(type_: Any) -> None:
-    serde = avro("mock://ints", record("Count", field=type_), dict)
+    serde = avro(f"mock://ints-{type_}", record("Count", field=type_), dict)
     for number in (-(2**31), 2**31 - 1):
         serde.serialize({"field": number})
     for number in (-(2**31) - 1, 2**31):

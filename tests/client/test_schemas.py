@@ -71,7 +71,8 @@ def test_confluents_client_reads_and_writes_the_same_avro(ottla_servers: str, to
             ours = (await consumer.poll(2))[1].value
         assert AvroDeserializer(client)(ours, context) == {"pulse": 72}
 
-    run(work)
+    with client:
+        run(work)
 
 
 @pytest.mark.parametrize(

@@ -20,6 +20,7 @@ RUN_PAGES = [
     "docs/connect-tutorial.md",
     "docs/connect-connectors.md",
     "docs/connect-transformations.md",
+    "docs/schemas.md",
     "docs/groups.md",
     "README.md",
     "docs/index.md",
@@ -34,6 +35,7 @@ TRANSLATED = {
     "docs/python-tutorial.md": "docs/python-tutorial.es.md",
     "docs/streams-tutorial.md": "docs/streams-tutorial.es.md",
     "docs/connect-tutorial.md": "docs/connect-tutorial.es.md",
+    "docs/schemas.md": "docs/schemas.es.md",
     "docs/guarantees.md": "docs/guarantees.es.md",
     "docs/groups.md": "docs/groups.es.md",
     "docs/security.md": "docs/security.es.md",
@@ -57,14 +59,17 @@ def checkout(directory: Path) -> Path:
 
 def with_free_ports() -> Callable[[str], str]:
     """Return a function that replaces the ports used in the pages with free ones."""
-    used = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8083")
+    used = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8081", "8083")
     ports = dict(zip(used, consecutive_free_ports(len(used)), strict=True))
 
     def adapt(text: str) -> str:
-        text = text.replace("make start", 'make start ARGS="--port 9092"')
+        text = text.replace("make start", 'make start ARGS="--port 9092 --registry-port 8081"')
+        text = re.sub(
+            "ottla schemas.*?(?= \\|\\||$)", r"\g<0> --url localhost:8081", text, flags=re.MULTILINE
+        )
         text = text.replace("connect start", "connect start --port 8083 --bootstrap-server localhost:9092")
         text = re.sub("ottla connect (apply |(?=--))", r"\g<0>--url localhost:8083 ", text)
-        return re.sub(r"\b(9[01]9[2-5]|8083)\b", lambda port: ports[port[0]], text)
+        return re.sub(r"\b(9[01]9[2-5]|8081|8083)\b", lambda port: ports[port[0]], text)
 
     return adapt
 

@@ -8,7 +8,9 @@ from ottla.schemas.parsed import Kind
 
 
 def conflicts(kind: Kind, reader: object, writer: object, *, is_lenient: bool = False) -> list[Conflict]:
-    ours, theirs = (parse(kind, str(each) if kind == "PROTOBUF" else json.dumps(each)) for each in (reader, writer))
+    ours, theirs = (
+        parse(kind, str(each) if kind == "PROTOBUF" else json.dumps(each)) for each in (reader, writer)
+    )
     return compare(ours, theirs, Budget(), is_lenient=is_lenient)
 
 

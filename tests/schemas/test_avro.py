@@ -13,7 +13,11 @@ from tests.schemas.comparing import broken
 def record(name: str = "R", /, **fields: Any) -> dict[str, Any]:
     """A field is its type, or a pair of its type and more attributes."""
     pairs = {key: each if isinstance(each, tuple) else (each, {}) for key, each in fields.items()}
-    return {"type": "record", "name": name, "fields": [{"name": k, "type": t, **more} for k, (t, more) in pairs.items()]}
+    return {
+        "type": "record",
+        "name": name,
+        "fields": [{"name": k, "type": t, **more} for k, (t, more) in pairs.items()],
+    }
 
 
 def enum(*symbols: str, **more: Any) -> dict[str, Any]:
@@ -72,7 +76,11 @@ def test_an_invalid_schema_is_refused_with_the_reason(schema: Any, reason: str) 
 
 
 def test_a_schema_is_stored_in_the_form_of_javas_library() -> None:
-    given = {"fields": [{"default": 1, "type": {"type": "int"}, "name": "a"}], "name": "x.R", "type": "record"}
+    given = {
+        "fields": [{"default": 1, "type": {"type": "int"}, "name": "a"}],
+        "name": "x.R",
+        "type": "record",
+    }
     stored = '{"type":"record","name":"R","namespace":"x","fields":[{"name":"a","type":"int","default":1}]}'
     assert parse("AVRO", json.dumps(given)).text == stored
 
@@ -83,7 +91,9 @@ def test_a_referenced_type_stays_a_name() -> None:
 
 
 def test_only_the_normalized_form_ignores_the_order_of_properties() -> None:
-    first, second = (parse("AVRO", json.dumps(record() | each)) for each in ({"x": 1, "y": 2}, {"y": 2, "x": 1}))
+    first, second = (
+        parse("AVRO", json.dumps(record() | each)) for each in ({"x": 1, "y": 2}, {"y": 2, "x": 1})
+    )
     assert first.identity != second.identity
     assert first.normalized_identity == second.normalized_identity
 

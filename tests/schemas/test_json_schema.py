@@ -47,7 +47,11 @@ def tagged(tag: str, **properties: Any) -> dict[str, Any]:
         ({"oneOf": [open_(a=INT), open_(b=INT)]}, open_(a=INT), "$ ONE_OF_AMBIGUOUS"),
         (INT | {"not": {"const": 1}}, INT, "$ KEYWORD_CHANGED"),
         (closed(a=INT, next={"$ref": "#"}), closed(next={"$ref": "#"}), ""),
-        ({"$ref": "#/$defs/a", "$defs": {"a": INT}}, {"$ref": "#/$defs/a", "$defs": {"a": TEXT}}, "$ TYPE_CHANGED"),
+        (
+            {"$ref": "#/$defs/a", "$defs": {"a": INT}},
+            {"$ref": "#/$defs/a", "$defs": {"a": TEXT}},
+            "$ TYPE_CHANGED",
+        ),
     ],
 )
 def test_a_conflict_names_its_property_and_its_rule(reader: Any, writer: Any, expected: str) -> None:

@@ -2,14 +2,14 @@
 
 import json
 from collections.abc import Callable, Iterator
-from copy import deepcopy
 from io import BytesIO
 from random import Random
 from typing import Any
 
-import avro.io
 import avro.schema
 import pytest
+from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibilityType
+from fastavro import schemaless_reader, schemaless_writer
 from google.protobuf.message_factory import GetMessageClass
 from jsonschema import Draft202012Validator
 
@@ -21,7 +21,7 @@ from tests.schemas.comparing import conflicts
 NAMES = ("a", "b", "ab")
 
 
-def sizes(quick: int, proof: int) -> Any:
+def sizes(quick: int, proof: int) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("count", [quick, pytest.param(proof, marks=pytest.mark.proof)])
 
 
@@ -49,10 +49,14 @@ def json_schema(random: Random, depth: int = 2) -> Any:
         return json_schema(random, depth - 1)
 
     plain: list[Callable[[], dict[str, Any]]] = [
-        lambda: {"type": random.choice(["integer", "number", "string", "object", "array", ["null", "integer"]])},
+        lambda: {
+            "type": random.choice(["integer", "number", "string", "object", "array", ["null", "integer"]])
+        },
         lambda: {"enum": random.choices([0, 1, 1.5, True, None, "a", "ab", [], {}], k=2)},
         lambda: {random.choice(["minimum", "exclusiveMaximum", "multipleOf"]): random.choice([0.5, 1, 2])},
-        lambda: {random.choice(["minLength", "maxLength", "minItems", "maxProperties"]): random.choice([0, 1, 2])},
+        lambda: {
+            random.choice(["minLength", "maxLength", "minItems", "maxProperties"]): random.choice([0, 1, 2])
+        },
         lambda: {"required": [random.choice(NAMES)]},
         lambda: {"pattern": random.choice(["^a", "b$"])},
         dict,
@@ -74,7 +78,10 @@ def json_value(random: Random, depth: int = 2) -> Any:
         case 1:
             return [json_value(random, depth - 1) for _ in range(random.randrange(4))]
         case 2 | 3:
-            return {name: json_value(random, depth - 1) for name in random.sample([*NAMES, "c"], random.randrange(3))}
+            return {
+                name: json_value(random, depth - 1)
+                for name in random.sample([*NAMES, "c"], random.randrange(3))
+            }
     return random.choice([0, 1, 2, 3, -1, 0.5, 1.5, True, False, None, "", "a", "ab", "b", "abc"])
 
 
@@ -86,19 +93,28 @@ def test_a_compatible_json_schema_allows_all_values_of_the_other(count: int) -> 
             compatible += 1
             ours, theirs = Draft202012Validator(reader), Draft202012Validator(writer)
             values = [json_value(random) for _ in range(60)]
-            assert not [each for each in values if theirs.is_valid(each) and not ours.is_valid(each)], (reader, writer)
+            assert not [each for each in values if theirs.is_valid(each) and not ours.is_valid(each)], (
+                reader,
+                writer,
+            )
     assert compatible > count / 50
 
 
 def avro_schema(random: Random, path: str = "R") -> Any:
     kinds = ["int", "long", "double", "string", "boolean", "enum", "fixed"]
-    kind = "record" if path == "R" else random.choice(kinds + ["record", "array", "map", "union"] * (len(path) < 4))
+    kind = (
+        "record"
+        if path == "R"
+        else random.choice(kinds + ["record", "array", "map", "union"] * (len(path) < 4))
+    )
     match kind:
         case "record":
             names = dict.fromkeys(random.choices(NAMES, k=3))
             fields = [{"name": each, "type": avro_schema(random, path + each)} for each in names]
             for field in (each for each in fields if random.random() < 0.6):
-                field |= {"type": ["null", *(field["type"] if isinstance(field["type"], list) else [field["type"]])]}
+                field |= {
+                    "type": ["null", *(field["type"] if isinstance(field["type"], list) else [field["type"]])]
+                }
                 field |= {"default": None}
             return {"type": "record", "name": path + "_" * (random.random() < 0.05), "fields": fields}
         case "enum":
@@ -144,22 +160,39 @@ def test_a_compatible_avro_schema_reads_all_values_of_the_other(count: int) -> N
     compatible = 0
     for reader, writer, random in similar_pairs(count, avro_schema):
         try:
-            if conflicts("AVRO", reader, writer):
-                continue
+            is_compatible = not conflicts("AVRO", reader, writer)
         except InvalidSchema:  # two generated types have the same name
             continue
-        compatible += 1
-        ours, theirs = (avro.schema.parse(json.dumps(each)) for each in (reader, writer))
-        for value in (avro_value(random, writer) for _ in range(5)):
-            avro.io.DatumWriter(theirs).write(deepcopy(value), avro.io.BinaryEncoder(out := BytesIO()))
-            read = avro.io.DatumReader(theirs, ours).read(avro.io.BinaryDecoder(BytesIO(out.getvalue())))
+        checker: Any = ReaderWriterCompatibilityChecker
+        opinion = checker().get_compatibility(
+            *(avro.schema.parse(json.dumps(each)) for each in (reader, writer))
+        )
+        assert is_compatible == (opinion.compatibility is SchemaCompatibilityType.compatible), (
+            reader,
+            writer,
+        )
+        compatible += is_compatible
+        for value in (avro_value(random, writer) for _ in range(5 * is_compatible)):
+            schemaless_writer(out := BytesIO(), writer, value)
+            read = schemaless_reader(BytesIO(out.getvalue()), writer, reader)
             assert_same_values(read, value)
     assert compatible > count / 50
 
 
 PROTOBUF_VALUES: dict[str, Any] = {
-    **{"int32": -(2**31), "int64": -(2**63), "uint32": 2**32 - 1, "uint64": 2**64 - 1, "sint32": -5, "sint64": -(2**40)},
-    **{"fixed32": 2**31, "sfixed32": -1, "bool": True, "float": 0.5, "double": 0.1, "string": "é", "bytes": b"\xff"},
+    "int32": -(2**31),
+    "int64": -(2**63),
+    "uint32": 2**32 - 1,
+    "uint64": 2**64 - 1,
+    "sint32": -5,
+    "sint64": -(2**40),
+    "fixed32": 2**31,
+    "sfixed32": -1,
+    "bool": True,
+    "float": 0.5,
+    "double": 0.1,
+    "string": "é",
+    "bytes": b"\xff",
 }
 
 
@@ -170,7 +203,9 @@ def test_a_compatible_protobuf_field_reads_the_extremes_of_the_other() -> None:
         (label, type_): parse("PROTOBUF", f'syntax = "proto3"; message V {{ {label} {type_} a = 1; }}')
         for label, type_ in fields
     }
-    classes = {key: GetMessageClass(each.model.descriptor.message_types_by_name["V"]) for key, each in files.items()}
+    classes = {
+        key: GetMessageClass(each.model.descriptor.message_types_by_name["V"]) for key, each in files.items()
+    }
     for reader in fields:
         for writer in (each for each in fields if not compare(files[reader], files[each], Budget())):
             value, count = PROTOBUF_VALUES[writer[1]], 2 if writer[0] == "repeated" else 1

@@ -11,12 +11,14 @@ PROTO3 = """syntax = "proto3"; package a.b;
 import "google/type/date.proto"; import "confluent/meta.proto"; import public "x/u.proto";
 option java_package = "é\\"";
 message V {
-  int32 a_b = 1 [(confluent.field_meta) = {doc: "x"}, json_name = "c"]; map<string, V> m = 2; optional string s = 3;
+  int32 a_b = 1 [(confluent.field_meta) = {doc: "x"}, json_name = "c"];
+  map<string, V> m = 2; optional string s = 3;
   oneof o { google.type.Date d = 4; U u = 5; }
   enum E { A = 0; reserved 3 to 5; } reserved 9, 11 to max; reserved "z"; message I {}
 }
 service S { rpc Call(V) returns (stream V); }"""
-PROTO2 = """syntax = "proto2"; message V { required string a = 1 [default = "\\n"]; optional bytes b = 2 [default = "\\377"];
+PROTO2 = """syntax = "proto2"; message V { required string a = 1 [default = "\\n"];
+optional bytes b = 2 [default = "\\377"];
 optional group G = 3 { repeated int32 c = 4 [packed = true]; } extensions 100 to 200; }
 extend V { optional int32 e = 100; }"""
 EDITION = 'edition = "2023"; message V { int32 a = 1 [features.field_presence = IMPLICIT]; reserved z; }'
@@ -35,7 +37,11 @@ def test_a_descriptor_is_stored_as_a_text_with_the_same_meaning(text: str) -> No
     ("reader", "writer", "expected"),
     [
         ("int64 b = 1; bytes c = 2; int32 d = 3;", "int32 a = 1; string c = 2; bool e = 4;", ""),
-        ("int32 a = 1; string b = 2;", "int64 a = 1; repeated string b = 2;", "V.a FIELD_KIND_CHANGED, V.b FIELD_LABEL_CHANGED"),
+        (
+            "int32 a = 1; string b = 2;",
+            "int64 a = 1; repeated string b = 2;",
+            "V.a FIELD_KIND_CHANGED, V.b FIELD_LABEL_CHANGED",
+        ),
         ("int32 a = 2;", "int32 a = 1; message I {}", "V.a FIELD_NUMBER_CHANGED, V.I MESSAGE_REMOVED"),
         (
             "oneof o { int32 a = 1; int32 b = 2; }",

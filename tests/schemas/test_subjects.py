@@ -39,7 +39,9 @@ class Registry:
 
     def after_compaction(self) -> "Registry":
         copy, last = Registry(), {each.key: at for at, each in enumerate(self.log)}
-        copy.commit(Change(None, [e for at, e in enumerate(self.log) if last[e.key] == at and e.value is not None]))
+        copy.commit(
+            Change(None, [e for at, e in enumerate(self.log) if last[e.key] == at and e.value is not None])
+        )
         return copy
 
 
@@ -57,7 +59,10 @@ def registry() -> Registry:
 
 
 def test_a_schema_has_one_id_in_all_subjects_and_one_version_in_each(registry: Registry) -> None:
-    found = [registry.register(*each) for each in (("a", "int"), ("a", "long"), ("b", "long"), ("a", {"type": "int"}))]
+    found = [
+        registry.register(*each)
+        for each in (("a", "int"), ("a", "long"), ("b", "long"), ("a", {"type": "int"}))
+    ]
     assert [(each.id, each.version) for each in found] == [(1, 1), (2, 2), (2, 1), (1, 1)]
 
 
@@ -75,7 +80,11 @@ def test_a_schema_has_one_id_in_all_subjects_and_one_version_in_each(registry: R
 )
 def test_each_level_accepts_its_changes(level: str, accepted: str) -> None:
     default = ("int", {"default": 0})
-    changes = {"required": record(a=default, b="int"), "string": record(a="string"), "removed": record(b=default)}
+    changes = {
+        "required": record(a=default, b="int"),
+        "string": record(a="string"),
+        "removed": record(b=default),
+    }
 
     def is_accepted(schema: Any) -> bool:
         registry = Registry()
@@ -89,7 +98,9 @@ def test_each_level_accepts_its_changes(level: str, accepted: str) -> None:
 
 def test_a_refusal_names_the_field_the_rule_and_a_safe_change(registry: Registry) -> None:
     registry.register("s", record(a="int"))
-    with pytest.raises(Refusal, match=r"`R.b` breaks READER_FIELD_MISSING_DEFAULT_VALUE: version 1 .* a default"):
+    with pytest.raises(
+        Refusal, match=r"`R.b` breaks READER_FIELD_MISSING_DEFAULT_VALUE: version 1 .* a default"
+    ):
         registry.register("s", record(a="int", b="int"))
 
 
@@ -117,11 +128,18 @@ def test_a_schema_stays_while_even_a_soft_deleted_one_refers_to_it(registry: Reg
 
 def test_an_import_keeps_ids_and_overwrites_nothing(registry: Registry) -> None:
     def import_(text: str, id_: int, number: int) -> Code | None:
-        return code_of(lambda: registry.commit(registry.registrar.import_("s", Schema(text=text), id_, number)))
+        return code_of(
+            lambda: registry.commit(registry.registrar.import_("s", Schema(text=text), id_, number))
+        )
 
     assert import_('"int"', 70, 3) is Code.NOT_PERMITTED
     registry.commit(set_mode(registry.state, "s", "IMPORT", is_forced=False))
-    results = [import_('"int"', 70, 3), import_('"int"', 70, 3), import_('"long"', 70, 4), import_('"long"', 71, 3)]
+    results = [
+        import_('"int"', 70, 3),
+        import_('"int"', 70, 3),
+        import_('"long"', 70, 4),
+        import_('"long"', 71, 3),
+    ]
     assert results == [None, None, Code.NOT_PERMITTED, Code.NOT_PERMITTED]
     assert registry.register("other", "string").id == 71
 

@@ -48,8 +48,11 @@ def highest(first: Vital, second: Vital | None) -> Vital:
 
 @pytest.mark.parametrize("format_", ["avro", "json", "protobuf"])
 def test_each_format_passes_through_repartition_topics_stores_and_sinks(format_: str) -> None:
-    registry, value = SchemaRegistry("mock://"), Timestamp(seconds=5) if format_ == "protobuf" else Vital(72)
-    serdes = {"avro": avro("mock://"), "json": JsonSchema(registry, Vital)}
+    registry, value = (
+        SchemaRegistry(f"mock://{format_}"),
+        Timestamp(seconds=5) if format_ == "protobuf" else Vital(72),
+    )
+    serdes = {"avro": avro("mock://avro"), "json": JsonSchema(registry, Vital)}
     serde: Any = serdes.get(format_) or Protobuf(registry, Timestamp)
     source, sink = Topic("in", value=serde), Topic("out", key=windowed(serde, SECOND), value=serde)
     app = App("app")

@@ -233,7 +233,7 @@ def test_a_scan_remembers_a_value_while_the_processor_keeps_a_part_of_it() -> No
 def test_a_scan_remembers_a_message_while_the_processor_keeps_a_part_of_it(
     type_: Any, fields: dict[str, Any], part_of: Callable[[Any], Any], change: Callable[[Any], object]
 ) -> None:
-    messages = StateStore("messages", key=str, value=Protobuf(SchemaRegistry("mock://"), type_))
+    messages = StateStore("messages", key=str, value=Protobuf(SchemaRegistry(f"mock://{type_}"), type_))
     unchanged = type_(**fields)
 
     def fill_or_change(context: Context[Any, Any], pulse: int) -> None:

@@ -99,7 +99,11 @@ def _others() -> Iterator[str]:
 def _schemas() -> Iterator[str]:
     yield "## Schema registry\n\nImport these names from `ottla.client.schemas`.\n"
     for name in schemas.__all__:
-        yield from describe_class(getattr(schemas, name), "###")
+        yield from describe_class(
+            getattr(schemas, name),
+            "###",
+            members=None if name == "SchemaRegistry" else {"__init__": getattr(schemas, name).__init__},
+        )
 
 
 def _tracing() -> Iterator[str]:

@@ -126,9 +126,7 @@ class TopicReader:
         """Return the id of the topic."""
         name = self._config.topic
         while (found := await self._describe()) is None:
-            replicas = min(
-                self._config.replication_factor, len((await self._admin.describe_cluster()).nodes)
-            )
+            replicas = min(self._config.replication_factor, len((await self._admin.describe_cluster()).nodes))
             if replicas < self._config.replication_factor:
                 _log.info("Creating the topic %s with %d replicas, one on each broker.", name, replicas)
             await self._admin.create_topic(

@@ -20,8 +20,8 @@ on first use. With FILE, run the node that this properties file configures, like
   --dir DIRECTORY        the same as DIRECTORY
   --port PORT            the port for clients (9092); 0 selects a free port, and prints
                          bootstrap.servers=HOST:PORT when clients can connect
-  --registry-port PORT   the port of the schema registry, which starts at its first request. Without FILE
-                         and --port it is 8081, and else there is no registry. `none` opens no port
+  --registry-port PORT   the port of the schema registry, which starts at its first request, or none.
+                         It is 8081 if PORT is 9092, and else none
   --secure               encrypt all connections, and require a login. DIRECTORY/client.properties is the
                          configuration for clients
   --temporary            use a new directory, and delete it when the node stops

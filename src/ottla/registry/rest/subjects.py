@@ -79,7 +79,9 @@ async def register(call: Call) -> object:
             else call.registrar.register(subject, schema, number, normalize=call.flag("normalize"))
         )
     )
-    return await call.shown(version)
+    shown = await call.shown(version)
+    # Clients cache the response, and one that sends a descriptor of Protobuf can't read the text.
+    return {**shown, "schema": schema.text} if schema.kind == "PROTOBUF" else shown
 
 
 async def check_compatibility(call: Call) -> object:

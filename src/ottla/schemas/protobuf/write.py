@@ -82,7 +82,9 @@ class _Writer:
 
     def _is_map(self, field: Any) -> bool:
         is_message = field.type == _Field.TYPE_MESSAGE
-        return bool(is_message and self._pool.FindMessageTypeByName(field.type_name[1:]).GetOptions().map_entry)
+        return bool(
+            is_message and self._pool.FindMessageTypeByName(field.type_name[1:]).GetOptions().map_entry
+        )
 
     def _label(self, field: Any) -> str:
         is_implied = self._syntax != "proto2" or _oneof_index(field) is not None

@@ -75,7 +75,7 @@ def _parser() -> argparse.ArgumentParser:
 
 def _client(options: argparse.Namespace) -> RestClient:
     properties = {} if options.command_config is None else read_properties(options.command_config)
-    given = sasl_arguments(properties)
+    given = sasl_arguments(properties) if "SASL" in properties.get("security.protocol", "").upper() else {}
     login = Login(given.get("sasl_username"), given.get("sasl_password"), given.get("sasl_oauth_token"))
     if options.user:
         if "OTTLA_PASSWORD" not in os.environ and not sys.stdin.isatty():

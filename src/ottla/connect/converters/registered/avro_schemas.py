@@ -21,12 +21,20 @@ UNION_NAME: Final = "io.confluent.connect.avro.Union"
 _NAMESPACE: Final = "io.confluent.connect.avro"
 _KINDS: Final = {
     **dict.fromkeys((Type.INT8, Type.INT16, Type.INT32), "int"),
-    Type.INT64: "long", Type.FLOAT32: "float", Type.FLOAT64: "double",
-    Type.BOOLEAN: "boolean", Type.STRING: "string", Type.BYTES: "bytes",
+    Type.INT64: "long",
+    Type.FLOAT32: "float",
+    Type.FLOAT64: "double",
+    Type.BOOLEAN: "boolean",
+    Type.STRING: "string",
+    Type.BYTES: "bytes",
 }
 _TYPES: Final = {
     **{kind: type_ for type_, kind in _KINDS.items()},
-    "enum": Type.STRING, "fixed": Type.BYTES, "array": Type.ARRAY, "map": Type.MAP, "record": Type.STRUCT,
+    "enum": Type.STRING,
+    "fixed": Type.BYTES,
+    "array": Type.ARRAY,
+    "map": Type.MAP,
+    "record": Type.STRUCT,
 }
 _LOGICAL: Final = {"date": DATE_SCHEMA, "time-millis": TIME_SCHEMA, "timestamp-millis": TIMESTAMP_SCHEMA}
 _PRECISION: Final = "connect.decimal.precision"

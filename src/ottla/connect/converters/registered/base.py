@@ -141,7 +141,9 @@ class RegisteredConverter(Converter):
 
     def _writer(self, topic_subject: str, schema: Schema | None) -> tuple[bytes, Encoder]:
         if self.use_latest_version:
-            id_, registered = self._latest(self._subject(topic_subject, None if schema is None else schema.name))
+            id_, registered = self._latest(
+                self._subject(topic_subject, None if schema is None else schema.name)
+            )
             self._of_this_kind(registered, ConnectError)
         elif schema is None:
             raise DataError(

@@ -19,8 +19,14 @@ from ottla.schemas.json_schema.nodes import NOTHING, Node
 
 _JSON_TYPES: Final = {
     **dict.fromkeys((Type.INT8, Type.INT16, Type.INT32, Type.INT64), "integer"),
-    Type.FLOAT32: "number", Type.FLOAT64: "number", Type.BYTES: "string", Type.STRING: "string",
-    Type.BOOLEAN: "boolean", Type.ARRAY: "array", Type.MAP: "object", Type.STRUCT: "object",
+    Type.FLOAT32: "number",
+    Type.FLOAT64: "number",
+    Type.BYTES: "string",
+    Type.STRING: "string",
+    Type.BOOLEAN: "boolean",
+    Type.ARRAY: "array",
+    Type.MAP: "object",
+    Type.STRUCT: "object",
 }
 _TYPES: Final = {name: type_ for type_, name in _JSON_TYPES.items()}
 """The last one of each JSON type."""
@@ -140,7 +146,10 @@ class _Reader:
                 raise NotInConnect
             type_, parts = Type.STRUCT, {"fields": self._fields(node, entered)}
         is_named = name == "object" or "connect.version" in source  # other titles only repeat a field's name
-        described: dict[str, Any] = {"name": source.get("title") if is_named else None, "doc": source.get("description")}
+        described: dict[str, Any] = {
+            "name": source.get("title") if is_named else None,
+            "doc": source.get("description"),
+        }
         described |= {key: source.get(f"connect.{key}") for key in ("version", "parameters")}
         return Schema(type_, **described, **parts)
 

@@ -23,12 +23,18 @@ LOGICAL: Final = {
 """The messages that stand for logical types, with their files."""
 _SCALARS: Final = {
     **dict.fromkeys((Type.INT8, Type.INT16, Type.INT32), "int32"),
-    Type.INT64: "int64", Type.FLOAT32: "float", Type.FLOAT64: "double",
-    Type.BOOLEAN: "bool", Type.STRING: "string", Type.BYTES: "bytes",
+    Type.INT64: "int64",
+    Type.FLOAT32: "float",
+    Type.FLOAT64: "double",
+    Type.BOOLEAN: "bool",
+    Type.STRING: "string",
+    Type.BYTES: "bytes",
 }
 _TYPES: Final = {
     **{name: type_ for type_, name in _SCALARS.items()},
-    "sint32": Type.INT32, "sfixed32": Type.INT32, "enum": Type.STRING,
+    "sint32": Type.INT32,
+    "sfixed32": Type.INT32,
+    "enum": Type.STRING,
 }
 """All other integers are INT64."""
 _TAG: Final = "io.confluent.connect.protobuf.Tag"

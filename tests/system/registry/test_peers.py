@@ -1,0 +1,133 @@
+"""Other projects' clients use the registry, and Apicurio gives the same answers."""
+
+import json
+import subprocess
+import tarfile
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.serialization import MessageField, SerializationContext
+from google.protobuf.message_factory import GetMessageClass
+
+from ottla.client.schemas import Protobuf, SchemaRegistry
+from ottla.schemas.formats import parse
+from ottla.testing import broker, schema_registry
+from tests.client.schema_registry import subjects
+from tests.schemas.test_avro import enum, record
+from tests.support.http_calls import call
+from tests.support.oracle.apache_kafka import apache_kafka
+from tests.support.oracle.ports import free_ports
+from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
+from tests.system.registry.registry_process import RegistryProcess
+
+AVRO = [
+    record(a="int"),
+    record(a="long"),
+    record(a="int", b="string"),
+    record(a="int", b=("string", {"default": ""})),
+    record(c=("int", {"aliases": ["a"]})),
+    record(a=["null", "int"]),
+    record(a=enum("A")),
+    record(a=enum("A", "B", default="A")),
+    record("S", a="int"),
+]
+PROTOBUF = ["int32 a = 1;", "int32 a = 1; string b = 2;", "string a = 1;", "int32 a = 2;", "double a = 1;"]
+
+
+@pytest.fixture
+def url() -> Iterator[str]:
+    with broker() as kafka, schema_registry(kafka) as running:
+        yield running
+
+
+@pytest.mark.needs("node")
+def test_the_client_for_javascript_uses_all_its_calls(url: str) -> None:
+    subprocess.run(
+        ["node", "registry.js", url], cwd=ROOT / "tests/system/clients/node", check=True, timeout=300
+    )
+
+
+def test_protobuf_with_imports_is_exchanged_with_confluent(url: str) -> None:
+    bed = ("ward/bed.proto", 'syntax = "proto3"; message Bed { int32 number = 1; }')
+    text = 'syntax = "proto3"; import "ward/bed.proto"; message A {} message Stay { Bed bed = 1; }'
+    stay = GetMessageClass(parse("PROTOBUF", text, [bed]).model.descriptor.message_types_by_name["Stay"])
+    value, context = stay(bed={"number": 7}), SerializationContext("stays", MessageField.VALUE)
+    ours = Protobuf(SchemaRegistry(url), stay)
+    ours.register_blocking("stays-value")
+    with SchemaRegistryClient({"url": url}) as client:
+        assert ProtobufSerializer(stay, client)(value, context) == ours.serialize(value)
+        assert ProtobufDeserializer(stay, {}, client)(ours.serialize(value), context) == value
+    assert subjects(url) == ["stays-value", "ward/bed.proto"]
+
+
+@pytest.mark.proof
+@pytest.mark.needs("kafka")
+def test_the_registry_keeps_its_schemas_in_apache_kafka(tmp_path: Path) -> None:
+    with apache_kafka(tmp_path) as node:
+        for id_, text in enumerate(('"int"', '"long"'), 1):
+            with RegistryProcess(tmp_path, node.bootstrap) as registry:
+                assert call(f"{registry.url}/subjects/s/versions", "POST", {"schema": text}).body["id"] == id_
+
+
+@pytest.fixture
+def apicurio(tmp_path: Path) -> Iterator[str]:
+    with tarfile.open(next((ROOT / "build/peers/apicurio").glob("*.tar.gz"))) as archive:
+        archive.extractall(tmp_path, filter="data")
+    (port,) = free_ports(1)
+    url = f"http://127.0.0.1:{port}/apis/ccompat/v6"
+    options = ["-XX:TieredStopAtLevel=1", "-Dquarkus.http.host=127.0.0.1", f"-Dquarkus.http.port={port}"]
+    command = ["java", *options, "-jar", str(next(tmp_path.glob("*-runner.jar")))]
+
+    def is_ready() -> bool:
+        with suppress(OSError):
+            return call(f"{url}/subjects").status == 200
+        return False
+
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
+        try:
+            wait_until(is_ready, timeout_s=600, interval_s=0.5)
+            yield url
+        finally:
+            process.kill()
+
+
+def answers(url: str) -> dict[str, Any]:
+    """Register each pair of schemas at three levels, and look at the subject."""
+
+    def ask(method: str, path: str, body: Any = None) -> Any:
+        answer = call(
+            url + path, method, body, headers={"Content-Type": "application/vnd.schemaregistry.v1+json"}
+        )
+        return answer.status, answer.body if isinstance(answer.body, list | int) else None
+
+    avro = [{"schema": json.dumps(each)} for each in AVRO]
+    files = [
+        {"schema": f'syntax = "proto3"; message V {{ {each} }}', "schemaType": "PROTOBUF"}
+        for each in PROTOBUF
+    ]
+    pairs = [(old, new) for group in (avro, files) for old in group for new in group if old != new]
+    found = {}
+    for number, (old, new) in enumerate(pairs):
+        for level in ("BACKWARD", "FORWARD", "FULL") if old in avro else ("FULL",):
+            path = f"/subjects/s{number}{level}/versions"
+            found[f"{level} {old} {new}"] = [
+                ask("POST", path, old),
+                ask("PUT", f"/config/s{number}{level}", {"compatibility": level}),
+                ask("POST", path, new),
+                *(ask("GET", each) for each in (path, f"{path}/1", f"{path}/3", "/subjects/none/versions")),
+                ask("DELETE", f"{path}/1"),
+            ]
+    return found
+
+
+@pytest.mark.proof
+@pytest.mark.needs("peer-apicurio")
+def test_apicurio_accepts_and_refuses_the_same_changes(url: str, apicurio: str) -> None:
+    ours, theirs = answers(url), answers(apicurio)
+    assert {name: (ours[name], theirs[name]) for name in ours if ours[name] != theirs[name]} == {}

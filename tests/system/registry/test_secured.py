@@ -1,0 +1,80 @@
+"""A registry with TLS and the logins of its cluster. `ana` writes the topic `vitals`, and `ben` reads it."""
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+import pytest
+
+from ottla.client.schemas import RegistryError, SchemaRegistry
+from ottla.client.schemas.schema import Schema
+from ottla.protocol.authorization import Operation
+from tests.support.http_calls import Answer, call, trusting
+from tests.support.logins import WithLogins, broker_with_logins
+from tests.support.oracle.ports import free_ports
+from tests.system.registry.registry_process import RegistryProcess
+
+INT = {"schema": '"int"'}
+
+
+class Secured(NamedTuple):
+    url: str
+    cluster: WithLogins
+
+    def call(self, user: str | None, method: str, path: str, body: Any = None) -> Answer:
+        tls = trusting(self.cluster.certificates.authority)
+        return call(self.url + path, method, body, user=user and f"{user}:secret", tls=tls)
+
+
+@pytest.fixture(scope="module")
+def secured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Secured]:
+    directory, url = tmp_path_factory.mktemp("secured"), f"https://127.0.0.1:{free_ports(1)[0]}"
+    with broker_with_logins(directory) as cluster:
+        cluster.allow("ana", Operation.WRITE, "vitals")
+        cluster.allow("ben", Operation.READ, "vitals")
+        keys = [f"kafkastore.{name.replace('_', '.')}={text}" for name, text in cluster.settings().items()]
+        keys += [f"listeners={url}", f"ssl.keystore.location={cluster.certificates.server}"]
+        with RegistryProcess(directory, cluster.sasl, *keys):
+            running = Secured(url, cluster)
+            for subject, text in (
+                ("vitals-value", '"int"'),
+                ("bills-value", '"long"'),
+                ("ward.Bed", '"string"'),
+            ):
+                assert (
+                    running.call("app", "POST", f"/subjects/{subject}/versions", {"schema": text}).status
+                    == 200
+                )
+            yield running
+
+
+def test_a_subject_has_the_permissions_of_its_topic(secured: Secured) -> None:
+    reference = {"schema": '"int"', "references": [{"name": "x", "subject": "bills-value", "version": 1}]}
+    expected: list[tuple[str | None, str, str, Any, int]] = [
+        (None, "GET", "/schemas/ids/1", None, 401),
+        ("ana", "POST", "/subjects/vitals-value/versions", INT, 200),
+        ("ben", "POST", "/subjects/vitals-value/versions", INT, 403),
+        ("ben", "POST", "/subjects/vitals-value", INT, 200),
+        ("ben", "GET", "/schemas/ids/1", None, 200),
+        ("ben", "GET", "/schemas/ids/2", None, 403),
+        ("eva", "GET", "/subjects/vitals-value/versions/1", None, 403),
+        ("eva", "GET", "/subjects/ward.Bed/versions/1", None, 200),
+        ("ana", "POST", "/subjects/ward.Bed/versions", INT, 403),
+        ("ana", "POST", "/subjects/vitals-key/versions", reference, 403),
+        ("ana", "DELETE", "/subjects/vitals-value", None, 403),
+        ("ana", "PUT", "/config/vitals-value", {"compatibility": "NONE"}, 403),
+        ("ana", "PUT", "/mode", {"mode": "READONLY"}, 403),
+    ]
+    assert [(*each[:4], secured.call(*each[:4]).status) for each in expected] == expected
+
+
+def test_lists_have_only_what_the_user_may_read(secured: Secured) -> None:
+    assert secured.call("ben", "GET", "/subjects").body == ["vitals-value", "ward.Bed"]
+    assert [each["subject"] for each in secured.call("eva", "GET", "/schemas").body] == ["ward.Bed"]
+
+
+def test_our_client_checks_the_certificate_and_logs_in(secured: Secured) -> None:
+    trust = str(secured.cluster.certificates.authority)
+    registry = SchemaRegistry(secured.url, username="ben", password="secret", ssl_truststore_location=trust)
+    assert registry.find_blocking(1) == Schema("AVRO", '"int"')
+    with pytest.raises(RegistryError, match="certificate"):
+        SchemaRegistry(secured.url, username="ben", password="secret").find_blocking(1)
