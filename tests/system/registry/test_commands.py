@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
+from ottla.server.node.ports import is_free
 from ottla.testing import Kafka, broker, schema_registry
 from tests.schemas.test_avro import record
 from tests.support.http_calls import call
@@ -17,7 +18,6 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
-from ottla.server.node.ports import is_free
 
 EVENTS = """
 from ottla.client import Topic
@@ -40,7 +40,10 @@ def url(kafka: Kafka) -> Iterator[str]:
 
 
 def ottla(*arguments: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
-    command, environment = [sys.executable, "-m", "ottla", *arguments], {**os.environ, "PYTHONPATH": str(ROOT / "src")}
+    command, environment = (
+        [sys.executable, "-m", "ottla", *arguments],
+        {**os.environ, "PYTHONPATH": str(ROOT / "src")},
+    )
     return subprocess.run(command, input=stdin, capture_output=True, text=True, env=environment, timeout=120)
 
 
@@ -81,11 +84,22 @@ def test_the_console_consumer_prints_what_the_producer_has_encoded(
     kafka: Kafka, url: str, format_: str, schema: str, line: str, wrong: str
 ) -> None:
     place = ["--bootstrap-server", kafka.bootstrap, "--topic", kafka.topic()]
-    reader = [f"--reader-property={each}" for each in (f"schema.registry.url={url}", f"value.schema={schema}")]
-    written = ottla("console-producer", *place, f"--line-reader={format_}MessageReader", *reader, stdin=f"{line}\n{wrong}\n")
+    reader = [
+        f"--reader-property={each}" for each in (f"schema.registry.url={url}", f"value.schema={schema}")
+    ]
+    written = ottla(
+        "console-producer",
+        *place,
+        f"--line-reader={format_}MessageReader",
+        *reader,
+        stdin=f"{line}\n{wrong}\n",
+    )
     assert (written.returncode, "Error serializing the value" in written.stderr) == (1, True)
     formatter = [f"--formatter={format_}MessageFormatter", f"--formatter-property=schema.registry.url={url}"]
-    assert ottla("console-consumer", *place, *formatter, "--from-beginning", "--max-messages=1").stdout == f"{line}\n"
+    assert (
+        ottla("console-consumer", *place, *formatter, "--from-beginning", "--max-messages=1").stdout
+        == f"{line}\n"
+    )
 
 
 def test_the_registry_of_a_node_starts_with_its_first_request_and_ends_with_the_node(tmp_path: Path) -> None:
