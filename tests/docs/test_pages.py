@@ -35,13 +35,20 @@ TRANSLATED = {
     "docs/python-tutorial.md": "docs/python-tutorial.es.md",
     "docs/streams-tutorial.md": "docs/streams-tutorial.es.md",
     "docs/connect-tutorial.md": "docs/connect-tutorial.es.md",
+    "docs/connectors-tutorial.md": "docs/connectors-tutorial.es.md",
     "docs/schemas.md": "docs/schemas.es.md",
     "docs/guarantees.md": "docs/guarantees.es.md",
     "docs/groups.md": "docs/groups.es.md",
     "docs/security.md": "docs/security.es.md",
 }
-RUN_BY_OTHER_TESTS = {"docs/testing.md", "docs/image.md", "docs/security.md", "docs/python-recipes.md"}
-"""Run by test_examples.py, test_docker.py, test_securing.py and test_recipes.py."""
+RUN_BY_OTHER_TESTS = {
+    "docs/connectors-tutorial.md",
+    "docs/testing.md",
+    "docs/image.md",
+    "docs/security.md",
+    "docs/python-recipes.md",
+}
+"""Other files of this folder, and test_securing.py, run them."""
 WITH_FRAGMENTS = {"docs/python-reference.md", "docs/streams-reference.md", "docs/connect-reference.md"}
 """Their examples are lines from docstrings, not programs."""
 LANGUAGES_NOT_RUN = {"", "mermaid", "properties", "toml", "yaml"}

@@ -1,4 +1,4 @@
-"""`ottla registry`: run a schema registry, which needs no configuration beside `ottla start`."""
+"""`ottla registry`: run a schema registry for any Kafka cluster."""
 
 import argparse
 import asyncio
