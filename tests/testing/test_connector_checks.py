@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from ottla.client import TopicPartition
-from ottla.connect import DataError, Sink, SinkRecord, Source, SourceRecord
+from ottla.connect import ConnectError, DataError, Sink, SinkRecord, Source, SourceRecord
 from ottla.testing import SinkDriver, SourceDriver, check_sink, check_source
 
-QUEUE: list[int] = []
+QUEUE: list[Any] = []
 TARGET: list[Any] = []
 
 
@@ -92,6 +92,25 @@ def test_a_source_that_does_not_stop_is_found() -> None:
 
     with pytest.raises(TimeoutError, match=r"did not stop within 0\.5 s(.|\n)*Stubborn\.close"):
         SourceDriver(Stubborn, {}, timeout_ms=500).close()
+
+
+class Positioned(Source):
+    def poll(self) -> list[SourceRecord]:
+        return [SourceRecord(topic="t", value=1, source_partition={}, source_offset={"at": QUEUE[0]})]
+
+
+def test_a_driver_refuses_an_offset_that_a_worker_refuses() -> None:
+    QUEUE[:] = [[1]]
+    with SourceDriver(Positioned, {}) as source, pytest.raises(ConnectError, match="field at has a list"):
+        source.read(1)
+
+
+def test_an_offset_can_have_a_file_name_that_is_not_utf_8() -> None:
+    QUEUE[:] = ["\udcff.csv"]
+    with SourceDriver(Positioned, {}) as source:
+        source.read(1)
+        source.restart()
+        assert source.offset({}) == {"at": "\udcff.csv"}
 
 
 def test_a_correct_sink_passes() -> None:

@@ -6,6 +6,7 @@ import os
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -250,3 +251,9 @@ def test_runs_of_nuls_before_lines_are_skipped(size: int, tmp_path: Path) -> Non
     (tmp_path / "a").write_bytes(bytes(size) + b"bed\n1\n" + bytes(size) + b"2\n" + bytes(size))
     config = {"folder": tmp_path, "topic": "t", "format": "csv", "record.max.bytes": 1024, **AT_ONCE}
     check_source(FolderSource, lambda: config, [{"bed": "1"}, {"bed": "2"}])
+
+
+def test_a_number_in_json_keeps_its_value(tmp_path: Path) -> None:
+    (tmp_path / "a").write_text("[1.10, 0.10000000000000001, 12345678901234567890.10, 1e400]\n")
+    with SourceDriver(FolderSource, {"folder": tmp_path, "topic": "t", "format": "json"}) as source:
+        assert source.read(1)[0].value == [1.1, 0.1, Decimal("12345678901234567890.10"), Decimal("1e400")]

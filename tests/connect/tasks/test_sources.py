@@ -309,7 +309,9 @@ async def test_whatever_a_source_raises_ends_its_task_without_the_text(
 
 
 @in_loop
-async def test_an_offset_with_a_list_is_refused(kafka_topic: str, delivery: Delivery) -> None:
+async def test_an_offset_with_a_list_is_refused_before_its_record_is_written(
+    kafka: Kafka, kafka_topic: str, delivery: Delivery
+) -> None:
     class Nested(Source):
         async def run(self) -> None:
             await self.task.send(line(kafka_topic, "a", 1).replace(source_offset={"lines": [1]}))
@@ -318,6 +320,7 @@ async def test_an_offset_with_a_list_is_refused(kafka_topic: str, delivery: Deli
     task = delivery.runner(Nested())
     with pytest.raises(ConnectError, match="The field lines has a list"):
         await task.run()
+    assert await values(kafka, kafka_topic) == []
 
 
 def test_a_source_needs_poll_or_run() -> None:
@@ -437,7 +440,7 @@ async def test_a_replay_skips_a_value_that_its_dead_letter_only_describes(
 ) -> None:
     keys = {**TOLERANT, "name": kafka_topic, "errors.deadletterqueue.topic.name": kafka.topic()}
     keys |= {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
-    source = Lines().of(kafka_topic, [{"a": object()}, {"a": "\ud800"}])
+    source = Lines().of(kafka_topic, [{"a": object()}, [10**5000]])
     async with running(runner(kafka.bootstrap, source, keys)) as task:
         await until(lambda: task.progress.wrong_records == 2)
     replayed = await replay(configured(source, keys), worker_config(kafka.bootstrap))

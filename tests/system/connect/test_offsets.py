@@ -1,5 +1,6 @@
 """Operators change offsets at the wrong time, or for the wrong partitions."""
 
+import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -34,6 +35,16 @@ def stopped_sink(worker: WorkerProcess, files: Path, topic: str) -> str:
     config = {"connector.class": "FileStreamSink", "topics": topic, "file": str(files / topic)}
     worker.request("POST", "/connectors", {"name": topic, "config": config, "initial_state": "STOPPED"})
     return f"/connectors/{topic}/offsets"
+
+
+def test_a_creation_that_fails_leaves_no_initial_state(worker: WorkerProcess, files: Path) -> None:
+    config = {"connector.class": "FileStreamSink", "topics": "t", "file": str(files / "large")}
+    body: dict[str, Any] = {"name": "large", "config": config | {"x": ""}, "initial_state": "STOPPED"}
+    body["config"]["x"] = "x" * (2**20 - len(json.dumps(body)))
+    assert worker.request("POST", "/connectors", body)[0] == 500
+    assert worker.request("POST", "/connectors", {"name": "large", "config": config})[0] == 201
+    assert "must be in the STOPPED state" in worker.request("DELETE", "/connectors/large/offsets")[1]
+    worker.request("DELETE", "/connectors/large")
 
 
 def test_a_request_with_an_unknown_partition_changes_no_offset(

@@ -1,7 +1,7 @@
 """Guards the records that a source passes to its task."""
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Mapping
 from copy import deepcopy
 from dataclasses import is_dataclass
 from typing import TYPE_CHECKING, Any, Final
@@ -13,6 +13,7 @@ from ottla.connect.api.records import Position, SourceRecord
 if TYPE_CHECKING:
     from ottla.connect.api.connector import SourceTask
 
+POSITIONS: Final = "A source partition or offset must map texts to texts, numbers, booleans or None."
 _SCALARS: Final = frozenset((str, bytes, int, float, bool, type(None)))
 
 
@@ -46,6 +47,16 @@ class GuardedTask:
     def _check_thread(self) -> None:
         if self._loop is not None and running_loop() is not self._loop:
             raise ConnectError("In a plain method or a thread, use `self.blocking` instead of `self.task`.")
+
+
+def check_positions(*positions: Position | None) -> None:
+    """Raise ConnectError if a source partition or a source offset can't be stored."""
+    for position in positions:
+        if not isinstance(position, Mapping | None):
+            raise ConnectError(POSITIONS)
+        for name, value in (position or {}).items():
+            if not isinstance(name, str) or not isinstance(value, str | int | float | None):
+                raise ConnectError(f"{POSITIONS} The field {name} has a {type(value).__name__}.")
 
 
 def snapshot(record: SourceRecord) -> SourceRecord:

@@ -2,6 +2,7 @@
 
 import logging
 import os
+import re
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -107,17 +108,43 @@ class FileStreamSource(Source):
             if lines := complete_lines(data):
                 return lines
             if len(data) < size:
+                if is_replaced and data.strip(b"\0"):  # this line will never end
+                    return [data]
                 break
         else:
             raise ConnectError(
                 f"The line at byte {self._position} of {self._path} has more than {size} bytes."
             )
         if is_replaced:
-            self._begin_again()
+            self._go_to_next_file()
         return []
 
     def _padding_size(self) -> int:
         return padding_size(os.pread(self._descriptor, _READ_BYTES[0], self._position))
+
+    def _go_to_next_file(self) -> None:
+        """Files that were rotated after this one come before the file that has the name now."""
+        for path in self._rotated_later():
+            with suppress(FileNotFoundError):
+                descriptor = os.open(path, os.O_RDONLY)
+                if self._head is None or not self._has_head(descriptor):  # else it is a copy of this one
+                    self.close()
+                    self._descriptor, self._position, self._tail, self._head = descriptor, 0, b"", None
+                    return
+                os.close(descriptor)
+        self._begin_again()
+
+    def _rotated_later(self) -> list[Path]:
+        """Return files such as `a.log.1` and `a.log-20260102` that are newer than the open one, by age."""
+        own, found = os.fstat(self._descriptor), []
+        with suppress(FileNotFoundError, PermissionError):
+            if os.path.samestat(own, self._path.stat()):  # it was truncated, so they are its copies
+                return []
+            for path in self._path.parent.iterdir():
+                is_rotated = re.fullmatch(re.escape(self._path.name) + r"[._-][0-9._-]+", path.name)
+                if is_rotated and path.is_file() and self.task.allows(path):
+                    found.append((path.stat().st_mtime_ns, path))
+        return [path for changed_ns, path in sorted(found) if changed_ns > own.st_mtime_ns]
 
     def _begin_again(self) -> None:
         _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)

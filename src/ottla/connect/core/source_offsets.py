@@ -34,4 +34,5 @@ def decode_offset(key: bytes, value: bytes | None) -> tuple[str, SourceOffset]:
 
 
 def _json(value: object) -> bytes:
-    return json.dumps(value, separators=(",", ":"), sort_keys=True, ensure_ascii=False).encode()
+    text = json.dumps(value, separators=(",", ":"), sort_keys=True, ensure_ascii=False)
+    return text.encode(errors="backslashreplace")  # a file name that is not UTF-8 has half a surrogate pair

@@ -178,6 +178,8 @@ class Herder:
             is_new = name not in self.state.configs.connectors
             if not (is_new or may_replace):
                 raise AlreadyExists(f"Connector {name} already exists")
+            if is_new and target is None and self.state.configs.target(name) is not Target.STARTED:
+                target = Target.STARTED  # a creation that has failed has left the other one
             # The target comes first, so that a paused connector never runs.
             entries = [config_state.target_entry(name, target)] if target is not None else []
             if is_new or self.properties_of(name) != properties:

@@ -15,18 +15,20 @@ import msgspec
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import explain
+from ottla.connect.api.errors import DataError, explain
 from ottla.connect.api.records import Header, Position, SourceRecord
-from ottla.connect.api.schema import Schema
+from ottla.connect.api.schema import Schema, Type
 from ottla.connect.config.connector_config import ConnectorConfig
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskSpec
-from ottla.connect.tasks.pipeline import Encoded, Pipeline, RawHeaders, StageError
+from ottla.connect.tasks.pipeline import Encoded, Pipeline, RawHeaders, Stage, StageError
 from ottla.connect.tasks.secrets import scrubber
+from ottla.connect.tasks.typed_json import read_typed, write_typed
 
 PREFIX: Final = "__connect.errors."
 DESCRIPTION: Final = "description"
 """The format of a value that JSON can't express. People can read it, but it can't be replayed."""
+_STRING: Final = Schema(Type.STRING)
 _TEXT_BYTES_MAX: Final = 2_000
 """Of a header's value, so that a dead letter without content fits into any topic."""
 
@@ -115,15 +117,15 @@ class Formats:
 
     def encode(self, schema: Schema | None, value: Any) -> tuple[str, bytes | None]:
         """Return the name of a format, and the bytes in it."""
-        with suppress(Exception):  # the value may not fit its schema
-            if schema is not None:
-                return "json-with-schema", self._json_converter.serialize("", schema, value)
+        for converter in self._json_converters if schema is not None else ():
+            with suppress(Exception):  # the value may not fit its schema
+                return "json-with-schema", converter.serialize("", schema, value)
         if value is None or isinstance(value, bytes):
             return "bytes", value
         if isinstance(value, str):
             return "text", value.encode(errors="surrogatepass")
         with suppress(Exception):
-            return "json", self._plain_json_converter.serialize("", None, value)
+            return "json", write_typed(value)
         return DESCRIPTION, as_json(value)
 
     def decode(self, format_name: str, data: bytes | None) -> tuple[Schema | None, Any]:
@@ -133,24 +135,43 @@ class Formats:
         if format_name == "text":
             return None, data.decode(errors="surrogatepass")
         if format_name == "json":
-            return None, msgspec.json.decode(data)
-        return self._json_converter.deserialize("", data)
+            return None, read_typed(data)
+        return self._json_converters[0].deserialize("", data)
 
     @cached_property
-    def _json_converter(self) -> Converter:
-        return self._worker.plugins.find(Converter, "JsonConverter").configured({})
+    def _json_converters(self) -> list[Converter]:
+        """The first keeps nulls. The second is for a null in a required field that has a default."""
+        found = self._worker.plugins.find(Converter, "JsonConverter")
+        return [found.configured({"replace.null.with.default": each}) for each in ("false", "true")]
 
-    @cached_property
-    def _plain_json_converter(self) -> Converter:
-        return self._worker.plugins.find(Converter, "JsonConverter").configured({"schemas.enable": "false"})
+
+def restored_headers(converter: Converter, topic: str, headers: RawHeaders) -> tuple[Header, ...]:
+    """Return headers that `converter` writes as these bytes again. Raises StageError.
+
+    A converter may guess types: `SimpleHeaderConverter` reads the text `007` as the number 7.
+    """
+    try:
+        return tuple(_restored_header(converter, topic, name, data) for name, data in headers)
+    except Exception as error:
+        raise StageError(Stage.HEADER_CONVERTER, converter.class_name, error) from error
+
+
+def _restored_header(converter: Converter, topic: str, name: str, data: bytes | None) -> Header:
+    schema, value = converter.deserialize(topic, data)
+    with suppress(UnicodeDecodeError, DataError):
+        is_changed = converter.serialize(topic, schema, value) != data
+        if data and is_changed and converter.serialize(topic, _STRING, data.decode()) == data:
+            return Header(name, data.decode(), _STRING)
+    return Header(name, value, schema)
 
 
 def as_json(value: object) -> bytes:
     """Return any value as JSON. What JSON can't express becomes a text."""
-    try:
+    with suppress(Exception):
         return msgspec.json.encode(value, enc_hook=repr)
-    except (TypeError, ValueError, OverflowError, RecursionError):
+    with suppress(Exception):  # it may be too long or too deep for Python too
         return msgspec.json.encode(ascii(value))
+    return msgspec.json.encode(f"a {type(value).__name__} that can't be printed")
 
 
 def _place(

@@ -142,7 +142,7 @@ class Pipeline:
             key_schema=key_schema,
             partition=partition,
             timestamp_ms=timestamp_ms if timestamp_ms >= 0 else None,
-            headers=self.decode_headers(topic, headers) if headers else (),
+            headers=self._decode_headers(topic, headers) if headers else (),
             original_topic=topic,
             original_partition=partition,
             offset=offset,
@@ -167,7 +167,7 @@ class Pipeline:
             record = result
         return record
 
-    def decode_headers(self, topic: str, headers: RawHeaders) -> tuple[Header, ...]:
+    def _decode_headers(self, topic: str, headers: RawHeaders) -> tuple[Header, ...]:
         """Raises StageError."""
         try:
             decoded = [(key, self.header_converter.deserialize(topic, data)) for key, data in headers]

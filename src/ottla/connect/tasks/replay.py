@@ -8,13 +8,13 @@ from typing import Any, Final, Literal, NamedTuple
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.producer import Producer
-from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.config.connector_config import Configured, SinkConfig
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import Progress, TaskId
 from ottla.connect.tasks.clients import check_settings, consumer_settings, producer_settings
-from ottla.connect.tasks.dead_letters import DESCRIPTION, PREFIX, Formats
+from ottla.connect.tasks.dead_letters import DESCRIPTION, PREFIX, Formats, restored_headers
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
 from ottla.connect.tasks.sink_runner import subscription
 from ottla.connect.tasks.steps import Steps
@@ -25,7 +25,14 @@ from ottla.protocol.ids import TopicPartition
 _Outcome = Literal["sent", "still_wrong", "skipped", "of_others"]
 _Restored = tuple[RawRecord, Encoded | _Outcome]
 """A dead letter with its record, or with the reason why there is nothing to send."""
-_STILL_WRONG: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopicOrPartition, ValueError)
+_STILL_WRONG: Final = (
+    RecordTooLarge,
+    RecordRefused,
+    InvalidTopic,
+    UnknownTopicOrPartition,
+    ValueError,
+    DataError,
+)
 _REASONS_NOT_TO_SEND: Final = ("connector.name", "content.omitted")
 _POLL_MS: Final = 200
 _TIMEOUTS: Final = dict.fromkeys(("max.block.ms", "delivery.timeout.ms", "default.api.timeout.ms"), "60000")
@@ -213,7 +220,7 @@ class _Sender:
             key_schema=key_schema,
             partition=partition,
             timestamp_ms=timestamp_ms,
-            headers=self._pipeline.decode_headers(topic, headers),
+            headers=restored_headers(self._pipeline.header_converter, topic, headers),
         )
         return self._pipeline.encode(record)
 

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Hashable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Hashable, Iterable, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
 from inspect import iscoroutine
@@ -12,6 +12,7 @@ from ottla.client.producer import Producer
 from ottla.client.producing.buffer import check_record
 from ottla.client.producing.deliveries import RecordMetadata
 from ottla.connect.api.errors import ConnectError, DataError, Retry, TaskStopped, explain
+from ottla.connect.api.passing import POSITIONS, check_positions
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import OnDurable, Submitted, SubmittedRecords
@@ -37,7 +38,6 @@ _SUBMITTED_MAX: Final = 20_000
 _WATCH_INTERVAL_S: Final = 1.0
 _PRODUCER: Final = "ottla.client.Producer"
 _OF_ONE_RECORD: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopicOrPartition, DataError)
-_POSITIONS: Final = "A source partition or offset must map texts to texts, numbers, booleans or None."
 
 
 class Parts(NamedTuple):
@@ -105,8 +105,9 @@ class SourceWriter:
 
     # --- for the source --------------------------------------------------------------------------
 
-    def accept(self, records: Iterable[SourceRecord], on_durable: OnDurable | None = None) -> None:
+    def accept(self, records: Sequence[SourceRecord], on_durable: OnDurable | None = None) -> None:
         """Take records for writing. Raises ConnectError."""
+        _check_last_offset(records)
         submit, append = self.submitted.submit, self._inbox.append
         self._has_work.set()
         for record in records:
@@ -120,7 +121,7 @@ class SourceWriter:
                     outgoing = Outgoing({**offset}, True, on_durable, False, self, partition, record)
                 submit(partition, outgoing)
             except (TypeError, ValueError, AttributeError):
-                raise ConnectError(_POSITIONS) from None
+                raise ConnectError(POSITIONS) from None
             append(outgoing)
 
     async def enqueue(self, record: SourceRecord, on_durable: OnDurable | None) -> None:
@@ -144,6 +145,7 @@ class SourceWriter:
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._check_not_overrun()
+        check_positions(partition, offset)
         outgoing = Outgoing(None if offset is None else {**offset}, True, None, False, self, partition, None)
         self.submitted.submit(partition, outgoing)
         self._inbox.append(outgoing)
@@ -186,10 +188,8 @@ class SourceWriter:
     def take_offsets(self) -> dict[Hashable, SourceOffset]:
         """Return the offsets that the worker can store now. Raises ConnectError."""
         offsets = self.submitted.take_offsets()
-        for position in (each for offset in offsets.values() for each in offset if each is not None):
-            for name, value in position.items():
-                if not isinstance(name, str) or not isinstance(value, str | int | float | None):
-                    raise ConnectError(f"{_POSITIONS} The field {name} has a {type(value).__name__}.")
+        for offset in offsets.values():
+            check_positions(*offset)
         return offsets
 
     async def finish(self) -> None:
@@ -384,6 +384,14 @@ class SourceWriter:
             raise TaskStopped
         self._has_progressed.clear()
         await self._has_progressed.wait()
+
+
+def _check_last_offset(records: Sequence[SourceRecord]) -> None:
+    """Fail before the records are written, or each restart repeats them. Checking all would be slow."""
+    for record in reversed(records):
+        if isinstance(record, SourceRecord) and record.source_offset is not None:
+            check_positions(record.source_partition, record.source_offset)
+            return
 
 
 def _size(record: SourceRecord) -> int:

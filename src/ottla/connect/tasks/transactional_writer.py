@@ -1,7 +1,7 @@
 """Writes the records of a source and their offsets in transactions (KIP-618)."""
 
 import asyncio
-from collections.abc import AsyncIterator, Hashable, Iterable
+from collections.abc import AsyncIterator, Hashable, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
 from operator import itemgetter
 from typing import Final, NamedTuple
@@ -47,7 +47,7 @@ class TransactionalWriter(SourceWriter):
         """The bytes of the first `_counted` records of `written`."""
         self._uncopied: dict[Hashable, SourceOffset] = {}
 
-    def accept(self, records: Iterable[SourceRecord], on_durable: OnDurable | None = None) -> None:
+    def accept(self, records: Sequence[SourceRecord], on_durable: OnDurable | None = None) -> None:
         self._is_awaited |= on_durable is not None
         super().accept(records, on_durable)
 

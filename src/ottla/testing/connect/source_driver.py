@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from ottla.connect.api.calling import poll_source, run_source
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import DataError, Retry, TaskStopped
+from ottla.connect.api.passing import check_positions
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset, decode_offset, encode_key, encode_offset
@@ -159,7 +160,8 @@ class SourceDriver(Driver):
         )
 
     def _note(self, offset: SourceOffset) -> SourceOffset:
-        """Return the offset as it reads back from Kafka."""
+        """Return the offset as it reads back from Kafka. Raises ConnectError, as a worker does."""
+        check_positions(*offset)
         _, copy = decode_offset(*encode_offset("", offset))
         self._latest[encode_key("", copy.partition)] = copy
         return copy

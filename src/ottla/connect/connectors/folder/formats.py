@@ -2,6 +2,7 @@
 
 import csv
 import json
+from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.api.errors import DataError
@@ -37,8 +38,8 @@ class JsonLines(Lines):
 
     def parse(self, text: str) -> Any:
         try:
-            return json.loads(text, parse_constant=_refuse) if text.strip() else SKIP
-        except (ValueError, RecursionError):
+            return json.loads(text, parse_float=_fraction, parse_constant=_refuse) if text.strip() else SKIP
+        except (ValueError, ArithmeticError, RecursionError):
             raise DataError("The line is not JSON.") from None
 
 
@@ -74,6 +75,15 @@ def _unique(header: list[str]) -> list[str]:
             unique += f"_{number}"
         names[unique] = None
     return list(names)
+
+
+def _fraction(text: str) -> float | Decimal:
+    """Return a Decimal if a float would be another number. Some programs print floats with 17 digits."""
+    number = float(text)
+    if repr(number) == text:
+        return number
+    exact = Decimal(text)
+    return number if exact in (Decimal(repr(number)), Decimal(f"{number:.17g}")) else exact
 
 
 def _refuse(constant: str) -> None:

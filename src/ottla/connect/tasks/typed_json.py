@@ -1,0 +1,66 @@
+"""JSON that keeps Python's types. What JSON lacks is an object with one tag, as in `{"$decimal":"1.10"}`."""
+
+import json
+import math
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Mapping
+from datetime import date, datetime, time
+from decimal import Decimal
+from typing import Any, Final
+
+from ottla.connect.converters.values.python_types import simplified
+
+_READERS: Final[Mapping[str, Callable[[Any], object]]] = {
+    "$bytes": b64decode,
+    "$decimal": Decimal,
+    "$float": float,
+    "$datetime": datetime.fromisoformat,
+    "$date": date.fromisoformat,
+    "$time": time.fromisoformat,
+    "$map": dict,
+}
+
+
+def write_typed(value: object) -> bytes:
+    """Dataclasses and the like are simplified, as by converters. Raises DataError and ValueError."""
+    text = json.dumps(_tagged(value), separators=(",", ":"), ensure_ascii=False)
+    return text.encode(errors="backslashreplace")
+
+
+def read_typed(data: bytes) -> Any:
+    """Raises ValueError."""
+    try:
+        return json.loads(data, object_hook=_untagged)
+    except (ValueError, TypeError, ArithmeticError, RecursionError):
+        raise ValueError("The JSON is damaged.") from None
+
+
+def _tagged(value: Any) -> object:
+    kind = type(value)
+    if value is None or kind in (str, int, bool):
+        return value
+    if kind is float:
+        return value if math.isfinite(value) else {"$float": str(value)}
+    if kind is bytes:
+        return {"$bytes": b64encode(value).decode()}
+    if kind is list:
+        return [_tagged(each) for each in value]
+    if kind is dict:
+        return _tagged_dict(value)
+    if isinstance(value, Decimal):
+        return {"$decimal": str(value)}
+    for temporal in (datetime, date, time):  # a datetime is also a date
+        if isinstance(value, temporal):
+            return {f"${temporal.__name__}": value.isoformat()}
+    return _tagged(simplified(value))
+
+
+def _tagged_dict(value: dict[Any, Any]) -> object:
+    if all(isinstance(key, str) and key not in _READERS for key in value):
+        return {key: _tagged(each) for key, each in value.items()}
+    return {"$map": [[_tagged(key), _tagged(each)] for key, each in value.items()]}
+
+
+def _untagged(fields: dict[str, Any]) -> object:
+    tag = next(iter(fields), "")
+    return _READERS[tag](fields[tag]) if tag in _READERS else fields
