@@ -1,13 +1,12 @@
 """Bugs in `connect`: in the offsets of its tasks, and in the fencing of earlier tasks."""
 
 import asyncio
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable
 
-from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import SubmittedRecords
 from ottla.connect.storage.offset_store import OffsetStore
-from ottla.connect.tasks.sink_offsets import SinkOffsets
+from ottla.connect.tasks.sink_runner import SinkRunner
 from ottla.sim.connect import scenario
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CONNECT
@@ -30,13 +29,14 @@ def _offsets_are_stored_before_kafka_has_their_records() -> Plant:
 
 
 def _a_sink_commits_what_it_has_not_flushed() -> Plant:
-    mark_written = SinkOffsets.mark_written
+    commit = SinkRunner._commit
 
-    def mark_flushed_too(self: SinkOffsets, records: Sequence[RawRecord]) -> None:
-        mark_written(self, records)
-        self._flushed |= self._written
+    async def skip_the_last_flush(self: SinkRunner) -> None:
+        if self._ended.is_set():
+            self._offsets.mark_flushed()
+        await commit(self)
 
-    return instead(SinkOffsets, "mark_written", mark_flushed_too)
+    return instead(SinkRunner, "_commit", skip_the_last_flush)
 
 
 def _a_source_starts_at_offsets_from_before_its_last_transaction() -> Plant:
@@ -52,7 +52,7 @@ BUGS = tuple(
     PlantedBug(f"connect: {plant.__name__.strip('_').replace('_', ' ')}", [invariant], seed, plant, CONNECT)
     for plant, invariant, seed in (
         (_offsets_are_stored_before_kafka_has_their_records, Invariant.SOURCE_OFFSETS, 1),
-        (_a_sink_commits_what_it_has_not_flushed, Invariant.HANDLED_BEFORE_COMMIT, 2),
+        (_a_sink_commits_what_it_has_not_flushed, Invariant.HANDLED_BEFORE_COMMIT, 1),
         (_a_source_starts_at_offsets_from_before_its_last_transaction, Invariant.EXACTLY_ONCE, 1),
     )
 )
