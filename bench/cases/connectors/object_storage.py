@@ -1,6 +1,7 @@
 """The sink for object storage beside its libraries, with a folder and records of JSON with 100 bytes.
 
-The libraries get the same bytes: they parse each record, and write objects of the same size.
+The libraries do the same work: they get the records from our consumer, parse each, and write objects of the
+same size. They have no commits, so they would repeat records after a crash.
 """
 
 import json
@@ -17,6 +18,7 @@ from bench.cases.beside_library import OURS, TOPIC, own_cpu_s, produce, rates, r
 from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import Figures
+from ottla.client.blocking import Consumer
 
 _OBJECTS, _FLUSH_SIZE = 20, 10_000
 _VALUE = json.dumps({"bed": 7, "bpm": 72, "note": "n" * 67}).encode()
@@ -41,7 +43,7 @@ def _parquet(rows: list[Any]) -> bytes:
 def _measure(contender: Contender, keys: dict[str, str], encode: Callable[[list[Any]], bytes]) -> Figures:
     count = max(1, int(_OBJECTS * contender.scale))
     with running_worker(contender) as worker:
-        folder = worker.directory / "archive"
+        folder, rows = worker.directory / "archive", list[Any]()
 
         def with_connector(objects: int, total: int) -> None:
             produce(worker, [_VALUE] * (objects * _FLUSH_SIZE))
@@ -50,17 +52,19 @@ def _measure(contender: Contender, keys: dict[str, str], encode: Callable[[list[
         def with_library(objects: int) -> None:
             store = LocalStore(folder)
             for number in range(objects):
-                store.put(
-                    f"alone/{number}", encode([msgspec.json.decode(_VALUE) for _ in range(_FLUSH_SIZE)])
-                )
+                while len(rows) < _FLUSH_SIZE:
+                    rows.extend([msgspec.json.decode(record.value) for record in consumer.poll()])
+                store.put(f"alone/{number}", encode(rows[:_FLUSH_SIZE]))
+                del rows[:_FLUSH_SIZE]
 
         own = {"store_folder": folder, "flush_size": _FLUSH_SIZE, "rotate_schedule_interval_ms": 3_600_000}
         converter = {"value_converter": "org.apache.kafka.connect.json.JsonConverter"}
         worker.put("sink", "S3SinkConnector", topics=TOPIC, **own, **converter, **keys)
         with_connector(1, total=1)
-        with_library(1)
         connector_s = worker_cpu_s(worker, partial(with_connector, count, total=count + 1))
-        library_s = own_cpu_s(partial(with_library, count))
+        with Consumer(TOPIC, bootstrap_servers=worker.bootstrap, auto_offset_reset="earliest") as consumer:
+            with_library(1)
+            library_s = own_cpu_s(partial(with_library, count))
         return rates(count * _FLUSH_SIZE, connector_s=connector_s, library_s=library_s)
 
 
