@@ -226,3 +226,10 @@ class Sink(Connector):
         A sink that writes records and offsets in one transaction of its target gets each record exactly once.
         """
         return {}
+
+    def release(self, partitions: Sequence[TopicPartition]) -> MaybeAsync[None]:
+        """Drop what is still buffered for partitions that the task has given away.
+
+        `flush` is called before. If it raises Retry, the next owner gets these records again.
+        """
+        return None

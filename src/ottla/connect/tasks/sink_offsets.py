@@ -2,6 +2,8 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
+from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
 
 from ottla.client.consumer import Consumer
@@ -14,6 +16,8 @@ from ottla.protocol.ids import TopicPartition
 _WRITTEN_BYTES_MAX: Final = 67_108_864
 _RECORD_BYTES: Final = 250
 """What Python needs for a record besides its content."""
+_KEY, _VALUE, _OFFSET = attrgetter("key"), attrgetter("value"), attrgetter("offset")
+_PARTITION: Final = itemgetter(0, 1)
 
 
 class _Next(NamedTuple):
@@ -44,9 +48,9 @@ class SinkOffsets:
 
     def mark_written(self, records: Sequence[RawRecord]) -> None:
         """Called when the sink has these records, or they are dropped on purpose."""
-        self._written_bytes += sum(len(each.value or b"") + len(each.key or b"") for each in records)
-        self._written_bytes += len(records) * _RECORD_BYTES
-        last = {record[:2]: record.offset for record in records}
+        contents = filter(None, chain(map(_KEY, records), map(_VALUE, records)))
+        self._written_bytes += sum(map(len, contents)) + len(records) * _RECORD_BYTES
+        last = dict(zip(map(_PARTITION, records), map(_OFFSET, records), strict=True))
         for (topic, partition), offset in last.items():
             self._written[TopicPartition(topic, partition)] = _Next(offset + 1, self._topic_id(topic))
             self._steps.progress.topics.add(topic)

@@ -281,6 +281,8 @@ class SinkRunner(BaseRunner, RebalanceListener):
                 await self._commit()
             finally:
                 self._offsets.forget_written(partitions)
+            with suppress(Interrupted):
+                await self._call("release", self._sink.release, partitions)
 
     async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
         await self.on_partitions_revoked(partitions)

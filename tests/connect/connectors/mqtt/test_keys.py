@@ -38,3 +38,9 @@ def test_a_value_that_would_not_apply_is_refused(key: str, value: str, reason: s
 @pytest.mark.parametrize(("filters", "count"), [("a,b", 1), ("a,$share/g/b", 3)])
 def test_only_shared_subscriptions_have_several_tasks(filters: str, count: int) -> None:
     assert len(MqttSourceConnector.configured(LEAST | {"mqtt.topics": filters}).split(3)) == count
+
+
+def test_tasks_of_connectors_with_similar_names_have_different_client_ids() -> None:
+    source = MqttSourceConnector.configured(LEAST)
+    ids = [source.client_id(name, task) for name in ("ward", "ward-1", "1-ward") for task in range(3)]
+    assert len(set(ids)) == len(ids)

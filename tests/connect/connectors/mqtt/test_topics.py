@@ -52,3 +52,9 @@ def test_a_wrong_filter_is_refused(text: str) -> None:
 def test_a_name_for_which_a_server_would_disconnect_is_refused(name: str) -> None:
     with pytest.raises(ValueError, match="It must"):
         check_name(name)
+
+
+def test_devices_cannot_choose_topics_that_collide_in_kafka() -> None:
+    route = Route("ward/{sign} -> vitals.{sign}:{sign}")
+    assert route.apply("ward/a.b") == ("vitals.a_b", "a.b")
+    assert route.apply("ward/a_b") == ("vitals.a_b", "a_b")

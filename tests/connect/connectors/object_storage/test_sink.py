@@ -20,7 +20,9 @@ from ottla.connect import (
     Type,
     decimal_schema,
 )
+from ottla.connect.connectors.object_storage.formats import JsonLines
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
+from ottla.connect.converters.json.converter import JsonConverter
 from ottla.testing import SinkDriver, check_sink
 
 PARTITIONERS = "io.confluent.connect.storage.partitioner"
@@ -52,6 +54,17 @@ def test_objects_end_at_the_flush_size_and_at_a_flush(tmp_path: Path) -> None:
         assert list(objects(tmp_path).values()) == [[0, 1], [2, "a\nb"]]
         sink.commit()
     assert objects(tmp_path)["partition=0/pulse+0+0000000004.json"] == [{"bpm": 72}]
+
+
+@pytest.mark.parametrize(
+    "value",
+    [36.6, 1e-9, 1e21, float("nan"), 2**70, "\x1f\r\U0001f600", b"\xff", {1: 2}, Decimal("1.0"), None],
+)
+def test_lines_have_the_bytes_of_the_json_converter(value: Any) -> None:
+    values = [{"a": 1}, {"a": [{"b": value}]}]
+    serialize = JsonConverter(schemas_enable=False).serialize
+    _, rows = JsonLines(is_compressed=False).rows(None, values)
+    assert rows == [serialize("pulse", None, each) for each in values]
 
 
 def test_a_restart_at_any_step_repeats_nothing(tmp_path: Path) -> None:

@@ -53,7 +53,7 @@ class MqttKeys(TlsClientKeys):
     """The version of the protocol. Choose 5 if your server has it."""
     mqtt_client_id: str | None = setting(default=None, check=check_text)
     """The client id of the first task. The others append `-1`, `-2` and so on. No other client of the server
-    may have it. Default: `ottla-` and the name of the connector."""
+    may have it. Default: `ottla-NAME`, `ottla1-NAME` and so on, with the name of the connector."""
     mqtt_connect_timeout_seconds: int = setting(default=30, type="INT", at_least=1)
     """How long the server may take to accept a connection."""
     mqtt_keepalive_interval_seconds: int = setting(default=60, type="INT", at_least=1, at_most=65_535)
@@ -74,5 +74,8 @@ class MqttKeys(TlsClientKeys):
 
     def client_id(self, connector: str, task: int) -> str:
         """Return the id of a task, which is the same after each restart and on each worker."""
-        first = self.mqtt_client_id or f"ottla-{connector}"
-        return f"{first}-{task}" if task else first
+        if self.mqtt_client_id:
+            return f"{self.mqtt_client_id}-{task}" if task else self.mqtt_client_id
+        return (
+            f"ottla{task or ''}-{connector}"  # a number at the end could belong to another connector's name
+        )

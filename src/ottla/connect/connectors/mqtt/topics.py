@@ -87,7 +87,9 @@ class Route:
         if found is None:
             return None
         levels = dict(zip(self._names, found.groups(), strict=True))
-        topic = _NOT_FOR_KAFKA.sub("_", self._topic.fill(levels))
+        # Kafka never creates a.b beside a_b, so a device with a dot could make the task wait forever.
+        without_dots = {each: level.replace(".", "_") for each, level in levels.items()}
+        topic = _NOT_FOR_KAFKA.sub("_", self._topic.fill(without_dots))
         return topic, name if self._key is None else self._key.fill(levels)
 
 

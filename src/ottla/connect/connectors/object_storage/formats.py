@@ -2,10 +2,14 @@
 
 import gzip
 from collections.abc import Hashable, Sequence
+from contextlib import suppress
+from itertools import chain
 from typing import Any, Final, Protocol
 
-from ottla.connect import SinkRecord
+from ottla.connect import Schema
 from ottla.connect.converters.json.converter import JsonConverter
+from ottla.connect.converters.json.syntax import write_json_lines
+from ottla.connect.converters.json.writing import are_trees
 
 _GZIP_LEVEL: Final = 6
 
@@ -15,11 +19,11 @@ class Format(Protocol):
 
     extension: str
 
-    def rows(self, records: Sequence[SinkRecord]) -> list[tuple[Hashable, Any]]:
-        """Return a layout and a row for each record. An object has only one layout. Raises DataError."""
+    def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
+        """Return a layout, and a row for each value. An object has only one layout. Raises DataError."""
 
-    def content(self, rows: Sequence[Any]) -> bytes:
-        """Return the object for rows of one layout."""
+    def content(self, parts: Sequence[Any]) -> bytes:
+        """Return the object for slices of `rows` that have one layout."""
 
 
 class JsonLines:
@@ -30,10 +34,12 @@ class JsonLines:
         self._is_compressed = is_compressed
         self._converter = JsonConverter(schemas_enable=False, replace_null_with_default=False)
 
-    def rows(self, records: Sequence[SinkRecord]) -> list[tuple[Hashable, Any]]:
-        serialize = self._converter.serialize
-        return [(None, serialize(each.topic, each.value_schema, each.value)) for each in records]
+    def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
+        if schema is None and are_trees(values):
+            with suppress(ValueError):  # the converter knows what to do with such a value
+                return None, write_json_lines(values)
+        return None, [self._converter.serialize("", schema, each) for each in values]
 
-    def content(self, rows: Sequence[bytes]) -> bytes:
-        lines = b"\n".join([*rows, b""])
+    def content(self, parts: Sequence[Sequence[bytes]]) -> bytes:
+        lines = b"\n".join([*chain.from_iterable(parts), b""])
         return gzip.compress(lines, _GZIP_LEVEL, mtime=0) if self._is_compressed else lines

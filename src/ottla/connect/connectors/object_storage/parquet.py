@@ -1,13 +1,12 @@
 """The format Parquet, and Arrow's types for Connect's schemas."""
 
 from collections.abc import Hashable, Sequence
-from itertools import groupby
 from typing import Any, Final
 
 import pyarrow as pa
 from pyarrow import parquet
 
-from ottla.connect import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, DataError, Schema, SinkRecord, Type
+from ottla.connect import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, DataError, Schema, Type
 from ottla.connect.api.schema import DECIMAL_NAME
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
@@ -33,45 +32,35 @@ _ERRORS: Final = (pa.ArrowException, ValueError, TypeError, OverflowError, KeyEr
 
 
 class Parquet:
-    """Each value is a struct, whose fields are the columns. A row is an array of Arrow with an index."""
+    """Each value is a struct, whose fields are the columns. Rows are an array of Arrow."""
 
     def __init__(self, codec: str) -> None:
         self._codec = codec
         self.extension = {"none": "", "gzip": ".gz"}.get(codec, f".{codec}") + ".parquet"
         self._layouts = SchemaCache(self._layout, _CACHED_SCHEMAS_MAX)
 
-    def rows(self, records: Sequence[SinkRecord]) -> list[tuple[Hashable, Any]]:
-        rows: list[tuple[Hashable, Any]] = []
-        for schema, run in groupby(records, lambda record: record.value_schema):
-            if schema is None or schema.type is not Type.STRUCT:
-                raise DataError(
-                    "Parquet needs a struct with a schema. For plain JSON, set "
-                    "value.converter.schemas.enable=true and value.converter.schema.content."
-                )
-            try:
-                layout, struct = self._layouts.get(schema)
-                array = pa.array([record.value for record in run], struct)
-            except _ERRORS:
-                raise DataError(
-                    "Parquet has no type for a field, or a value does not fit its type."
-                ) from None
-            rows += [(layout, (array, index)) for index in range(len(array))]
-        return rows
+    def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
+        if schema is None or schema.type is not Type.STRUCT:
+            raise DataError(
+                "Parquet needs a struct with a schema. For plain JSON, set "
+                "value.converter.schemas.enable=true and value.converter.schema.content."
+            )
+        try:
+            layout, struct = self._layouts.get(schema)
+            return layout, pa.array(values, struct)
+        except _ERRORS:
+            raise DataError("Parquet has no type for a field, or a value does not fit its type.") from None
 
-    def content(self, rows: Sequence[tuple[Any, int]]) -> bytes:
-        runs = (list(run) for _, run in groupby(rows, lambda row: id(row[0])))
-        return self._file([run[0][0].take([index for _, index in run]) for run in runs])
+    def content(self, parts: Sequence[Any]) -> bytes:
+        output = pa.BufferOutputStream()
+        table = pa.Table.from_batches([pa.RecordBatch.from_struct_array(each) for each in parts])
+        parquet.write_table(table, output, compression=self._codec)
+        return bytes(output.getvalue())
 
     def _layout(self, schema: Schema) -> tuple[str, Any]:
         struct = _arrow_type(schema)
-        self._file([pa.array([], struct)])  # some types of Arrow, such as an empty struct, can't be written
+        self.content([pa.array([], struct)])  # some types of Arrow, such as an empty struct, can't be written
         return str(struct), struct
-
-    def _file(self, arrays: list[Any]) -> bytes:
-        output = pa.BufferOutputStream()
-        table = pa.Table.from_batches([pa.RecordBatch.from_struct_array(each) for each in arrays])
-        parquet.write_table(table, output, compression=self._codec)
-        return bytes(output.getvalue())
 
 
 def _arrow_type(schema: Schema | None) -> Any:

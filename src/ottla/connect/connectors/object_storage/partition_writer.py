@@ -1,7 +1,7 @@
 """Collects the rows of one partition, and divides them into objects."""
 
 import asyncio
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Sequence
 from typing import Any, NamedTuple
 
 from msgspec import Struct
@@ -11,14 +11,17 @@ from ottla.connect.connectors.object_storage.commit_log import CommitLog
 from ottla.connect.connectors.object_storage.formats import Format
 
 
-class Entry(Struct, gc=False):
-    """A record that waits for its upload."""
+class Run(Struct, frozen=True):
+    """Consecutive records of one folder and layout that wait for their upload. It is not empty."""
 
-    offset: int
-    time_ms: int
     folder: str
     layout: Hashable
-    row: Any
+    offsets: Sequence[int]
+    times_ms: Sequence[int]
+    rows: Sequence[Any]
+
+    def __getitem__(self, part: slice) -> "Run":
+        return Run(self.folder, self.layout, self.offsets[part], self.times_ms[part], self.rows[part])
 
 
 class Limits(NamedTuple):
@@ -28,66 +31,72 @@ class Limits(NamedTuple):
     span_ms: int | None
 
 
-def complete_batches(entries: Sequence[Entry], limits: Limits) -> Iterator[int]:
-    """Yield the end index of each run of entries that has reached a limit."""
-    if limits.span_ms is None:
-        yield from range(limits.size, len(entries) + 1, limits.size)
-        return
-    start = 0
-    for index, entry in enumerate(entries):
-        if entry.time_ms - entries[start].time_ms >= limits.span_ms:
-            yield (start := index)
-        if index + 1 - start == limits.size:
-            yield (start := index + 1)
-
-
 class PartitionWriter:
     """`name` is the beginning of its objects' names, such as `pulse+0`."""
 
     def __init__(self, name: str, log: CommitLog, format_: Format, limits: Limits) -> None:
         self._log, self._name, self._format, self._limits = log, name, format_, limits
         self.next_offset: int | None = None
-        self._entries: list[Entry] = []
+        self._complete: list[list[Run]] = []
+        """The batches that have reached a limit. A batch becomes one object for each folder and layout."""
+        self._open: list[Run] = []
+        self._open_count = 0
         self.is_due = False
-        """Whether an object is complete, or an upload is unfinished."""
+        """Whether a batch is complete, or an upload is unfinished."""
 
     async def take_over(self) -> None:
         self.next_offset = await self._log.take_over()
 
-    def add(self, entry: Entry) -> None:
+    def add(self, run: Run) -> None:
         """Raises ConnectError."""
-        if self.next_offset is not None and entry.offset < self.next_offset:
+        if self.next_offset is not None and run.offsets[0] < self.next_offset:
             raise ConnectError(
-                f"The offsets of {self._name} have gone back from {self.next_offset} to {entry.offset}, so "
+                f"The offsets of {self._name} have gone back from {self.next_offset} to {run.offsets[0]}, so "
                 "new objects would replace old ones. If the topic is new, choose another topics.dir."
             )
-        entries, (size, span_ms) = self._entries, self._limits
-        entries.append(entry)
-        self.next_offset = entry.offset + 1
-        if len(entries) >= size or (span_ms is not None and entry.time_ms - entries[0].time_ms >= span_ms):
-            self.is_due = True
+        self.next_offset = run.offsets[-1] + 1
+        start = 0
+        while start < len(run.offsets):
+            end = self._end_of_batch(run, start)
+            if end > start:
+                self._open.append(run[start:end])
+                self._open_count += end - start
+            if end < len(run.offsets) or self._open_count == self._limits.size:
+                self._end_batch()
+            start = end
 
     async def upload(self, *, is_flush: bool) -> None:
-        """Publish the complete objects, or all entries. After Retry, call it again."""
+        """Publish the complete batches, or all records. After Retry, call it again."""
         await self._log.complete()
-        ends = list(complete_batches(self._entries, self._limits))
-        if is_flush and self._entries:
-            ends.append(len(self._entries))
-        if ends:
-            self.is_due = True
-            objects = await asyncio.to_thread(self._objects, ends)
-            await self._log.prepare(objects, self._entries[ends[-1] - 1].offset + 1)
-            del self._entries[: ends[-1]]
+        if is_flush and self._open:
+            self._end_batch()
+        if self._complete:
+            objects = await asyncio.to_thread(self._objects)
+            await self._log.prepare(objects, self._complete[-1][-1].offsets[-1] + 1)
+            self._complete = []
             await self._log.complete()
         self.is_due = False
 
-    def _objects(self, ends: list[int]) -> dict[str, bytes]:
+    def _end_of_batch(self, run: Run, start: int) -> int:
+        """Return the index of the first record from `start` on that does not fit into the open batch."""
+        size, span_ms = self._limits
+        end = min(len(run.offsets), start + size - self._open_count)
+        if span_ms is None:
+            return end
+        limit_ms = span_ms + (self._open[0].times_ms[0] if self._open else run.times_ms[start])
+        return next((index for index in range(start, end) if run.times_ms[index] >= limit_ms), end)
+
+    def _end_batch(self) -> None:
+        self._complete.append(self._open)
+        self._open, self._open_count, self.is_due = [], 0, True
+
+    def _objects(self) -> dict[str, bytes]:
         objects = {}
-        for start, end in zip([0, *ends], ends, strict=False):
-            groups: dict[tuple[str, Hashable], list[Entry]] = {}
-            for entry in self._entries[start:end]:
-                groups.setdefault((entry.folder, entry.layout), []).append(entry)
-            for (folder, _), group in groups.items():
-                path = f"{folder}/{self._name}+{group[0].offset:010}{self._format.extension}"
-                objects[path] = self._format.content([entry.row for entry in group])
+        for batch in self._complete:
+            groups: dict[tuple[str, Hashable], list[Run]] = {}
+            for run in batch:
+                groups.setdefault((run.folder, run.layout), []).append(run)
+            for (folder, _), runs in groups.items():
+                path = f"{folder}/{self._name}+{runs[0].offsets[0]:010}{self._format.extension}"
+                objects[path] = self._format.content([run.rows for run in runs])
         return objects

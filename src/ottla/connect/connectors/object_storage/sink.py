@@ -1,9 +1,11 @@
 """The connector `S3SinkConnector`."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
+from itertools import groupby
+from operator import attrgetter
 from typing import Final
 from urllib.parse import quote
 
@@ -13,12 +15,13 @@ from ottla.client.ports import wall_ms
 from ottla.connect import DataError, Retry, Sink, SinkRecord
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, finish_all
 from ottla.connect.connectors.object_storage.keys import StorageKeys
-from ottla.connect.connectors.object_storage.partition_writer import Entry, Limits, PartitionWriter
+from ottla.connect.connectors.object_storage.partition_writer import Limits, PartitionWriter, Run
 from ottla.connect.connectors.object_storage.time_folders import time_in_field
 
 _COMMITS: Final = "_commits+"
 """No topic has this name, and query engines skip folders that begin with an underscore."""
 _TOPIC: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._-]{1,249}")
+_KIND: Final = attrgetter("original_topic", "original_partition", "topic", "value_schema")
 
 
 class S3SinkConnector(StorageKeys, Sink):
@@ -48,10 +51,14 @@ class S3SinkConnector(StorageKeys, Sink):
             each: writer.next_offset for each, writer in writers.items() if writer.next_offset is not None
         }
 
+    async def release(self, partitions: Sequence[TopicPartition]) -> None:
+        for each in partitions:
+            self._writers.pop(each, None)
+
     async def write(self, records: Sequence[SinkRecord]) -> None:
         await self._upload_due()
-        for record, entry in self._entries(records):
-            self._writers[record.original_topic, record.original_partition].add(entry)
+        for partition, run in list(self._runs(records)):  # after a DataError, no writer has a record
+            self._writers[partition].add(run)
         with suppress(Retry):  # the records are taken, and the next `write` or `flush` tries again
             await self._upload_due()
 
@@ -68,29 +75,38 @@ class S3SinkConnector(StorageKeys, Sink):
         span_ms = self.rotate_interval_ms if self.rotate_interval_ms > 0 else None
         return PartitionWriter(name, log, self._format, Limits(self.flush_size, span_ms))
 
-    def _entries(self, records: Sequence[SinkRecord]) -> list[tuple[SinkRecord, Entry]]:
+    def _runs(self, records: Sequence[SinkRecord]) -> Iterator[tuple[tuple[str, int], Run]]:
         """Raises DataError."""
         present = [record for record in records if record.value is not None]
         if len(present) < len(records) and self.behavior_on_null_values == "fail":
             raise DataError(
                 "The value is null. Set behavior.on.null.values=ignore to leave such records out."
             )
-        entries, now_ms, folders = [], wall_ms(), self._time_folders
-        for record, (layout, row) in zip(present, self._format.rows(present), strict=True):
-            time_ms = self._time_ms(record, now_ms)
-            period = f"partition={record.original_partition}" if folders is None else folders.folder(time_ms)
-            folder = _folder(self._root, record.topic, period)
-            entries.append((record, Entry(record.offset, time_ms, folder, layout, row)))
-        return entries
+        for (origin, partition, topic, schema), group in groupby(present, _KIND):
+            alike = list(group)
+            layout, rows = self._format.rows(schema, [record.value for record in alike])
+            offsets, times_ms, start = [record.offset for record in alike], self._times_ms(alike), 0
+            for period, count in self._periods(partition, times_ms):
+                part = slice(start, start := start + count)
+                folder = _folder(self._root, topic, period)
+                yield (origin, partition), Run(folder, layout, offsets[part], times_ms[part], rows[part])
 
-    def _time_ms(self, record: SinkRecord, now_ms: int) -> int:
+    def _times_ms(self, records: Sequence[SinkRecord]) -> list[int]:
         if self.timestamp_extractor == "RecordField":
-            return time_in_field(record.value, self.timestamp_field)
+            return [time_in_field(record.value, self.timestamp_field) for record in records]
         if self.timestamp_extractor == "Wallclock":
-            return now_ms
-        if record.timestamp_ms is None:
+            return [wall_ms()] * len(records)
+        times_ms = [record.timestamp_ms for record in records if record.timestamp_ms is not None]
+        if len(times_ms) < len(records):
             raise DataError("The record has no timestamp.")
-        return record.timestamp_ms
+        return times_ms
+
+    def _periods(self, partition: int, times_ms: list[int]) -> list[tuple[str, int]]:
+        """Return the folders of consecutive records, each with their number."""
+        if self._time_folders is None:
+            return [(f"partition={partition}", len(times_ms))]
+        folders = {each: self._time_folders.folder(each) for each in set(times_ms)}
+        return [(name, len(list(group))) for name, group in groupby(times_ms, folders.__getitem__)]
 
 
 @lru_cache(4_096)

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from decimal import Decimal
 from typing import Any, Final, NoReturn
 
@@ -11,6 +11,7 @@ import msgspec
 from ottla.connect.api.errors import DataError
 
 _encode: Final = msgspec.json.Encoder().encode
+_encode_lines: Final = msgspec.json.Encoder().encode_lines
 _DECODERS: Final[dict[Any, Callable[[Any], Any]]] = {
     float: msgspec.json.Decoder().decode,
     Decimal: msgspec.json.Decoder(float_hook=Decimal).decode,
@@ -28,6 +29,14 @@ def write_json(tree: Any) -> bytes:
     if data.find(b"\\u00") < 0 and data.isascii():
         return data
     return _ESCAPE_OR_ASTRAL.sub(_escaped, data)
+
+
+def write_json_lines(trees: Sequence[Any]) -> list[bytes]:
+    """Like `write_json` for each tree, but faster. Raises ValueError."""
+    data = _encode_lines(trees)
+    if b"\\u00" in data or not data.isascii():
+        data = _ESCAPE_OR_ASTRAL.sub(_escaped, data)
+    return data.split(b"\n")[:-1]
 
 
 def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal]) -> Any:

@@ -1,10 +1,11 @@
 """Checks a value against its schema, and turns it into a tree for `write_json`."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import date, time
 from decimal import Decimal
+from itertools import chain
 from typing import Any, Final
 
 from msgspec import Raw
@@ -33,6 +34,25 @@ _CLASSES: Final[dict[Type, type]] = {
 }
 _TEMPORAL: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
 _LONG: Final = 2**63
+_PLAIN: Final = _UNCHANGED | {int, float, dict, list}
+_PLAIN_DEPTH_MAX: Final = 32
+
+
+def are_trees(values: Sequence[Any]) -> bool:
+    """Return whether values need no `write_schemaless`. It tests a whole level at once, which is fast."""
+    for _ in range(_PLAIN_DEPTH_MAX):
+        kinds = set(map(type, values))
+        floats, dicts, lists = (
+            [each for each in values if each.__class__ is kind] if kind in kinds else []
+            for kind in (float, dict, list)
+        )
+        if not kinds <= _PLAIN or not set(map(type, chain.from_iterable(dicts))) <= {str}:
+            return False
+        if any(_write_float(each) is not each for each in floats):
+            return False
+        if not (values := [*chain.from_iterable(chain(map(dict.values, dicts), lists))]):
+            return True
+    return False
 
 
 def write_schemaless(value: Any) -> Any:
