@@ -111,20 +111,32 @@ def _plain_reader(schema: Schema, rules: Rules) -> Reader:
 
 
 def _struct_reader(schema: Schema, rules: Rules) -> Reader:
-    fields = [(name, reader_of(each, rules)) for name, each in schema.fields.items()]
+    fields = [(name, *_unchanged(each), reader_of(each, rules)) for name, each in schema.fields.items()]
     size = sum(len(name) + 8 for name in schema.fields)
 
     def read_struct(node: Any) -> Any:
         rules.spend(size)
-        get, value = _as(dict, Type.STRUCT, node).get, {}
-        for name, read in fields:
-            try:
-                value[name] = read(get(name))
-            except WrongValue as error:
-                raise error.within(name) from None
+        get, value = (node if node.__class__ is dict else _as(dict, Type.STRUCT, node)).get, {}
+        for name, unchanged, limit, read in fields:
+            each: Any = get(name)
+            value[name] = each
+            if each.__class__ is not unchanged or (limit and not -limit <= each < limit):
+                try:
+                    value[name] = read(each)
+                except WrongValue as error:
+                    raise error.within(name) from None
         return value
 
     return read_struct
+
+
+def _unchanged(schema: Schema) -> tuple[Any, int]:
+    """Return the class of the nodes that need no reader, and their limit if they are integers."""
+    if schema.name:
+        return None, 0
+    if schema.type in BITS:
+        return int, 1 << BITS[schema.type] - 1
+    return {Type.STRING: str, Type.BOOLEAN: bool}.get(schema.type), 0
 
 
 def _map_reader(schema: Schema, rules: Rules) -> Reader:

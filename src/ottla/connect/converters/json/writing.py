@@ -34,7 +34,8 @@ _CLASSES: Final[dict[Type, type]] = {
 }
 _TEMPORAL: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
 _LONG: Final = 2**63
-_PLAIN: Final = _UNCHANGED | {int, float, dict, list}
+_INSPECTED: Final[tuple[Any, ...]] = (float, dict, list)
+_PLAIN: Final = _UNCHANGED | {int, *_INSPECTED}
 _PLAIN_DEPTH_MAX: Final = 32
 
 
@@ -44,7 +45,7 @@ def are_trees(values: Sequence[Any]) -> bool:
         kinds = set(map(type, values))
         floats, dicts, lists = (
             [each for each in values if each.__class__ is kind] if kind in kinds else []
-            for kind in (float, dict, list)
+            for kind in _INSPECTED
         )
         if not kinds <= _PLAIN or not set(map(type, chain.from_iterable(dicts))) <= {str}:
             return False
