@@ -132,3 +132,36 @@ def test_wrong_records_are_skipped_if_they_are_tolerated() -> None:
         sink.write("a", b"no JSON", "wrong", "b")
         sink.commit()
     assert (TARGET, sink.wrong_offsets) == (["a", "b"], [1, 2])
+
+
+class SavingAtClose(Buffering):
+    """Writes at once, but stores its offset only when it is closed."""
+
+    def write(self, records: Sequence[SinkRecord]) -> None:
+        TARGET.extend(each.value for each in records)
+
+    def close(self) -> None:
+        TARGET.append(f"offset {len({'a', 'b'} & {*TARGET})}")
+
+    def stored_offsets(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
+        offsets = [int(each.split()[1]) for each in TARGET if " " in each]
+        return dict.fromkeys(partitions, max(offsets, default=0))
+
+
+def test_a_sink_that_is_only_right_after_its_close_is_found() -> None:
+    def target() -> list[str]:
+        return [each for each in TARGET if " " not in each]
+
+    check_sink(SavingAtClose, filled, ["a", "b"], target, kill=False)
+    with pytest.raises(AssertionError, match="although the sink has `stored_offsets`"):
+        check_sink(SavingAtClose, filled, ["a", "b"], target)
+
+
+@pytest.mark.parametrize("field", [float("nan"), "x" * 2**20], ids=["nan", "long"])
+def test_an_offset_that_could_not_be_stored_is_refused_with_its_record(field: Any) -> None:
+    class Odd(Source):
+        def poll(self) -> list[SourceRecord]:
+            return [SourceRecord(topic="t", value=1, source_partition={}, source_offset={"at": field})]
+
+    with SourceDriver(Odd, {}) as source, pytest.raises(ConnectError, match="offset"):
+        source.read(1)

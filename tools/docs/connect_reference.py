@@ -37,7 +37,7 @@ _WITH_BASES: Final[dict[type, list[type]]] = {
 }
 """Classes that are not exported, each before a class that is."""
 _FOR_TESTS: Final = {
-    testing.SourceDriver: ("__init__", "read", "restart", "close"),
+    testing.SourceDriver: ("__init__", "read", "poll", "restart", "close"),
     testing.SinkDriver: ("__init__", "write", "commit", "restart", "close"),
 }
 _ORDER: Final = (

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Coroutine, Mapping
 from copy import deepcopy
 from dataclasses import is_dataclass
+from math import isfinite
 from typing import TYPE_CHECKING, Any, Final
 
 from ottla.connect.api.blocking import running_loop
@@ -14,6 +15,8 @@ if TYPE_CHECKING:
     from ottla.connect.api.connector import SourceTask
 
 POSITIONS: Final = "A source partition or offset must map texts to texts, numbers, booleans or None."
+_POSITIONS_LENGTH_MAX: Final = 150_000
+"""With escapes, their JSON still fits into a record."""
 _SCALARS: Final = frozenset((str, bytes, int, float, bool, type(None)))
 
 
@@ -51,12 +54,19 @@ class GuardedTask:
 
 def check_positions(*positions: Position | None) -> None:
     """Raise ConnectError if a source partition or a source offset can't be stored."""
+    length = 0
     for position in positions:
         if not isinstance(position, Mapping | None):
             raise ConnectError(POSITIONS)
         for name, value in (position or {}).items():
             if not isinstance(name, str) or not isinstance(value, str | int | float | None):
                 raise ConnectError(f"{POSITIONS} The field {name} has a {type(value).__name__}.")
+            if isinstance(value, float) and not isfinite(value):
+                raise ConnectError(f"{POSITIONS} The field {name} is not a finite number.")
+            if isinstance(value, str) and (length := length + len(value)) > _POSITIONS_LENGTH_MAX:
+                raise ConnectError(
+                    f"A source offset with its partition has more than {_POSITIONS_LENGTH_MAX} characters."
+                )
 
 
 def snapshot(record: SourceRecord) -> SourceRecord:

@@ -1,6 +1,7 @@
 """Checks what every connector must do: stop promptly, resume at its offsets, and lose nothing."""
 
 from collections.abc import Callable, Sequence
+from itertools import product
 from typing import Any
 
 from ottla.connect.api.connector import Sink, Source
@@ -10,24 +11,35 @@ from ottla.testing.connect.sink_driver import SinkDriver
 from ottla.testing.connect.source_driver import SourceDriver
 
 
-def check_source(source: type[Source], prepare: Callable[[], Config], values: Sequence[Any]) -> None:
-    """Restart a source after each of its records in turn. Raises AssertionError or TimeoutError.
+def check_source(
+    source: type[Source], prepare: Callable[[], Config], values: Sequence[Any], *, kill: bool = True
+) -> None:
+    """Stop a source after each of its records in turn, and kill it there.
+
+    Raises AssertionError or TimeoutError.
 
     Args:
         prepare: Fills the other system anew, and returns the keys of the connector. Called for each turn.
         values: The different values that the source must then read, in their order. It may repeat some after
             a restart, unless it has `can_resume_exactly`.
+        kill: Pass False if only `close` can end a thread or free a port of the connector.
 
     Example:
         ```python
         check_source(Counter, lambda: {"topic": "numbers"}, [1, 2, 3])
         ```
     """
-    for count in range(len(values)):
+    for count, is_killed in product(range(len(values) + 1), {False, kill}):
         with SourceDriver(source, prepare()) as driver:
             before = _values(driver.read(count))
             assert before == list(values[:count]), f"The source has read {before}, not {values[:count]}."
-            driver.restart()
+            driver.restart(kill=is_killed)
+            if count == len(values):
+                again = [
+                    each for each in _values(driver.poll()) if source.can_resume_exactly and each in values
+                ]
+                assert not again, f"After a restart behind its last record, the source repeats {again}."
+                continue
             after = _values(driver.read(1))
             first = values.index(after[0]) if after[0] in values else len(values)
             where = f"After a restart behind {count} records, the source continues with {after[0]!r}"
@@ -43,30 +55,35 @@ def check_sink(
     prepare: Callable[[], Config],
     values: Sequence[Any],
     target: Callable[[], Sequence[Any]],
+    *,
+    kill: bool = True,
 ) -> None:
-    """Restart a sink after each write and each commit in turn. Raises AssertionError or TimeoutError.
+    """Stop a sink after each write and each commit in turn, and kill it there.
+
+    Raises AssertionError or TimeoutError.
 
     Args:
         prepare: Empties the target, and returns the keys of the connector. Called for each turn.
         values: Different values to write. The target may repeat some, unless the sink has `stored_offsets`.
         target: Returns the values that are durable in the target, as another program sees them.
+        kill: As for `check_source`.
 
     Example:
         ```python
         check_sink(Table, new_database, [{"bed": 1}, {"bed": 2}], read_rows)
         ```
     """
-    for crash in range(2 * len(values)):
+    for crash, is_killed in product(range(2 * len(values)), {False, kill}):
         with SinkDriver(sink, prepare()) as driver:
             for at, value in enumerate(values):
                 driver.write(value)
                 if crash == 2 * at:
-                    driver.restart()
+                    driver.restart(kill=is_killed)
                     driver.write()
                 driver.commit()
                 assert value in target(), f"{value!r} is not in the target after `flush`. A crash loses it."
                 if crash == 2 * at + 1:
-                    driver.restart()
+                    driver.restart(kill=is_killed)
         found = list(target())
         lost = [value for value in values if value not in found]
         assert not lost, f"After a restart, the target has lost {lost}."

@@ -1,11 +1,13 @@
 """What the drivers of sources and sinks share."""
 
 import asyncio
+import gc
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Mapping, Sequence
 from concurrent.futures import wait
 from pathlib import Path
 from typing import Any, Final, Self, TypeVar
+from warnings import catch_warnings
 
 from ottla.connect.api.calling import Caller
 from ottla.connect.api.connector import Connector
@@ -51,16 +53,23 @@ class Driver(ABC):
     def allows(self, path: Path) -> bool:
         return self._worker.allows(path)
 
-    def restart(self) -> None:
-        """End the task without a commit, as a crash does, and start a new one at the committed offsets."""
-        self._run("stop", self._stop())
+    def restart(self, *, kill: bool = False) -> None:
+        """End the task without a commit, and start a new one at the committed offsets.
+
+        Args:
+            kill: Do not call the connector's `close`. Its files, sockets and locks go with its objects.
+        """
+        with catch_warnings(action="ignore", category=ResourceWarning):
+            self._run("stop", self._stop(kill))
+            if kill:
+                gc.collect()
         self._run("start", self._start())
 
     def close(self) -> None:
         """Stop the task. The end of a `with` block calls this method."""
         try:
             if self._is_open:
-                self._run("stop", self._stop())
+                self._run("stop", self._stop(kill=False))
         finally:
             self._loop.close()
 
@@ -82,10 +91,13 @@ class Driver(ABC):
     @abstractmethod
     async def _open(self) -> None: ...
 
-    async def _stop(self) -> None:
-        self._is_open = False
+    async def _stop(self, kill: bool) -> None:
+        self._is_open, connector = False, self._configured.connector
         try:
-            await self._caller.call(self._configured.connector.close)
+            if kill:
+                await self._caller.call(vars(connector).clear)
+            else:
+                await self._caller.call(connector.close)
         finally:
             self._caller.close()
 

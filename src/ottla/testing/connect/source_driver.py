@@ -68,6 +68,10 @@ class SourceDriver(Driver):
         """
         return self._run(f"pass {count or 'its'} records", self._read(count))
 
+    def poll(self) -> list[SourceRecord]:
+        """Return the records of one `poll`, or those that `run` has passed so far."""
+        return self._run("pass its records", self._poll())
+
     # --- the task, as the source sees it ---------------------------------------------------------
 
     def offset(self, partition: Position) -> Position | None:
@@ -122,11 +126,11 @@ class SourceDriver(Driver):
                 return await run_source(self._source, self._caller)
             await asyncio.sleep(_PAUSE_S)
 
-    async def _stop(self) -> None:
+    async def _stop(self, kill: bool) -> None:
         if self._running is not None:
             await cancel(self._running)
         self._source.blocking.stop()
-        await super()._stop()
+        await super()._stop(kill)
         if self._running is not None and not self._running.cancelled():
             with suppress(TaskStopped):
                 self._running.result()
@@ -141,6 +145,10 @@ class SourceDriver(Driver):
                     break
                 await asyncio.sleep(_PAUSE_S)
         return records
+
+    async def _poll(self) -> list[SourceRecord]:
+        await self._fill()
+        return [each for _ in range(len(self._buffer)) for each in self._make_durable(self._buffer.popleft())]
 
     async def _fill(self) -> bool:
         """Let the source work. Return whether it has passed anything."""
