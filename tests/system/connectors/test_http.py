@@ -10,6 +10,7 @@ from http.client import HTTPException
 from pathlib import Path
 from typing import Any
 from urllib.request import Request, urlopen
+from uuid import UUID
 
 import pytest
 
@@ -135,9 +136,9 @@ def test_repeats_change_nothing_in_hapi_and_the_source_reads_it_all(hapi_url: st
         with SinkDriver(
             FhirSink, keys(fhir_url=hapi_url, behavior_on_null_values="delete"), timeout_ms=120_000
         ) as sink:
-            sink.write(None, key="Observation/o0")
+            sink.write(None, key=f"Observation/{UUID(int=0)}")
             sink.write({"resourceType": "Patient", "id": "p", "active": False})
-        assert [each.key for each in source.read(1)] == ["Patient/p"]
+        assert [each.key for each in source.read(1)] == [f"Patient/{UUID(int=1)}"]
 
 
 @pytest.fixture(scope="module")

@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from email.utils import formatdate
 from typing import Any
 from urllib.parse import parse_qsl, urlencode, urlsplit
+from uuid import UUID
 
 from tests.connect.connectors.http.peers import Call, Reply, WebServer
 
@@ -49,7 +50,7 @@ def transaction(count: int, note: str = "") -> dict[str, Any]:
     observation = {
         "status": "final",
         "code": {"text": f"pulse{note}"},
-        "subject": {"reference": "urn:uuid:p"},
+        "subject": {"reference": UUID(int=count).urn},
     }
     resources: list[dict[str, Any]] = [
         *[{"resourceType": "Observation", **observation}] * count,
@@ -57,10 +58,10 @@ def transaction(count: int, note: str = "") -> dict[str, Any]:
     ]
     entries = [
         {
-            "fullUrl": f"urn:uuid:{name}",
+            "fullUrl": UUID(int=number).urn,
             "resource": each,
             "request": {"method": "POST", "url": each["resourceType"]},
         }
-        for name, each in zip([*(f"o{number}" for number in range(count)), "p"], resources, strict=True)
+        for number, each in enumerate(resources)
     ]
     return {"resourceType": "Bundle", "type": "transaction", "entry": entries}

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from ottla.connect import DataError
+from ottla.connect import ConnectError, DataError
 from ottla.connect.connectors.fhir.sink import FhirSink
 from ottla.connect.connectors.fhir.updates import plan
 from ottla.testing import SinkDriver
@@ -99,3 +99,9 @@ def test_an_answer_of_another_server_neither_confirms_nor_refuses(server: SmallS
     with sink(server) as driver:
         driver.write(PATIENT)
     assert len(server.calls) == 3
+
+
+def test_a_server_that_takes_no_json_makes_the_task_fail(server: SmallServer) -> None:
+    answer_writes(server, Reply(415))
+    with sink(server, errors_tolerance="all") as driver, pytest.raises(ConnectError, match="415"):
+        driver.write(PATIENT)

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator
 from random import Random
+from uuid import UUID
 
 import pytest
 
@@ -77,7 +78,10 @@ def test_a_server_that_does_not_sort_is_refused() -> None:
 
 @pytest.mark.parametrize(
     ("note", "expected"),
-    [("", [None]), ("x" * 600_000, ["Patient/p", "Observation/o0", "Observation/o1"])],
+    [
+        ("", [None]),
+        ("x" * 600_000, [f"Patient/{UUID(int=2)}", *(f"Observation/{UUID(int=n)}" for n in (0, 1))]),
+    ],
     ids=["small", "large"],
 )
 def test_a_bundle_is_split_if_it_is_larger_than_a_record(note: str, expected: list[str | None]) -> None:
@@ -105,3 +109,34 @@ def test_the_parts_of_a_bundle_refer_to_each_other_by_id() -> None:
 def test_a_bundle_is_refused_if_splitting_would_lose_an_entry(entry: object) -> None:
     with pytest.raises(DataError):
         split({"resourceType": "Bundle", "type": "batch", "entry": [entry]})
+
+
+@pytest.mark.parametrize(
+    ("full_url", "reference"),
+    [("urn:uuid:1",) * 2, ("urn:oid:1.2",) * 2, ("http://a/Patient/1", "Patient/1"), (None, "Patient/1")],
+)
+def test_a_created_part_gets_an_id_that_no_other_bundle_has(full_url: str | None, reference: str) -> None:
+    def patient_of(note: str) -> str | None:
+        bundle = transaction(1, note)
+        bundle["entry"][0]["resource"]["subject"]["reference"] = reference
+        bundle["entry"][1]["fullUrl"] = full_url
+        patient, observation = split(bundle)
+        assert (observation.resource or {})["subject"] == {"reference": patient.reference}
+        return patient.reference
+
+    assert patient_of("a") == patient_of("a") != patient_of("b")
+
+
+def test_a_resource_with_half_of_a_surrogate_pair_does_not_hold_up_the_others(server: SmallServer) -> None:
+    server.put(1, 1, text="\ud83d")
+    server.put(2, 2)
+    config = keys(fhir_url=server.url, topic="fhir", resource_types="Patient", errors_tolerance="all")
+    with SourceDriver(FhirSource, config | keys(value_converter="JsonConverter")) as driver:
+        assert driver.read(1)[-1].key == "Patient/2"
+
+
+def test_a_link_to_the_same_page_ends_the_search() -> None:
+    cursor, page = Cursor("Task", "", {}), {"link": [{"relation": "next", "url": "http://a/Task?page=2"}]}
+    for _ in range(2):
+        cursor.read(page, START_S)
+    assert not cursor.has_more

@@ -137,9 +137,30 @@ def test_the_key_of_a_message_without_a_patient_is_its_facility() -> None:
 
 @pytest.mark.parametrize("size", [1, 2, 3, 7, 1000])
 def test_frames_do_not_depend_on_how_the_bytes_arrive(size: int) -> None:
-    data = b"\x0b" + frame(b"a\x1cb") + b"\r\n\x0bcut" + frame(b"x" * 11) + frame(b"y" * 10)
+    data = b"\x0b" + frame(b"a\x1cb") + b"\r\n\x0bcut" + frame(b"MSH" + b"x" * 8) + frame(b"y" * 10)
     decoder, found = FrameDecoder(10), []
     for start in range(0, len(data), size):
         decoder.feed(data[start : start + size])
         found += [each.error.code if each.error else each.data for each in iter(decoder.next_frame, None)]
     assert found == [b"a\x1cb", 100, 104, b"y" * 10]
+
+
+@pytest.mark.parametrize(
+    ("end", "text"), [("\r", "Result:\nNEG"), ("\r\n", "a\nMRI\nb"), ("\n", "a\nMRI\nb")]
+)
+def test_a_line_of_a_text_that_looks_like_a_name_begins_no_segment(end: str, text: str) -> None:
+    message = Message.from_text(f"MSH|^~\\&{end}OBX|1|TX|||{text}|mg{end}ROL|1{end}")
+    assert [message.get(each) for each in ("OBX-5", "OBX-6", "ROL-1")] == [text, "mg", "1"]
+
+
+@pytest.mark.parametrize("step", [1, 2, 3, 100])
+def test_a_message_is_one_frame_despite_a_byte_order_mark_and_a_vertical_tab(step: int) -> None:
+    data, decoder, frames = (
+        b"\xef\xbb\xbf" + frame(b"a\x0bMSb") + b"\x0bc" + frame(b"MSH"),
+        FrameDecoder(99),
+        [],
+    )
+    for start in range(0, len(data), step):
+        decoder.feed(data[start : start + step])
+        frames += [(each.data, each.error is None) for each in iter(decoder.next_frame, None)]
+    assert frames == [(b"a\x0bMSb", False), (b"c", False), (b"MSH", True)]

@@ -80,8 +80,9 @@ def test_a_receiver_may_close_after_each_message() -> None:
     assert deliver(messages, accept, closes=True) == (messages, [])
 
 
-def test_segments_end_with_cr_and_each_message_asks_for_an_acknowledgement() -> None:
-    received, _ = deliver([admission(acks="NE|NE").replace(b"\r", b"\n")], accept)
+@pytest.mark.parametrize(("acks", "end"), [("NE|NE", b"\n"), ("SU|NE", b"\r")])
+def test_segments_end_with_cr_and_each_message_asks_for_both_answers(acks: str, end: bytes) -> None:
+    received, _ = deliver([admission(acks=acks).strip().replace(b"\r", end)], accept)
     assert received == [admission(acks="AL|NE")]
 
 

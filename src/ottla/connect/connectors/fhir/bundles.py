@@ -1,19 +1,23 @@
 """Splits a bundle into resources that can stand alone."""
 
+import re
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from hashlib import sha256
+from typing import Any, Final, NamedTuple
+from uuid import NAMESPACE_URL, uuid5
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.connectors.fhir.resources import (
     Resource,
     checked,
     child,
-    is_id,
     is_reference,
     objects,
     reference_to,
-    without_id,
 )
+from ottla.connect.connectors.http.bodies import as_json
+
+_UUID: Final = re.compile("urn:uuid:([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})", re.IGNORECASE)
 
 
 class Part(NamedTuple):
@@ -37,13 +41,9 @@ def split(bundle: Resource) -> list[Part]:
     entry.
     """
     entries = objects(bundle, "entry")[:: -1 if bundle.get("type") == "history" else 1]
-    parts = [_part(each, is_request=bundle.get("type") in ("transaction", "batch")) for each in entries]
-    pairs = zip(entries, parts, strict=True)
-    targets = {
-        str(entry["fullUrl"]): part.reference
-        for entry, part in pairs
-        if part.reference and "fullUrl" in entry
-    }
+    is_request, digest = bundle.get("type") in ("transaction", "batch"), sha256(as_json(bundle)).hexdigest()
+    parts = [_part(each, f"{digest}/{index}", is_request=is_request) for index, each in enumerate(entries)]
+    targets = _targets(entries, parts)
     references: list[list[str]] = [[] for _ in parts]
     try:
         resolved = [
@@ -55,7 +55,8 @@ def split(bundle: Resource) -> list[Part]:
     return [resolved[index] for index in _targets_first(parts, references)]
 
 
-def _part(entry: dict[str, Any], *, is_request: bool) -> Part:
+def _part(entry: dict[str, Any], origin: str, *, is_request: bool) -> Part:
+    """A new resource without a real UUID gets one from `origin`, as `urn:uuid:1` is in other bundles too."""
     method, url = child(entry, "request").get("method"), str(child(entry, "request").get("url"))
     if method == "DELETE" and is_reference(url := url.partition("/_history/")[0]):
         return Part(url.partition("/")[0], url, None)
@@ -63,12 +64,22 @@ def _part(entry: dict[str, Any], *, is_request: bool) -> Part:
         raise DataError(
             "The bundle can't be split: an entry neither writes a resource nor deletes one by id."
         )
-    resource, full_url = checked(entry.get("resource")), str(entry.get("fullUrl"))
-    if is_request and method == "POST":  # servers ignore its id, so that may be the id of another resource
-        resource = without_id(resource)
-    if "id" not in resource and full_url.startswith("urn:uuid:") and is_id(full_url[9:]):
-        resource = {**resource, "id": full_url[9:]}
+    resource = checked(entry.get("resource"))
+    is_created = is_request and method == "POST"  # servers ignore its id, which another resource may have
+    if is_created or "id" not in resource:
+        given = _UUID.fullmatch(str(entry.get("fullUrl")))
+        resource = {**resource, "id": given[1] if given else str(uuid5(NAMESPACE_URL, origin))}
     return whole(resource)
+
+
+def _targets(entries: list[dict[str, Any]], parts: list[Part]) -> dict[str, str]:
+    """Return the new reference for each name that an entry has had in the bundle."""
+    targets = {}
+    for entry, part in zip(entries, parts, strict=True):
+        if part.resource is not None:
+            names = entry.get("fullUrl"), reference_to(entry["resource"])
+            targets |= {name: str(part.reference) for name in names if isinstance(name, str)}
+    return targets | {part.reference: part.reference for part in parts if part.reference}
 
 
 def _resolve(value: Any, targets: Mapping[str, str], found: list[str]) -> Any:

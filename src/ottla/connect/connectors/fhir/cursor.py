@@ -86,11 +86,9 @@ class Cursor:
                 return changes
             if change := self._advance(time, resource):
                 changes.append(change)
-        link = next(
-            (str(each.get("url")) for each in objects(page, "link") if each.get("relation") == "next"), None
-        )
+        link = self._next_link(page)
         if link is not None and self._time == start:
-            self.next_page, self.has_more = self._on_own_server(link), True
+            self.next_page, self.has_more = link, True
         elif is_following and self._pass != self._last_pass:
             self._repeat_pass()
         elif link is not None:
@@ -133,6 +131,12 @@ class Cursor:
         if times != sorted(times):
             raise ConnectError("The server ignores _sort=_lastUpdated, so the source would miss resources.")
         return list(zip(times, wanted, strict=True))
+
+    def _next_link(self, page: Resource) -> str | None:
+        """Some servers give their last page a link to itself."""
+        urls = (str(each.get("url")) for each in objects(page, "link") if each.get("relation") == "next")
+        link = next(map(self._on_own_server, urls), None)
+        return None if link == self.next_page and not objects(page, "entry") else link
 
     def _on_own_server(self, link: str) -> str:
         """Drop the host of a link. Behind a proxy it is often wrong, and no other host may get the login."""

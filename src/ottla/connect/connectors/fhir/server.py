@@ -1,16 +1,18 @@
 """The REST interface of a FHIR server."""
 
 from contextlib import suppress
+from decimal import Decimal
 from http import HTTPStatus
 from typing import Any, Final, NamedTuple
 
 from ottla.connect.api.errors import DataError, Retry
 from ottla.connect.api.settings import setting
 from ottla.connect.connectors.fhir.resources import Resource, issue_codes
-from ottla.connect.connectors.http.bodies import as_json, parse_json
+from ottla.connect.connectors.http.bodies import as_json
 from ottla.connect.connectors.http.client import Client, server_time_s
 from ottla.connect.connectors.http.client_keys import ClientKeys
 from ottla.connect.connectors.http.urls import Url, parse_url
+from ottla.connect.converters.json.syntax import read_json
 from ottla.protocol.config_exception import ConfigException
 
 _JSON: Final = "application/fhir+json"
@@ -62,8 +64,8 @@ class Server:
             headers, body = {**headers, "Content-Type": f"{_JSON}; charset=UTF-8"}, as_json(resource)
         response = await self._client.call(method, target, headers, body)
         value: Any = None
-        with suppress(DataError):
-            value = parse_json(response.body)
+        with suppress(DataError, RecursionError):
+            value = read_json(response.body, Decimal)  # lenient, so that one broken text costs no page
         if response.status < HTTPStatus.MULTIPLE_CHOICES and response.body.strip() and value is None:
             raise Retry("The answer is not JSON. It may be a page of a proxy. Check fhir.url.")
         return Answer(response.status, value if isinstance(value, dict) else {}, server_time_s(response))

@@ -26,6 +26,7 @@ from ottla.protocol.config_exception import ConfigException
 
 _GONE: Final = (404, 410)
 _OF_WRONG_ADDRESS: Final = (404, 405, 410)
+_OF_WRONG_FORMAT: Final = (406, 415)
 _CONFLICTS_MAX: Final = 3
 """409 can mean that another client has written at the same time, or that a rule forbids the change."""
 
@@ -100,6 +101,10 @@ class FhirSink(Sink, ServerKeys):
         if 0 < self._conflicts <= _CONFLICTS_MAX:
             raise Retry(answer.describe())
         self._conflicts = 0
+        if answer.status in _OF_WRONG_FORMAT:
+            raise ConnectError(
+                f"{answer.describe()} It does not take FHIR as JSON. Check fhir.url and headers."
+            )
         if answer.status in _OF_WRONG_ADDRESS and not (self._is_checked and answer.resource):
             await self._check_server()
         if answer.status >= HTTPStatus.BAD_REQUEST and not (method == "DELETE" and answer.status in _GONE):

@@ -1,6 +1,7 @@
 """The connector `FhirSource`."""
 
 import asyncio
+import json
 from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -12,7 +13,7 @@ from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.settings import setting
 from ottla.connect.connectors.fhir.cursor import Change, Cursor, parse_instant
-from ottla.connect.connectors.fhir.resources import TYPE, checked
+from ottla.connect.connectors.fhir.resources import TYPE, Resource, checked
 from ottla.connect.connectors.fhir.server import Server, ServerKeys
 from ottla.connect.connectors.fhir.source_keys import SourceKeys
 from ottla.connect.connectors.http.bodies import as_json
@@ -105,12 +106,20 @@ class FhirSource(Source, ServerKeys, SourceKeys):
             records = self.to_records(checked(change.resource))
         except DataError as error:
             topic = self.topic_of(resource_type)
-            records = [SourceRecord(topic=topic, value=as_json(change.resource), rejection=str(error))]
+            records = [SourceRecord(topic=topic, value=_as_it_is(change.resource), rejection=str(error))]
         offsets = [*[None] * (len(records) - 1), change.offset]
         return [
             record.replace(source_partition={"type": resource_type}, source_offset=offset)
             for record, offset in zip(records, offsets, strict=False)
         ]
+
+
+def _as_it_is(resource: Resource) -> bytes:
+    """Return JSON for a dead letter, also if a text is not valid Unicode."""
+    try:
+        return as_json(resource)
+    except DataError:
+        return json.dumps(resource, default=str).encode()
 
 
 def _now_s() -> float:

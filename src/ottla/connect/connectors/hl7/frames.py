@@ -6,8 +6,11 @@ from typing import Final, NamedTuple
 from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, VALUE_TOO_LONG, Hl7Error
 
 _START: Final = b"\x0b"
-_MARK: Final = re.compile(b"\x0b|\x1c[\r\n]")
-_BETWEEN: Final = re.compile(b"[\r\n \t\0]*")
+_MARK: Final = re.compile(b"\x0b(?=MSH)|\x1c[\r\n]")
+"""Another 0x0B is a line break of a word processor. Two refusals for its message would confuse the sender."""
+_PART_OF_MARK: Final = re.compile(rb"(\x1c|\x0bM?|\x0bMS|)\Z")
+_BETWEEN: Final = re.compile(b"[\r\n \t\0\xef\xbb\xbf]*")
+"""Blanks, and the bytes of a byte order mark."""
 _HEAD_BYTES: Final = 4096
 
 
@@ -20,7 +23,7 @@ class Frame(NamedTuple):
 
 def framed(data: bytes) -> bytes:
     """Raises Hl7Error if the receiver would cut the message."""
-    if _MARK.search(data):
+    if _START in data or _MARK.search(data):
         raise Hl7Error("The message contains a byte that begins or ends a frame of MLLP.")
     return b"\x0b%b\x1c\r" % data
 
@@ -49,7 +52,9 @@ class FrameDecoder:
         if not self._size and self._input.startswith(_START):  # a repeated 0x0B cuts no message
             self._input = self._input.lstrip(_START)
         mark = _MARK.search(self._input)
-        end = mark.start() if mark else len(self._input) - self._input.endswith(b"\x1c")
+        rest = mark or _PART_OF_MARK.search(self._input, max(len(self._input) - 3, 0))
+        assert rest is not None, "the end always matches"
+        end = rest.start()
         is_cut = mark is not None and mark[0] == _START
         self._size += end
         self._body += self._input[:end]
@@ -66,6 +71,10 @@ class FrameDecoder:
         if is_cut:
             error = Hl7Error("The frame does not end with 0x1C 0x0D.", SEGMENT_SEQUENCE_ERROR)
             return Frame(data, error)
+        if _START in data:
+            return Frame(
+                data, Hl7Error("The message contains the byte 0x0B. In a value, write it as \\X0B\\.")
+            )
         return Frame(data)
 
     def _start(self) -> bool:

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple, Self
 from ottla.connect.connectors.hl7.charsets import declared_encoding, decode
 from ottla.connect.connectors.hl7.delimiters import Delimiters, delimiters_of
 from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
+from ottla.connect.connectors.hl7.names import SEGMENT_NAMES
 
 BLANKS: Final = "\r\n \t\0\x1a"
 _HEADER: Final = re.compile(rb"(\xef\xbb\xbf)?([\r\n \t]*)(MSH[!-~][^\r\n]*)")
@@ -133,7 +134,7 @@ def _split(text: str) -> list[Segment]:
     separator, parts = text[3], [*_LINE_END.split(text), ""]
     lines: list[list[str]] = []
     for line, end in zip(parts[::2], parts[1::2], strict=True):
-        if _NAME.match(line) and line[3:4] in (separator, ""):
+        if not lines or _is_segment(line, separator, end_before=lines[-1][-1], header_end=parts[1]):
             lines.append([line, end])
         elif line and (len(lines) == 1 or "\r" in lines[-1][-1]):
             reason = f"Line {len(lines) + 1} is no segment. In a value, write a line break as \\.br\\."
@@ -145,6 +146,14 @@ def _split(text: str) -> list[Segment]:
         raise Hl7Error("There are several messages. Send each by itself.", SEGMENT_SEQUENCE_ERROR)
     segments[0].fields.insert(1, separator)
     return segments
+
+
+def _is_segment(line: str, separator: str, *, end_before: str, header_end: str) -> bool:
+    """After a line feed alone, a line such as `NEG|||F` can also be the end of a text."""
+    if not _NAME.match(line) or line[3:4] not in (separator, ""):
+        return False
+    is_usual_end = "\r" in end_before or ("\r" not in header_end and len(line) > 3)
+    return is_usual_end or line[:3] in SEGMENT_NAMES
 
 
 def _part(text: str, delimiter: str, number: int) -> str:

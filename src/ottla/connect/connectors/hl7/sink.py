@@ -51,8 +51,8 @@ class MllpSink(Sink, TlsClientKeys):
     ack_timeout_action: Literal["resend", "reject"] = "resend"
     """Without an acknowledgement, `resend` sends the message again. With `reject` it is a wrong record."""
     ack_request: bool = True
-    """Whether MSH-15 becomes `AL` in a message that asks for no acknowledgement. Set `false` only if the
-    receiver always answers."""
+    """Whether MSH-15 becomes `AL` in a message that does not ask for both the positive and the negative
+    acknowledgement. Set `false` only if the receiver always answers."""
     retry_codes: list[str] = setting(default=["AR", "CE"], check=_check_codes)
     """After these codes the message is sent again, unless ERR says that it is wrong. After the other negative
     codes it is a wrong record."""
@@ -84,11 +84,11 @@ class MllpSink(Sink, TlsClientKeys):
         self._disconnect()
 
     def _prepare(self, message: Message) -> Message:
-        if self.segment_end == "cr" and (
-            message.start or any(each.end not in ("\r", "") for each in message.segments)
-        ):
+        if self.segment_end == "cr" and (message.start or any(each.end != "\r" for each in message.segments)):
             message = replace(message, segments=[Segment(each.fields) for each in message.segments], start="")
-        if self.ack_request and not codes_for(message, "requested", is_accepted=True):
+        if self.ack_request and not all(
+            codes_for(message, "requested", is_accepted=each) for each in (True, False)
+        ):
             return message.with_header_field(15, "AL")
         return message
 
