@@ -1,4 +1,7 @@
-"""The connectors for HTTP and FHIR beside `aiohttp`, with one small resource in each request."""
+"""The connectors for HTTP and FHIR beside `aiohttp`, with one small resource in each request.
+
+`aiohttp` alone stores nothing. So the sources are also compared with a program that writes to Kafka too.
+"""
 
 import asyncio
 import json
@@ -18,9 +21,10 @@ from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 
 from bench.cases.beside_library import OURS, TOPIC, produce, rates, running_worker, worker_cpu_s
-from bench.cases.case import Case, case
+from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import Figures
+from ottla.client import Producer
 from ottla.client.blocking import Consumer
 
 _REQUESTS = 10_000
@@ -31,10 +35,18 @@ _JSON = {"value_converter": "JsonConverter", "value_converter_schemas_enable": "
 _PLAIN_SERVER = """
 import sys
 from aiohttp import web
+from ottla.client import Producer
+async def start(_):
+    global producer
+    producer = Producer(bootstrap_servers=sys.argv[2], linger_ms=0)
+    await producer.start()
 async def handle(request):
     await request.json()
+    if sys.argv[2]:
+        await producer.send(sys.argv[3], await request.read())
     return web.Response()
 app = web.Application()
+app.on_startup.extend([start] if sys.argv[2] else [])
 app.router.add_post("/", handle)
 web.run_app(app, host="127.0.0.1", port=int(sys.argv[1]), access_log=None)
 """
@@ -68,24 +80,44 @@ def _client_cpu_s(method: str, url: str, count: int) -> float:
     return time.thread_time() - before_s
 
 
-@case("webhook source", OURS)
-def webhook(contender: Contender) -> Figures:
-    (port, plain_port), count = free_ports(2), int(_REQUESTS * contender.scale)
-    with running_worker(contender) as worker:
-        worker.put("source", "WebhookSource", topic=TOPIC, port=port, **_JSON)
-        worker.expect(lambda: [each["state"] for each in worker.tasks("source")], equals=["RUNNING"])
-        connector_s = worker_cpu_s(worker, lambda: _post(port, count))
-    command = [sys.executable, "-u", "-c", _PLAIN_SERVER, str(plain_port)]
+def _server_cpu_s(port: int, count: int, bootstrap: str) -> float:
+    command = [sys.executable, "-u", "-c", _PLAIN_SERVER, str(port), bootstrap, TOPIC]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as server:
         try:
             assert server.stdout is not None
             server.stdout.readline()
             cpu_s: Callable[[], float] = partial(time.clock_gettime, ~server.pid << 3 | 2)
             before_s = cpu_s()
-            _post(plain_port, count)
-            return rates(count, connector_s=connector_s, library_s=cpu_s() - before_s)
+            _post(port, count)
+            return cpu_s() - before_s
         finally:
             server.kill()
+
+
+def _copy_cpu_s(url: str, pages: int, bootstrap: str) -> float:
+    """Return the time of this thread for reading pages, and writing their resources."""
+
+    async def copy() -> None:
+        async with ClientSession() as session, Producer(bootstrap_servers=bootstrap) as producer:
+            for _ in range(pages):
+                async with session.get(url) as response:
+                    for each in json.loads(await response.read())["entry"]:
+                        value, key = json.dumps(each["resource"]), f"Patient/{each['resource']['id']}"
+                        await producer.enqueue(TOPIC, value, key=key)
+
+    before_s = time.thread_time()
+    asyncio.run(copy())
+    return time.thread_time() - before_s
+
+
+def _webhook(contender: Contender, *, peer_writes: bool) -> Figures:
+    (port, plain_port), count = free_ports(2), int(_REQUESTS * contender.scale)
+    with running_worker(contender) as worker:
+        worker.put("source", "WebhookSource", topic=TOPIC, port=port, **_JSON)
+        worker.expect(lambda: [each["state"] for each in worker.tasks("source")], equals=["RUNNING"])
+        connector_s = worker_cpu_s(worker, lambda: _post(port, count))
+        library_s = _server_cpu_s(plain_port, count, worker.bootstrap if peer_writes else "")
+        return rates(count, connector_s=connector_s, library_s=library_s)
 
 
 def _sink(contender: Contender, connector: str, url_key: str) -> Figures:
@@ -106,8 +138,7 @@ def _sink(contender: Contender, connector: str, url_key: str) -> Figures:
         return rates(count, connector_s=connector_s, library_s=_client_cpu_s("PUT", server.url, count))
 
 
-@case("FHIR source", OURS)
-def fhir_source(contender: Contender) -> Figures:
+def _fhir_source(contender: Contender, *, peer_writes: bool) -> Figures:
     count = int(2 * _REQUESTS * contender.scale)
     with running_worker(contender) as worker, SmallServer() as server:
 
@@ -124,13 +155,18 @@ def fhir_source(contender: Contender) -> Figures:
         worker.put("source", "FhirSource", topic=TOPIC, **keys, **_JSON)
         worker.expect(lambda: server.calls)
         connector_s = worker_cpu_s(worker, read)
-        library_s = _client_cpu_s("GET", f"{server.url}/Patient?_count=100", count // 100)
+        url, pages = f"{server.url}/Patient?_count=100", count // 100
+        library_s = (
+            _copy_cpu_s(url, pages, worker.bootstrap) if peer_writes else _client_cpu_s("GET", url, pages)
+        )
         return rates(count, connector_s=connector_s, library_s=library_s)
 
 
 CASES = [
-    webhook,
+    Case("webhook source", partial(_webhook, peer_writes=False), OURS),
+    Case("webhook source, beside aiohttp with a producer", partial(_webhook, peer_writes=True), OURS),
     Case("HTTP sink", partial(_sink, connector="HttpSinkConnector", url_key="http_api_url"), OURS),
-    fhir_source,
+    Case("FHIR source", partial(_fhir_source, peer_writes=False), OURS),
+    Case("FHIR source, beside aiohttp with a producer", partial(_fhir_source, peer_writes=True), OURS),
     Case("FHIR sink", partial(_sink, connector="FhirSink", url_key="fhir_url"), OURS),
 ]

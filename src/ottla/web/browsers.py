@@ -1,6 +1,7 @@
 """Keeps web pages from using a service through the browser of its user."""
 
 from collections.abc import Collection, Mapping
+from functools import lru_cache
 from http import HTTPStatus
 from ipaddress import ip_address
 from urllib.parse import urlsplit
@@ -10,6 +11,7 @@ from ottla.web.errors import HttpError
 HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff", "Server": "Ottla"}
 """Of all responses."""
 _FOREIGN = "This service does not take requests from pages of other sites."
+_parse_address = lru_cache(maxsize=16)(ip_address)
 
 
 def check_host(host: str, names: Collection[str]) -> None:
@@ -17,7 +19,7 @@ def check_host(host: str, names: Collection[str]) -> None:
     try:
         name = urlsplit(f"//{host}").hostname or ""
         if name != "localhost" and name not in names:
-            ip_address(name)
+            _parse_address(name)
     except ValueError:
         text = "This service is only for its own machine. Use localhost in the address."
         raise HttpError(HTTPStatus.FORBIDDEN, text) from None

@@ -58,7 +58,7 @@ def test_the_examples_of_the_page_about_fhir_work() -> None:
         with SourceDriver(FhirSource, {**source_keys, "fhir.url": server.url}) as source:
             (record,) = source.read(1)
         with SinkDriver(FhirSink, {**sink_keys, "fhir.url": server.url}) as sink:
-            sink.write(record.value)
+            sink.write(json.dumps(record.value))
     assert (record.topic, record.key) == ("fhir.Patient", "Patient/7")
     assert server.calls[-1][:2] == ("PUT", "/Patient?identifier=urn%3Anorth%3Amrn%7C4711")
 
@@ -137,7 +137,7 @@ def test_repeats_change_nothing_in_hapi_and_the_source_reads_it_all(hapi_url: st
             FhirSink, keys(fhir_url=hapi_url, behavior_on_null_values="delete"), timeout_ms=120_000
         ) as sink:
             sink.write(None, key=f"Observation/{UUID(int=0)}")
-            sink.write({"resourceType": "Patient", "id": "p", "active": False})
+            sink.write({"resourceType": "Patient", "id": str(UUID(int=1)), "active": False})
         assert [each.key for each in source.read(1)] == [f"Patient/{UUID(int=1)}"]
 
 

@@ -74,7 +74,7 @@ def _part(entry: dict[str, Any], origin: str, *, is_request: bool) -> Part:
 
 def _targets(entries: list[dict[str, Any]], parts: list[Part]) -> dict[str, str]:
     """Return the new reference for each name that an entry has had in the bundle."""
-    targets = {}
+    targets: dict[str, str] = {}
     for entry, part in zip(entries, parts, strict=True):
         if part.resource is not None:
             names = entry.get("fullUrl"), reference_to(entry["resource"])

@@ -13,7 +13,7 @@ from urllib.parse import quote, urljoin, urlsplit
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
-from ottla.connect.connectors.fhir.resources import Resource, child, objects
+from ottla.connect.connectors.fhir.resources import Resource, objects
 
 _STORED_MAX: Final = 20
 """Of the resources with the last time, an offset names so many. The others come again after a restart."""
@@ -75,13 +75,15 @@ class Cursor:
         """
         is_following, start, changes = self.next_page is not None, self._time, list[Change]()
         self._horizon_s = self._horizon_s if is_following else horizon_s
+        horizon = datetime.fromtimestamp(max(self._horizon_s, 0), UTC)
         for time, resource in self._matches(page):
-            if self._time == start <= time and time.timestamp() <= self._horizon_s:
+            is_too_young = time > horizon
+            if self._time == start <= time and not is_too_young:
                 self._pass.add(_name(resource))  # also the first later one, which a shift could skip too
             if time > start and is_following and self._pass != self._last_pass:
                 self._repeat_pass()
                 return changes
-            if time.timestamp() > self._horizon_s:
+            if is_too_young:
                 self._finish()
                 return changes
             if change := self._advance(time, resource):
@@ -120,8 +122,12 @@ class Cursor:
         )
 
     def _matches(self, page: Resource) -> list[tuple[datetime, Resource]]:
-        resources = [child(each, "resource") for each in objects(page, "entry")]
-        wanted = [each for each in resources if each.get("resourceType") == self.resource_type]
+        resources = [each.get("resource") for each in objects(page, "entry")]
+        wanted = [
+            each
+            for each in resources
+            if isinstance(each, dict) and each.get("resourceType") == self.resource_type
+        ]
         try:
             times = [parse_instant(each["meta"]["lastUpdated"]) for each in wanted]
         except (ValueError, LookupError, TypeError):

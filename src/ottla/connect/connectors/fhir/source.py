@@ -101,17 +101,18 @@ class FhirSource(Source, ServerKeys, SourceKeys):
         return changes
 
     def _records(self, resource_type: str, change: Change) -> list[SourceRecord]:
-        """Only the last record of a bundle has its offset."""
+        partition = {"type": resource_type}
         try:
-            records = self.to_records(checked(change.resource))
+            return self.to_records(checked(change.resource), partition, change.offset)
         except DataError as error:
-            topic = self.topic_of(resource_type)
-            records = [SourceRecord(topic=topic, value=_as_it_is(change.resource), rejection=str(error))]
-        offsets = [*[None] * (len(records) - 1), change.offset]
-        return [
-            record.replace(source_partition={"type": resource_type}, source_offset=offset)
-            for record, offset in zip(records, offsets, strict=False)
-        ]
+            rejected = SourceRecord(
+                topic=self.topic_of(resource_type),
+                value=_as_it_is(change.resource),
+                source_partition=partition,
+                source_offset=change.offset,
+                rejection=str(error),
+            )
+            return [rejected]
 
 
 def _as_it_is(resource: Resource) -> bytes:

@@ -2,7 +2,7 @@
 
 from typing import Literal
 
-from ottla.connect.api.records import SourceRecord
+from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.settings import Configurable, not_empty, setting
 from ottla.connect.connectors.fhir.bundles import split, whole
 from ottla.connect.connectors.fhir.resources import Resource
@@ -19,14 +19,23 @@ class SourceKeys(Configurable):
     bundle_max_bytes: int = setting(default=1_000_000, at_least=0)
     """The size of the largest bundle that stays whole, as JSON without spaces."""
 
-    def to_records(self, resource: Resource) -> list[SourceRecord]:
-        """Return records with keys such as `Patient/7`. Raises DataError."""
+    def to_records(
+        self, resource: Resource, partition: Position | None = None, offset: Position | None = None
+    ) -> list[SourceRecord]:
+        """Return records with keys such as `Patient/7`. Only the last has the offset. Raises DataError."""
         is_split = resource["resourceType"] == "Bundle" and (
             self.bundle_split == "always" or len(as_json(resource)) > self.bundle_max_bytes
         )
+        parts = split(resource) if is_split else [whole(resource)]
         return [
-            SourceRecord(topic=self.topic_of(part.type), key=part.reference, value=part.resource)
-            for part in (split(resource) if is_split else [whole(resource)])
+            SourceRecord(
+                topic=self.topic_of(part.type),
+                key=part.reference,
+                value=part.resource,
+                source_partition=partition,
+                source_offset=offset if part is parts[-1] else None,
+            )
+            for part in parts
         ]
 
     def topic_of(self, resource_type: str) -> str:
