@@ -17,10 +17,11 @@ from confluent_kafka.schema_registry import (
 )
 from confluent_kafka.schema_registry.common.schema_registry_client import ConfigCompatibilityLevel
 
-from ottla.client.blocking import Admin
+from ottla.client.blocking import Admin, Producer
 from ottla.protocol.config_exception import ConfigException
 from ottla.testing import Kafka, schema_registry
 from tests.schemas.test_avro import record
+from tests.schemas.test_subjects import foreign
 from tests.support.http_calls import call
 
 FIRST, SECOND, WRONG = (
@@ -160,3 +161,13 @@ def test_nothing_is_registered_after_the_topic_was_deleted(kafka: Kafka) -> None
 def test_a_topic_whose_records_expire_is_refused(kafka: Kafka) -> None:
     with pytest.raises(ConfigException, match=r"cleanup\.policy"), schema_registry(kafka, kafka.topic()):
         pass
+
+
+def test_an_id_of_two_schemas_returns_that_of_the_named_subject(kafka: Kafka) -> None:
+    topic = kafka.topic(cleanup_policy="compact")
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for key, value in (foreign("a", 7, "long"), foreign("b", 7, "string")):
+            producer.send(topic, value, key=key)
+    with schema_registry(kafka, topic) as url:
+        found = [call(f"{url}/schemas/ids/7?subject={each}").body["schema"] for each in "ab"]
+    assert found == ['"long"', '"string"']

@@ -68,3 +68,11 @@ def test_a_conflict_names_its_field_and_its_rule(reader: str, writer: str, expec
 def test_an_invalid_file_is_refused_with_the_reason(text: str, name: str, reason: str) -> None:
     with pytest.raises(InvalidSchema, match=reason):
         parse("PROTOBUF", text, [(name, "")])
+
+
+def test_a_value_of_an_enum_keeps_its_number() -> None:
+    ours, theirs = (
+        f'syntax = "proto3"; enum E {{ U = 0; {each} }} message V {{ E e = 1; }}'
+        for each in ("B = 1; A = 2; D = 3;", "A = 1; B = 2; C = 3;")
+    )
+    assert broken("PROTOBUF", ours, theirs) == "E.A ENUM_NUMBER_CHANGED, E.B ENUM_NUMBER_CHANGED"

@@ -9,7 +9,7 @@ import pytest
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import LATEST, Reference, Schema, Version
 from ottla.schemas.subjects.change import Change
-from ottla.schemas.subjects.configuring import set_config, set_mode
+from ottla.schemas.subjects.configuring import delete_mode, set_config, set_mode
 from ottla.schemas.subjects.deleting import delete_subject, delete_version
 from ottla.schemas.subjects.records import Record
 from ottla.schemas.subjects.registering import Registrar
@@ -173,3 +173,35 @@ def test_a_damaged_record_changes_nothing(registry: Registry, value: bytes) -> N
     with pytest.raises(UnknownRecord):
         registry.state.apply(Record(registry.log[0].key, value))
     assert registry.state.versions("s") == [version]
+
+
+def foreign(subject: str, id_: int, text: str, *, magic: int = 1, **more: Any) -> Record:
+    """Return version 1 of a subject, as another registry has written it."""
+    key = {"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": magic}
+    value = {"subject": subject, "version": 1, "id": id_, "schema": json.dumps(text), **more}
+    return Record(json.dumps(key).encode(), json.dumps(value).encode())
+
+
+def test_an_id_that_another_registry_gave_to_two_schemas_is_not_given_again(registry: Registry) -> None:
+    registry.commit(Change(None, [foreign("a", 7, "long"), foreign("b", 7, "string")]))
+    found = [registry.register(*each) for each in (("c", "string"), ("d", "long"), ("e", "string"))]
+    assert [(each.id, each.text) for each in found] == [(8, '"string"'), (9, '"long"'), (8, '"string"')]
+    assert registry.state.ambiguous_ids() == [7]
+
+
+def test_the_id_of_a_skipped_record_is_not_given_again(registry: Registry) -> None:
+    with pytest.raises(UnknownRecord):
+        registry.state.apply(foreign("a", 7, "<a/>", schemaType="XML"))
+    assert registry.register("b", "int").id == 8
+
+
+def test_a_deletion_survives_compaction_if_another_registry_spelled_the_keys_differently(
+    registry: Registry,
+) -> None:
+    config = Record(b'{"subject":"a","magic":0,"keytype":"CONFIG"}', b'{"compatibilityLevel":"NONE"}')
+    mode = Record(b'{"magic":0,"keytype":"MODE"}', b'{"mode":"IMPORT"}')
+    registry.commit(Change(None, [foreign("a", 7, "long", magic=0), config, mode]))
+    registry.delete("a")
+    registry.commit(delete_mode(registry.state, None))
+    state = registry.after_compaction().state
+    assert (state.subjects(), state.configs, state.modes) == ([], {}, {})

@@ -16,7 +16,9 @@ from ottla.protocol.errors import AuthorizationFailed, KafkaError, RecordTooLarg
 from ottla.registry.config import RegistryConfig
 from ottla.registry.topic_reader import TopicReader
 from ottla.schemas.errors import Code, Refusal
+from ottla.schemas.schema import Version
 from ottla.schemas.subjects.change import Change
+from ottla.schemas.subjects.parser import Parser
 from ottla.schemas.subjects.records import Record
 
 Result = TypeVar("Result")
@@ -32,6 +34,8 @@ class Store:
         self.state = self.reader.state
         self._config, self._transactional_id = config, f"schema-registry-{config.topic}"
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="schemas")
+        self._look_up_thread = ThreadPoolExecutor(1, thread_name_prefix="look-ups")
+        self._look_up_parser = Parser(self.state)
         self._writing = asyncio.Lock()
         self._producer: Producer | None = None
         """Only one whose transactions have all committed."""
@@ -43,12 +47,19 @@ class Store:
             async with self.reader.reading():
                 yield
         finally:
-            self._thread.shutdown(wait=False, cancel_futures=True)
+            for each in (self._thread, self._look_up_thread):
+                each.shutdown(wait=False, cancel_futures=True)
             await self._close_producer()
 
     async def compute(self, work: Callable[[], Result]) -> Result:
         """Run a function that parses or compares schemas. Look-ups go on meanwhile."""
         return await asyncio.get_running_loop().run_in_executor(self._thread, work)
+
+    async def serialized(self, version: Version) -> str:
+        """Return a Protobuf schema as a descriptor, without waiting for any comparison. Raises Refusal."""
+        loop = asyncio.get_running_loop()
+        parsed = await loop.run_in_executor(self._look_up_thread, self._look_up_parser.parse, version)
+        return str(parsed.model.serialized)
 
     async def execute(self, command: Callable[[], Change[Result]]) -> Result:
         """Return the result of a command when its records are committed and applied. Raises Refusal."""

@@ -20,6 +20,7 @@ _REFRESH_S: Final = 2
 """How long a read waits for Kafka, before it uses the state as it is."""
 _POLL_S: Final = 0.01
 _ERROR_PAUSE_S: Final = 0.5
+_SHOWN_IDS_MAX: Final = 100
 _log = logging.getLogger("ottla.registry")
 
 
@@ -51,6 +52,13 @@ class TopicReader:
                 tasks = [asyncio.create_task(each) for each in (self._read(), self._watch_outages())]
                 try:
                     await self.catch_up()
+                    if ids := self.state.ambiguous_ids():
+                        _log.warning(
+                            "Each of the ids %s stands for different schemas in %s. A client that names no "
+                            "subject can get the wrong one.",
+                            ids[:_SHOWN_IDS_MAX],
+                            self._config.topic,
+                        )
                     yield
                 finally:
                     for each in tasks:

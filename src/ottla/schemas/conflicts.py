@@ -6,6 +6,8 @@ from ottla.schemas.errors import InvalidSchema, shown
 
 _STEPS_MAX: Final = 300_000
 """About two seconds."""
+PATH_LENGTH_MAX: Final = 250
+"""More than a message shows. In a recursive schema, a path could repeat a long name many times."""
 
 
 class Rule(NamedTuple):
@@ -40,8 +42,15 @@ class Conflict(NamedTuple):
 class Budget:
     """Bounds the work of one request. Small schemas can need exponentially many steps."""
 
-    def __init__(self) -> None:
-        self._steps = _STEPS_MAX
+    def __init__(self, steps: int = _STEPS_MAX) -> None:
+        self._steps = steps
+        self._paid: set[str] = set()
+
+    def spend_once(self, key: str, steps: int) -> None:
+        """Count work whose result is cached. Raises InvalidSchema."""
+        if key not in self._paid:
+            self._paid.add(key)
+            self.spend(steps)
 
     def spend(self, steps: int = 1) -> None:
         """Raises InvalidSchema."""

@@ -107,8 +107,7 @@ class Call:
         """Return the JSON of a version. With `format=serialized`, Protobuf is a descriptor in base64."""
         shown: dict[str, Any] = to_builtins(version)
         if version.kind == "PROTOBUF" and self.request.parameter("format") == "serialized":
-            parsed = await self.store.compute(lambda: self.registrar.parser.parse(version))
-            shown["schema"] = parsed.model.serialized
+            shown["schema"] = await self.store.serialized(version)
         return (
             shown
             if with_place

@@ -21,12 +21,12 @@ async def list_schemas(call: Call) -> object:
 
 
 async def get_schema(call: Call) -> object:
-    shown = await call.shown((await _versions(call))[0], with_place=False)
+    shown = await call.shown(await _version(call), with_place=False)
     return {**shown, "maxId": call.store.state.last_id} if call.flag("fetchMaxId") else shown
 
 
 async def get_text(call: Call) -> object:
-    return (await call.shown((await _versions(call))[0]))["schema"].encode()
+    return (await call.shown(await _version(call)))["schema"].encode()
 
 
 async def list_subjects(call: Call) -> object:
@@ -42,6 +42,12 @@ async def _places(call: Call) -> list[tuple[str, int]]:
     return sorted(
         (each.subject, each.version) for each in versions if call.flag("deleted") or not each.is_deleted
     )
+
+
+async def _version(call: Call) -> Version:
+    """Prefer the subject that a deserializer names: another registry may have given its id twice."""
+    versions, subject = await _versions(call), call.request.parameter("subject").removeprefix(":.:")
+    return next((each for each in versions if each.subject == subject), versions[0])
 
 
 async def _versions(call: Call) -> list[Version]:

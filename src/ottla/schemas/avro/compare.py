@@ -6,7 +6,7 @@ from typing import Any, Final
 from ottla.schemas.assumptions import Assumptions
 from ottla.schemas.avro.types import Field, Type
 from ottla.schemas.avro.values import is_scalar_of
-from ottla.schemas.conflicts import Budget, Conflict, Rule
+from ottla.schemas.conflicts import PATH_LENGTH_MAX, Budget, Conflict, Rule
 
 _PROMOTIONS: Final = {
     "int": ("long", "float", "double"),
@@ -69,6 +69,7 @@ class _Comparison:
         self._budget, self._assumptions = budget, Assumptions(budget)
 
     def conflicts(self, reader: Type, writer: Type, path: str) -> list[Conflict]:
+        path = path[:PATH_LENGTH_MAX]
         return self._assumptions.conflicts((reader, writer), lambda: self._compare(reader, writer, path))
 
     def _compare(self, reader: Type, writer: Type, path: str) -> Iterator[Conflict]:
@@ -77,9 +78,10 @@ class _Comparison:
                 yield from self.conflicts(reader, branch, path)
         elif reader.kind == "union":
             self._budget.spend(len(reader.inner) // 10)
-            chosen = _branch_for(writer, reader)
-            missing = [_BRANCH.at(path, ours=reader, theirs=writer)]
-            yield from missing if chosen is None else self.conflicts(chosen, writer, path)
+            if (chosen := _branch_for(writer, reader)) is None:
+                yield _BRANCH.at(path, ours=reader, theirs=writer)
+            else:
+                yield from self.conflicts(chosen, writer, path)
         elif not _can_read_kind(reader, writer):
             yield _TYPE.at(path, ours=reader, theirs=writer)
         elif not _has_name_of(reader, writer):
@@ -114,7 +116,8 @@ class _Comparison:
 
     def _is_value(self, value: Any, type_: Type) -> bool:
         """Return whether JSON is a valid default. Registries accept others, but readers fail with them."""
-        self._budget.spend()
+        symbols = type_.attributes["symbols"] if type_.kind == "enum" else ()
+        self._budget.spend(1 + len(type_.fields) // 10 + len(symbols) // 100)
         match type_.kind, value:
             case "union", _:
                 return any(self._is_value(value, each) for each in type_.inner)

@@ -13,6 +13,8 @@ from ottla.schemas.parsed import Dependencies, Parsed
 
 _NAME: Final = re.compile(r"[^\W\d]\w*")
 """Like Java's library, which also accepts letters that are not ASCII."""
+_NAME_LENGTH_MAX: Final = 1_000
+"""Of a full name. Each type has a copy of its namespace."""
 _INNER_KEYS: Final = {"array": "items", "map": "values"}
 
 
@@ -65,6 +67,8 @@ class _Parser:
         if schema.get("namespace") is not None:
             namespace = _required(schema, "namespace", str)
         name = full_name(_required(schema, "name", str), namespace)
+        if len(name) > _NAME_LENGTH_MAX:
+            raise InvalidSchema(f"the name {shown(name)} has more than {_NAME_LENGTH_MAX} characters.")
         kind = "record" if schema["type"] == "error" else schema["type"]
         defined = Type(kind, _without(schema, "type", "name", "namespace", "fields"), name)
         _check_names("The names of types", [defined.simple_name])

@@ -10,11 +10,14 @@ from ottla.schemas.conflicts import Budget
 from ottla.schemas.json_schema.nodes import ANYTHING, TYPES, Node, Parts, enum_of, parts_of, type_of
 
 _ALL_VALUES: Final = {"null": enum_of([None]), "boolean": enum_of([False, True])}
+_COMPILATION_STEPS: Final = 1_000
+"""So many that the cache holds all patterns of one request."""
 
 
 class Case(NamedTuple):
     """A set of values. It can be larger than what the schema allows, but never smaller."""
 
+    budget: Budget
     parts: Parts
     type: str
     """`number` stands for the numbers that are not integers."""
@@ -28,20 +31,25 @@ class Case(NamedTuple):
 
     @property
     def required(self) -> frozenset[str]:
-        return frozenset().union(*self.all("required"))
+        return frozenset(self._names("required"))
 
     @property
     def declared(self) -> list[str]:
         """The names of the declared properties."""
-        return list({name: None for each in self.all("properties") for name in each})
+        return list(dict.fromkeys(self._names("properties")))
 
     def of_property(self, name: str) -> list[Node]:
-        return [each for part in self.parts for each in of_property(part, name, is_certain=True)]
+        return [each for part in self.parts for each in of_property(part, name, self.budget, is_certain=True)]
+
+    def _names(self, keyword: str) -> list[str]:
+        names = [name for each in self.all(keyword) for name in each]
+        self.budget.spend(len(names) // 10)
+        return names
 
 
 def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = frozenset()) -> Iterator[Case]:
     """Yield cases that cover all values that all `nodes` allow. `done` are the lists that are split."""
-    parts = parts_of(nodes)
+    parts = parts_of(nodes, budget)
     budget.spend(1 + len(parts))
     lists = (part[key] for part in parts for key in ("anyOf", "oneOf") if key in part)
     if (branches := next((each for each in lists if id(each) not in done), None)) is not None:
@@ -53,20 +61,21 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
         if all(type_ in part.get("type", TYPES) for part in parts):
             values = enums[0] if enums else _ALL_VALUES.get(type_)
             if values is None:
-                yield Case(parts, type_)
+                yield Case(budget, parts, type_)
                 continue
             budget.spend(len(values) * len(enums) // 10)
             for json, value in values.items():
                 if type_of(value) == type_ and all(json in each for each in enums):
-                    yield Case(parts, type_, json, value)
+                    yield Case(budget, parts, type_, json, value)
 
 
-def of_property(node: Node, name: str, *, is_certain: bool) -> list[Node]:
+def of_property(node: Node, name: str, budget: Budget, *, is_certain: bool) -> list[Node]:
     """Return the schemas that a node has for a property.
 
     If a pattern can't be evaluated, `is_certain` leaves out what may apply, and otherwise includes it.
     """
-    results = [(matches(pattern, name), each) for pattern, each in node.get("patternProperties", {}).items()]
+    patterns = node.get("patternProperties", {})
+    results = [(matches(pattern, name, budget), each) for pattern, each in patterns.items()]
     found = [each for result, each in results if result or (result is None and not is_certain)]
     if name in node.get("properties", ()):
         return [node["properties"][name], *found]
@@ -80,13 +89,15 @@ def of_item(node: Node, index: int) -> Node:
     return found
 
 
-def matches(pattern: str, text: str) -> bool | None:
+def matches(pattern: str, text: str, budget: Budget) -> bool | None:
     """Search in linear time. Returns None for a pattern that needs backtracking, or is invalid."""
+    budget.spend_once(pattern, _COMPILATION_STEPS)
     compiled = _compiled(pattern)
+    budget.spend(1 if compiled is None else 1 + len(text) * compiled.programsize // 1_000)
     return None if compiled is None else compiled.search(text) is not None
 
 
-@lru_cache(64)
+@lru_cache(300)
 def _compiled(pattern: str) -> Any:
     options = re2.Options()
     options.log_errors, options.max_mem = False, 2**18

@@ -8,7 +8,7 @@ from itertools import product
 from typing import Any, Final
 
 from ottla.schemas.assumptions import Assumptions
-from ottla.schemas.conflicts import Budget, Conflict
+from ottla.schemas.conflicts import PATH_LENGTH_MAX, Budget, Conflict
 from ottla.schemas.json_schema import rules
 from ottla.schemas.json_schema.cases import Case, cases_of, of_item, of_property
 from ottla.schemas.json_schema.limits import LIMITS, keeps_limit
@@ -39,7 +39,8 @@ class _Comparison:
 
     def conflicts(self, reader: Node, writers: Iterable[Node], path: str) -> list[Conflict]:
         """Compare a reader with the values that all `writers` allow."""
-        parts = parts_of(writers)
+        parts = parts_of(writers, self._budget)
+        path = path[:PATH_LENGTH_MAX]
         self._budget.spend(len(parts))
 
         def compare_cases() -> Iterator[Conflict]:
@@ -93,16 +94,17 @@ class _Comparison:
 
     def _of_properties(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         required, declared = case.required, dict.fromkeys(case.declared)
-        self._budget.spend((len(required) + len(declared)) // 10)
+        self._budget.spend(len(reader.get("required", ())) // 10)
         for name in sorted(reader.get("required", frozenset()) - required):
             yield rules.REQUIRED.at(f"{path}.{name}")
-        patterns = sum(len(each.get("patternProperties", ())) for each in (reader, *case.parts))
         for name in declared | reader.get("properties", {}):
-            self._budget.spend(patterns + len(case.parts))
+            self._budget.spend(len(case.parts))
             writers = case.of_property(name)
-            is_unknown = name not in declared and name not in required and not parts_of(writers)
+            is_unknown = name not in declared and name not in required and not parts_of(writers, self._budget)
             for each in (
-                () if is_unknown and self._is_lenient else of_property(reader, name, is_certain=False)
+                ()
+                if is_unknown and self._is_lenient
+                else of_property(reader, name, self._budget, is_certain=False)
             ):
                 conflicts = self.conflicts(each, writers, f"{path}.{name}")
                 if conflicts and (each is NOTHING or is_unknown):
@@ -118,7 +120,7 @@ class _Comparison:
         for pattern, ours in [*patterns.items(), (None, reader.get("additionalProperties", ANYTHING))]:
             for writers in product(*(_of_others(each, pattern, patterns) for each in case.parts)):
                 self._budget.spend(len(patterns))
-                is_open = not parts_of(writers)
+                is_open = not parts_of(writers, self._budget)
                 if not (is_open and self._is_lenient and case.declared):
                     conflicts = self.conflicts(ours, writers, f"{path}.*")
                     yield from (
@@ -164,6 +166,7 @@ class _Comparison:
             return ours.keys() == theirs.keys() and all(self._is_equal(v, theirs[k]) for k, v in ours.items())
         if isinstance(ours, list) and isinstance(theirs, list):
             return len(ours) == len(theirs) and all(map(self._is_equal, ours, theirs))
+        self._budget.spend(len(ours) // 100 if isinstance(ours, frozenset) else 0)
         return bool(ours == theirs)
 
 

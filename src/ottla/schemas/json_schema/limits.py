@@ -30,7 +30,7 @@ def keeps_limit(case: Case, keyword: str, limit: Any) -> bool:
             steps = [*own, *[1] * (case.type == "integer"), *[case.value] * (case.json is not None)]
             return any(Fraction(str(each)) % Fraction(str(limit)) == 0 for each in steps)
         case "pattern":
-            return case.json is not None and bool(matches(limit, case.value))
+            return case.json is not None and bool(matches(limit, case.value, case.budget))
         case "format" | "contentEncoding" | "uniqueItems":
             return not limit
     sizes = [*own, *([] if case.json is None else [len(case.value)])]

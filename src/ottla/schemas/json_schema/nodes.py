@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
+from ottla.schemas.conflicts import Budget
 from ottla.schemas.json_text import write_json
 
 TYPES: Final = ("null", "boolean", "integer", "number", "string", "array", "object")
@@ -27,11 +28,12 @@ Parts = tuple[Node, ...]
 """Nodes that all apply to one value."""
 
 
-def parts_of(nodes: Iterable[Node]) -> Parts:
+def parts_of(nodes: Iterable[Node], budget: Budget) -> Parts:
     """Return the nodes with all that their `allOf` includes, except those that restrict nothing."""
     found = list(dict.fromkeys(nodes))
     known = set(found)
     for node in found:  # also visits the nodes that the loop appends
+        budget.spend(len(node.get("allOf", ())) // 2)
         new = [each for each in dict.fromkeys(node.get("allOf", ())) if each not in known]
         known.update(new)
         found += new

@@ -37,6 +37,12 @@ _NUMBER: Final = Rule(
     "Keep the number.",
     "Keep the number.",
 )
+_ENUM_NUMBER: Final = Rule(
+    "ENUM_NUMBER_CHANGED",
+    "it has the number {theirs} in {writer}, and {ours} in {reader}, so it would be read as another value.",
+    "Keep the number, and add new values at the end.",
+    "Keep the number, and add new values at the end.",
+)
 _REQUIRED: Final = Rule(
     "REQUIRED_FIELD_ADDED",
     "{reader} requires this field, and {writer} can leave it out.",
@@ -134,6 +140,15 @@ class _Comparison:
             yield _REPEATED.at(ours.full_name)
         elif ours.message_type is not None:
             yield from self._of_message(ours.message_type, theirs.message_type)
+        elif read == written == "enum":
+            pair = ours.enum_type.full_name, theirs.enum_type.full_name, "enum"
+            yield from self.assumptions.conflicts(pair, lambda: _of_values(ours.enum_type, theirs.enum_type))
+
+
+def _of_values(reader: Any, writer: Any) -> Iterator[Conflict]:
+    for theirs in writer.values:
+        if (ours := reader.values_by_name.get(theirs.name)) is not None and ours.number != theirs.number:
+            yield _ENUM_NUMBER.at(f"{reader.full_name}.{ours.name}", ours=ours.number, theirs=theirs.number)
 
 
 def _kind(field: Any) -> str:

@@ -32,7 +32,7 @@ def delete_config(state: State, subject: str | None) -> Change[dict[str, Any]]:
     if subject is not None and subject not in state.configs:
         raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
     check_writable(state, subject)
-    return Change(state.stored_config(subject), [config_record(subject, None)])
+    return Change(state.stored_config(subject), state.tombstones(config_record(subject, None)))
 
 
 def find_mode(state: State, subject: str | None, *, is_inherited: bool = False) -> str:
@@ -57,4 +57,4 @@ def delete_mode(state: State, subject: str | None) -> Change[str]:
     """Return the mode that applied before. Raises Refusal."""
     if subject is not None and subject not in state.modes:
         raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
-    return Change(state.modes.get(subject, "READWRITE"), [mode_record(subject, None)])
+    return Change(state.modes.get(subject, "READWRITE"), state.tombstones(mode_record(subject, None)))

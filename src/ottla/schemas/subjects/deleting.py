@@ -50,9 +50,10 @@ def _delete(state: State, versions: Sequence[Version], is_permanent: bool) -> li
                     f"version={version.version}}}. Delete the schema with the id {user.id} first.",
                 )
     if is_permanent:
-        return [records.last_id_record(state.last_id), *map(records.tombstone, versions)]
+        tombstones = (each for version in versions for each in state.tombstones(records.tombstone(version)))
+        return [records.last_id_record(state.last_id), *tombstones]
     changes = [records.version_record(structs.replace(each, is_deleted=True)) for each in versions]
     if len(versions) == len(state.versions(subject)):  # the subject ends
-        changes += [records.config_record(subject, None)] * (subject in state.configs)
-        changes += [records.mode_record(subject, None)] * (subject in state.modes)
+        changes += state.tombstones(records.config_record(subject, None)) * (subject in state.configs)
+        changes += state.tombstones(records.mode_record(subject, None)) * (subject in state.modes)
     return changes

@@ -77,8 +77,7 @@ class Registrar:
         """Add a schema of another registry with its id, and without a check of compatibility."""
         state, schema = self._state, self._prepared(schema, normalize=False)
         namesakes = state.with_id(id_)
-        owners = [*namesakes[:1], *state.with_id(guid)[:1]]
-        is_same = all(self._among([each], schema, normalize=False) for each in owners)
+        is_same = self._all_have([*namesakes, *state.with_id(guid)], schema)
         for each in namesakes if is_same else ():
             if each.subject == subject and number in (0, each.version) and not each.is_deleted:
                 return Change(each)
@@ -106,10 +105,15 @@ class Registrar:
         """Return the id and the GUID that a schema has in any subject, or new ones."""
         guid = schema.guid_for(self.parser.parse(schema).identity)
         while known := self._state.with_id(guid):
-            if self._among(known[:1], schema, normalize=False):  # MD5 has collisions
+            # MD5 has collisions, and another registry may have given one id to different schemas.
+            if self._all_have(self._state.with_id(known[0].id), schema):
                 return known[0].id, guid
             guid = schema.guid_for(guid)
         return self._state.last_id + 1, guid
+
+    def _all_have(self, versions: Sequence[Version], schema: Schema) -> bool:
+        distinct = {each.guid: each for each in versions}.values()
+        return all(self._among([each], schema, normalize=False) for each in distinct)
 
     def _next_version(self, subject: str) -> int:
         return 1 + max((each.version for each in self._state.versions(subject, with_deleted=True)), default=0)

@@ -13,10 +13,14 @@ Place = tuple[str, int]
 """A subject and a version."""
 
 
-class _Key(Struct):
+class _Key(Struct, frozen=True):
     keytype: str
     subject: str | None = None
     version: int = 0
+
+
+class _WithId(Struct):
+    id: int
 
 
 class UnknownRecord(Exception):
@@ -38,6 +42,8 @@ class State:
         self._by_id: dict[int | str, dict[Place, Version]] = {}
         """By id, and by GUID."""
         self._by_referenced: dict[Place, dict[Place, Version]] = {}
+        self._spellings: dict[_Key, tuple[bytes, ...]] = {}
+        """The bytes of each key that has a value. Registries differ in their order of fields and `magic`."""
 
     def subjects(self) -> list[str]:
         """Return the names of all subjects, also of the soft deleted ones."""
@@ -54,6 +60,16 @@ class State:
     def with_id(self, id_or_guid: int | str) -> list[Version]:
         return list(self._by_id.get(id_or_guid, {}).copy().values())
 
+    def ambiguous_ids(self) -> list[int]:
+        """Return the ids that another registry has given to different texts."""
+        ids = (each for each in self._by_id.copy() if isinstance(each, int))
+        return sorted(each for each in ids if len({version.text for version in self.with_id(each)}) > 1)
+
+    def tombstones(self, tombstone: Record) -> list[Record]:
+        """Return a tombstone for each spelling of its key. After compaction, any other would apply again."""
+        spellings = self._spellings.get(json.decode(tombstone.key, type=_Key), ())
+        return [Record(each, None) for each in spellings] or [tombstone]
+
     def referring_to(self, version: Version) -> list[Version]:
         return list(self._by_referenced.get((version.subject, version.version), {}).copy().values())
 
@@ -69,7 +85,7 @@ class State:
         return common if common == "READONLY_OVERRIDE" else self.modes.get(subject, common)
 
     def apply(self, record: Record) -> None:
-        """Raises UnknownRecord, and then changes nothing."""
+        """Raises UnknownRecord, and then only reserves the id that the record has."""
         try:
             key = json.decode(record.key, type=_Key)
             if (key.subject or "").startswith(":."):
@@ -80,8 +96,15 @@ class State:
                 self._apply_other(key, record.value and json.decode(record.value, type=dict))
         except (MsgspecError, RecursionError, UnicodeError):
             raise UnknownRecord("It does not have the format of a schema registry.") from None
+        others = tuple(each for each in self._spellings.get(key, ()) if each != record.key)
+        if spellings := others if record.value is None else (*others, record.key):
+            self._spellings[key] = spellings
+        else:
+            self._spellings.pop(key, None)
 
     def _apply_version(self, key: _Key, value: bytes | None) -> None:
+        if value is not None:  # topics can have data with this id, even if the rest is unknown
+            self.last_id = max(self.last_id, json.decode(value, type=_WithId, strict=False).id)
         new = None if value is None else json.decode(value, type=Version, strict=False)
         if new is not None and (new.subject, new.version) != (key.subject, key.version):
             raise UnknownRecord("Its key and its value name different versions.")
@@ -125,8 +148,6 @@ class State:
                 del index[key][place]
                 if not index[key]:
                     del index[key]
-        if new is not None:
-            self.last_id = max(self.last_id, new.id)
 
     def _entries(self, version: Version) -> list[tuple[dict[Any, dict[Any, Any]], Any, Any]]:
         """Return each index that has a version, with its outer and its inner key."""
