@@ -240,3 +240,42 @@ def test_the_sink_makes_a_copy_and_never_stores_a_placeholder(database: Database
                     sink.write(record.value, key=record.key, schema=record.value_schema)
         query = "select to_jsonb(t) from {} t order by id"
         assert database.execute(query.format(f"{table}_copy")) == database.execute(query.format(table))
+
+
+def test_a_connector_takes_no_table_out_of_a_shared_publication(database: Database) -> None:
+    database.execute(f"{BEDS}; create table wards (id int primary key)")
+    mode = {"publication_autocreate_mode": "filtered"}
+    with (
+        streaming(database, table_include_list="public.beds", **mode),
+        streaming(database, table_include_list="public.wards", slot_name=f"{database.name}_b", **mode),
+    ):
+        published = database.execute("select tablename from pg_publication_tables order by 1")
+    assert published == [("beds",), ("wards",)]
+
+
+def test_a_delete_never_gets_the_key_of_another_row(database: Database) -> None:
+    database.execute(BEDS)
+    with streaming(database, message_key_columns="public.beds:bpm") as source:
+        database.execute("insert into beds values (1, 5); update beds set id = 2; delete from beds")
+        records = source.read(3)
+    assert [(each.key, each.value["op"]) for each in records] == [
+        ({"bpm": 5}, "c"),
+        ({"bpm": 5}, "u"),
+        (None, "d"),
+    ]
+
+
+def test_a_default_is_rounded_to_the_scale_of_its_column(database: Database) -> None:
+    database.execute("create table t (n numeric(5, 2) not null default 1.235); insert into t default values")
+    with capture(database) as source:
+        (record,) = source.read(1)
+    assert record.value_schema is not None
+    assert record.value_schema.fields["after"].fields["n"].default == record.value["after"]["n"]
+
+
+def test_the_log_names_a_partitioned_table_whose_rows_are_not_captured(
+    database: Database, caplog: pytest.LogCaptureFixture
+) -> None:
+    database.execute(f"{BEDS} partition by range (id); create table rest partition of beds default")
+    with streaming(database, table_include_list="public.beds"):
+        assert "publish.via.partition.root" in caplog.text

@@ -183,3 +183,55 @@ def test_the_password_of_the_workers_user_is_not_used(
 def test_a_wrong_password_fails_the_task_and_is_not_shown(database: Database) -> None:
     with pytest.raises(ConnectError, match=r"^(?!.*hush).*refuses.*password authentication failed"):
         sink_of(database, connection_password="hush")
+
+
+@pytest.mark.parametrize(
+    ("kind", "value", "stored"),
+    [
+        ("bytea", "aGk=", r"\x6869"),
+        ("timestamp", "2024-01-01T10:00:00+02:00", "2024-01-01 08:00:00"),
+        ("timestamptz(3)", 1000, "1970-01-01 00:00:01+00"),
+        ("jsonb", "x", '"x"'),
+        ("numeric[]", [1, 2.5], "{1,2.5}"),
+        ("numeric", "POSITIVE_INFINITY", "Infinity"),
+        ("hstore", {'a"': None}, r'"a\""=>NULL'),
+        ("hstore", '{"a": "b"}', '"a"=>"b"'),
+        ("hstore", '"a"=>"b"', '"a"=>"b"'),
+    ],
+)
+def test_a_type_and_its_domain_store_the_same(
+    database: Database, kind: str, value: object, stored: str
+) -> None:
+    database.execute(f"create extension hstore; create domain d as {kind}; create table test (a {kind}, b d)")
+    with sink_of(database) as sink:
+        sink.write({"a": value, "b": value})
+    with database.connect(options="-c TimeZone=UTC") as connection:
+        assert connection.execute("select a::text, b::text from test").fetchall() == [(stored, stored)]
+
+
+def test_a_value_that_its_column_would_misread_is_a_wrong_record(database: Database) -> None:
+    database.execute("create extension hstore; create table test (day date, at timestamp, pairs hstore)")
+    for value in ({"day": 1_700_000_000_000}, {"at": 1e19}, {"pairs": "a"}):
+        with sink_of(database) as sink, pytest.raises(DataError, match="does not fit"):
+            sink.write(value)
+
+
+def test_a_table_whose_name_would_be_cut_is_refused(database: Database) -> None:
+    with (
+        sink_of(database, auto_create=True, table_name_format="t" * 64) as sink,
+        pytest.raises(ConnectError, match="63 bytes"),
+    ):
+        sink.write({"a": 1})
+
+
+@pytest.mark.parametrize("keys", [{}, {"query": "select * from t", "topic_prefix": "t"}])
+def test_the_source_reads_domains_and_arrays_of_any_type(database: Database, keys: dict[str, Any]) -> None:
+    database.execute("""
+        create domain serial_number as int; create domain flag as bool; create domain blob as bytea;
+        create type mood as enum ('a', 'b c');
+        create table t (id serial_number primary key, f flag, b blob, m mood[], n serial_number[]);
+        insert into t values (1, true, 'hi', '{a,b c}', '{1,22}')
+    """)
+    with source_of(database, incrementing_column_name="id", **keys) as source:
+        (record,) = source.read(1)
+    assert record.value == {"id": 1, "f": True, "b": b"hi", "m": ["a", "b c"], "n": ["1", "22"]}

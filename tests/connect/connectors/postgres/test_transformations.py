@@ -69,3 +69,15 @@ def test_an_update_of_the_outbox_can_fail_the_task() -> None:
     assert EventRouter().apply(event("u", after=OUTBOX)) is None
     with pytest.raises(ConnectError, match="updated"):
         EventRouter(table_op_invalid_behavior="fatal").apply(event("u", after=OUTBOX))
+
+
+def test_a_tombstone_has_the_header_of_a_delete() -> None:
+    extract = ExtractNewRecordState.configured({"add.headers": "op,table", "drop.tombstones": "false"})
+    tombstone = extract.apply(Record(topic="t", value=None))
+    assert tombstone is not None
+    assert [each[:2] for each in tombstone.headers] == [("__op", "d")]
+
+
+def test_a_timestamp_that_is_no_time_is_a_wrong_record() -> None:
+    with pytest.raises(DataError, match="column at"):
+        EventRouter(table_field_event_timestamp="at").apply(event("c", after=OUTBOX | {"at": "soon"}))

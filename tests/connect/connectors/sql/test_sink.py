@@ -127,3 +127,9 @@ def test_a_missing_table_is_not_the_fault_of_a_record(db: Sqlite) -> None:
 def test_settings_that_need_a_key_are_refused_without_one(db: Sqlite, keys: dict[str, object]) -> None:
     with pytest.raises(ConfigException, match=r"pk\.mode"):
         SinkDriver(SqlSink, db.config(**keys))
+
+
+def test_a_row_with_the_field_names_of_an_event_is_a_row(db: Sqlite) -> None:
+    with SinkDriver(SqlSink, db.config(auto_create=True)) as sink:
+        sink.write({"op": "u", "source": "ward", "before": {"a": 1}, "after": {"a": 2}})
+    assert db.execute("select op, source, after from test") == [("u", "ward", '{"a":2}')]

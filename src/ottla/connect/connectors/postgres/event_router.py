@@ -116,14 +116,16 @@ class EventRouter(Transformation):
         return {field: each for field, (each, _) in parts.items()}, struct
 
     def _timestamp_ms(self, row: "_Row") -> int | None:
-        value, schema = (
-            row[self.table_field_event_timestamp] if self.table_field_event_timestamp else (None, None)
-        )
-        if isinstance(value, str | date):
-            return to_ms(datetime.fromisoformat(value) if isinstance(value, str) else value)
-        return (
-            None if value is None else int(value) // _PER_MS.get((schema.name if schema else None) or "", 1)
-        )
+        column = self.table_field_event_timestamp
+        value, schema = row[column] if column else (None, None)
+        if value is None:
+            return None
+        try:
+            if isinstance(value, str | date):
+                return to_ms(datetime.fromisoformat(value) if isinstance(value, str) else value)
+            return int(value) // _PER_MS.get((schema.name if schema else None) or "", 1)
+        except (ValueError, TypeError, OverflowError):
+            raise DataError(f"The column {column} has no time. Check table.field.event.timestamp.") from None
 
 
 class _Row:

@@ -61,9 +61,8 @@ class Events:
         try:
             return self._records(table, change, place, offset, ops)
         except DataError as error:
-            texts = msgspec.json.encode(
-                {"op": change.op, "before": change.old, "after": change.new}, enc_hook=_null
-            )
+            before, after = table.texts(change.old), table.texts(change.new)
+            texts = msgspec.json.encode({"op": change.op, "before": before, "after": after}, enc_hook=_null)
             where = {"source_partition": self.partition, "source_offset": offset}
             return [SourceRecord(topic=table.topic, value=texts, rejection=str(error), **where)]  # type: ignore[arg-type]
 
@@ -85,7 +84,7 @@ class Events:
         is_full = table.relation.identity == "f"
         before = None if old is None else table.values(old, table.fields, is_partial=not is_full)
         after = None if new is None else table.values(new, table.fields)
-        old_key = table.values(old, table.key, is_partial=True) if old and table.key else None
+        old_key = table.values(old, table.key, is_partial=True) if old and table.has_old_keys else None
         key = table.values(new, table.key) if new and table.key else old_key
         steps: list[tuple[str, Any, Any, Any, tuple[Header, ...]]]
         if op == "u" and old_key is not None and old_key != key:
@@ -111,7 +110,7 @@ class Events:
                     source_partition=self.partition,
                 )
                 records.append(record)
-                if op == "d" and self._has_tombstones:
+                if op == "d" and self._has_tombstones and (key or not table.key):
                     records.append(record.replace(value=None, value_schema=None))
         if records and offset is not None:
             records[-1] = records[-1].replace(source_offset=offset)

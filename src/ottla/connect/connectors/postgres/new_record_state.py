@@ -90,7 +90,10 @@ class ExtractNewRecordState(ReadsFields):
     def apply(self, record: Record) -> Record | None:
         event, schema = record.value, record.value_schema
         if event is None:
-            return record if self._keeps_tombstones else None
+            ops = (
+                Header(each.name, "d", Schema(Type.STRING)) for each in self._headers if each.field == "op"
+            )
+            return record.replace(headers=(*record.headers, *ops)) if self._keeps_tombstones else None
         if not isinstance(event, dict) or not is_event(event):
             return record
         is_delete = event["op"] == "d"

@@ -13,6 +13,17 @@ _TABLES: Final = """
     WHERE relkind IN ('r', 'p') AND relpersistence = 'p'
         AND c.oid >= 16384 AND nspname <> 'information_schema'
 """
+_MEMBERS: Final = """
+    SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON p.oid = prpubid
+        JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE pubname = %s
+"""
+_PARTITIONS: Final = """
+    SELECT r.oid, rn.nspname, r.relname, n.nspname, c.relname
+    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+        JOIN pg_class r ON r.oid = pg_partition_root(c.oid) JOIN pg_namespace rn ON rn.oid = r.relnamespace
+    WHERE c.relispartition AND c.relkind = 'r'
+"""
 _PUBLISHED: Final = """
     SELECT c.oid, nspname, relname, relreplident::text, relkind = 'p',
         to_jsonb(t) -> 'attnames', to_jsonb(t) ->> 'rowfilter',
@@ -55,20 +66,44 @@ async def ensure_publication(session: Session, keys: CaptureKeys) -> None:
     if not found and mode == "all_tables":
         await _define(session, keys, f"CREATE PUBLICATION {name} FOR ALL TABLES{options}")
     elif mode == "filtered" and found != [(True,)]:
-        tables = ", ".join(
-            identifier(*each) for each in await session.query(_TABLES) if keys.captures_table(*each)
-        )
-        if not tables:
-            raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
-        create = f"CREATE PUBLICATION {name} FOR TABLE {tables}{options}"
-        await _define(session, keys, f"ALTER PUBLICATION {name} SET TABLE {tables}" if found else create)
+        await _add_captured_tables(session, keys, None if found else options)
     published = await published_tables(session, keys)
     _warn(published, keys)
+    await _warn_of_partitions(session, keys, published)
     plain = await session.query(f"{_TABLES} AND relkind = 'r' AND NOT relispartition")
     missing = set(plain) - {(each.schema, each.name) for each in published}
     if names := sorted(".".join(each) for each in missing if keys.captures_table(*each)):
         _log.warning(
             "These tables are not captured, because the publication %s lacks them: %s", name, ", ".join(names)
+        )
+
+
+async def _add_captured_tables(session: Session, keys: CaptureKeys, options_of_new: str | None) -> None:
+    """No table is taken out, because another connector may use the same publication."""
+    name = identifier(keys.publication_name)
+    captured = [each for each in await session.query(_TABLES) if keys.captures_table(*each)]
+    if not captured:
+        raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
+    members = set(await session.query(_MEMBERS, keys.publication_name))
+    tables = ", ".join(f"ONLY {identifier(*each)}" for each in captured if each not in members)
+    if options_of_new is not None:
+        await _define(session, keys, f"CREATE PUBLICATION {name} FOR TABLE {tables}{options_of_new}")
+    elif tables:
+        await _define(session, keys, f"ALTER PUBLICATION {name} ADD TABLE {tables}")
+
+
+async def _warn_of_partitions(session: Session, keys: CaptureKeys, published: list[Published]) -> None:
+    oids = {each.oid for each in published}
+    names = {
+        f"{schema}.{name}"
+        for oid, schema, name, *partition in await session.query(_PARTITIONS)
+        if oid not in oids and keys.captures_table(schema, name) and not keys.captures_table(*partition)
+    }
+    if names:
+        _log.warning(
+            "Rows of these partitioned tables are not captured: %s. Add their partitions to "
+            "table.include.list, or set publish.via.partition.root=true with a new publication.",
+            ", ".join(sorted(names)),
         )
 
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from decimal import ROUND_HALF_UP, Decimal
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
@@ -72,11 +73,18 @@ def field_of(at: int, column: Column, codec: Codec) -> Field:
     value = codec.decode(codec.zero)
     if literal := _LITERAL.fullmatch(column.default or ""):
         with suppress(ValueError, ArithmeticError, IndexError):
-            value = codec.decode(literal[2] or literal[1].replace("''", "'"))
+            value = _rounded(codec.decode(literal[2] or literal[1].replace("''", "'")), codec.schema)
     has_default = column.default is not None and not isinstance(value, list | dict)
     return Field(
         at, column.name, replace(codec.schema, default=value if has_default else None), codec.decode, value
     )
+
+
+def _rounded(value: Any, schema: Schema) -> Any:
+    """A default can have more digits than its column."""
+    if not isinstance(value, Decimal) or schema.parameters is None:
+        return value
+    return value.quantize(Decimal(1).scaleb(-int(schema.parameters["scale"])), ROUND_HALF_UP)
 
 
 class Table:
@@ -99,6 +107,10 @@ class Table:
         self.relation, self.fields, self.key, self.identity = relation, fields, key, identity
         self.topic = re.sub(r"[^a-zA-Z0-9._-]", "_", f"{prefix}.{relation.schema}.{relation.name}")
         self._placeholder = placeholder
+        sent = {at for at, each in enumerate(relation.columns) if each.is_identity}
+        in_key = {each.at for each in key}
+        self.has_old_keys = bool(key) and (in_key <= sent or sent <= in_key)
+        """False if the key of an old row would be invented, and could be that of another row."""
         self.required = [each.name for each in fields if not each.schema.optional]
         key_fields = {each.name: each.schema for each in key}
         self.key_schema = Schema(Type.STRUCT, name=f"{self.topic}.Key", fields=key_fields) if key else None
@@ -127,6 +139,10 @@ class Table:
                     "or an array of arrays. Change the mode of its type, or use column.exclude.list."
                 ) from None
         return values
+
+    def texts(self, row: Row | None) -> dict[str, Any] | None:
+        """Return the captured columns as PostgreSQL has sent them."""
+        return None if row is None else {each.name: row[each.at] for each in self.fields}
 
     def _unavailable(self, name: str, schema: Schema) -> Any:
         text = self._placeholder

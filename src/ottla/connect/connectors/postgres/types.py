@@ -13,7 +13,7 @@ import msgspec
 
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.connectors.postgres import texts
-from ottla.connect.connectors.sql.debezium import EPOCH, time_of_day
+from ottla.connect.connectors.sql.debezium import EPOCH, NOT_FINITE, time_of_day
 
 
 class PgType(NamedTuple):
@@ -141,7 +141,7 @@ class Codecs:
 
     def _numeric(self, modifier: int) -> Codec:
         if self.decimals == "string":
-            return Codec(_STRING, lambda text: _NOT_FINITE.get(text, text), "0")
+            return Codec(_STRING, lambda text: NOT_FINITE.get(text, text), "0")
         if self.decimals == "double":
             return Codec(_DOUBLE, float, "0")
         if modifier < 0:
@@ -202,9 +202,6 @@ class Codecs:
                 Schema(Type.MAP, key_schema=_STRING, value_schema=_STRING.as_optional()), texts.hstore
             )
         return Codec(_JSON, lambda text: msgspec.json.encode(texts.hstore(text)).decode())
-
-
-_NOT_FINITE: Final = {"NaN": "NAN", "Infinity": "POSITIVE_INFINITY", "-Infinity": "NEGATIVE_INFINITY"}
 
 
 def _zoned_timestamp(digits: int) -> Codec:

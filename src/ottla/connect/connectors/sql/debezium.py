@@ -11,11 +11,18 @@ import sqlalchemy as sa
 PLACEHOLDER: Final = "__debezium_unavailable_value"
 EPOCH: Final = datetime(1970, 1, 1)  # noqa: DTZ001  # for columns without a time zone
 _ENVELOPE: Final = frozenset(("op", "source", "before", "after"))
+INFINITE_DATES: Final = {2**31 - 1: "infinity", -(2**31): "-infinity"}
+INFINITE_TIMESTAMPS: Final = {
+    **dict.fromkeys((2**63 - 1, 9223372036825200000), "infinity"),
+    **dict.fromkeys((-(2**63), -9223372036832400000), "-infinity"),
+}
+NOT_FINITE: Final = {"NaN": "NAN", "Infinity": "POSITIVE_INFINITY", "-Infinity": "NEGATIVE_INFINITY"}
+"""PostgreSQL's and Debezium's texts for these decimals."""
 
 
 def is_event(value: Mapping[Any, Any]) -> bool:
     """Return whether a value is a whole event of change capture, and not a row."""
-    return "op" in value and value.keys() >= _ENVELOPE
+    return "op" in value and value.keys() >= _ENVELOPE and isinstance(value["source"], dict)
 
 
 def placeholders(text: str) -> tuple[Any, ...]:
@@ -36,13 +43,10 @@ def _variable_decimal(value: Mapping[str, Any]) -> Decimal:
     return Decimal(f"{int.from_bytes(value['value'], signed=True)}E{-value['scale']}")
 
 
-def infinity(number: float, limit: float = 9.2e18) -> str | None:
-    """Return PostgreSQL's text if a number is one of those that stand for an infinite time."""
-    return None if abs(number) < limit else "infinity" if number > 0 else "-infinity"
-
-
 def _timestamp(per_ms: int) -> Callable[[int], datetime | str]:
-    return lambda number: infinity(number) or EPOCH + timedelta(microseconds=number * 1000 // per_ms)
+    return lambda number: (
+        INFINITE_TIMESTAMPS.get(number) or EPOCH + timedelta(microseconds=number * 1000 // per_ms)
+    )
 
 
 def _time(per_ms: int) -> Callable[[int], time]:
@@ -53,7 +57,7 @@ _UNITS: Final = {"": 1, "Micro": 1000, "Nano": 1_000_000}
 LOGICAL_TYPES: Final[Mapping[str | None, tuple[sa.types.TypeEngine[Any], Callable[[Any], Any]]]] = {
     "io.debezium.time.Date": (
         sa.Date(),
-        lambda days: infinity(days, 2**31 - 1) or date(1970, 1, 1) + timedelta(days),
+        lambda days: INFINITE_DATES.get(days) or date(1970, 1, 1) + timedelta(days),
     ),
     **{
         f"io.debezium.time.{name}Timestamp": (sa.DateTime(), _timestamp(unit))

@@ -100,6 +100,8 @@ def _time(value: Any) -> time:
 
 
 def _text(value: Any) -> Any:
+    if isinstance(value, list):
+        raise TypeError  # an array of arrays
     return format(value, "f") if isinstance(value, Decimal) else value if type(value) is bytes else str(value)
 
 

@@ -1,5 +1,6 @@
 """Turns the value of a field into the parameter for a column."""
 
+import re
 from base64 import b64decode
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -12,12 +13,22 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
 from ottla.connect.api.schema import Schema
-from ottla.connect.connectors.sql.debezium import EPOCH, LOGICAL_TYPES, infinity, time_of_day
+from ottla.connect.connectors.sql.debezium import (
+    EPOCH,
+    INFINITE_DATES,
+    INFINITE_TIMESTAMPS,
+    LOGICAL_TYPES,
+    NOT_FINITE,
+    time_of_day,
+)
 
 Convert = Callable[[Any], Any]
 """Gets each value except None. Raises one of `WRONG_VALUE`."""
-WRONG_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, RecursionError)
+WRONG_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, RecursionError, msgspec.DecodeError)
 _JSON: Final = msgspec.json.Encoder(decimal_format="number")
+_NOT_FINITE: Final = {theirs: text for text, theirs in NOT_FINITE.items()}
+_QUOTED: Final = r'"(?:[^"\\]++|\\.)*+"'
+_HSTORE: Final = re.compile(rf"(?:{_QUOTED}=>(?:{_QUOTED}|NULL)(?:, (?!$)|$))*+", re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -58,7 +69,7 @@ class Parameters:
 
     def _timestamp(self, value: Any, unit: timedelta, *, has_zone: bool) -> Any:
         if type(value) in (int, float):
-            if infinite := infinity(value):
+            if infinite := INFINITE_TIMESTAMPS.get(value):
                 return infinite
             value = (EPOCH + unit * value).replace(tzinfo=UTC)
         elif value in ("infinity", "-infinity"):
@@ -77,12 +88,31 @@ def _chain(first: Convert, second: Convert) -> Convert:
 
 
 def _array(value: Any, element: Convert) -> list[Any]:
+    """Elements become texts, because psycopg refuses a list with several types, such as 1 and 2.5."""
     if not isinstance(value, list):
         raise TypeError
     return [
-        None if each is None else _array(each, element) if isinstance(each, list) else element(each)
+        None if each is None else _array(each, element) if isinstance(each, list) else _element(element(each))
         for each in value
     ]
+
+
+def _element(value: Any) -> Any:
+    return value if isinstance(value, bytes | timedelta) else str(value)
+
+
+def _hstore(value: Any) -> str:
+    """PostgreSQL reports a wrong text as an internal error, which would fail the task."""
+    if type(value) is str and _HSTORE.fullmatch(value):
+        return value
+    pairs = msgspec.json.decode(value) if type(value) is str else value
+    if not isinstance(pairs, dict):
+        raise TypeError
+    return ", ".join(f"{_quoted(key)}=>{_quoted(each)}" for key, each in pairs.items())
+
+
+def _quoted(value: Any) -> str:
+    return "NULL" if value is None else '"' + re.sub(r'["\\]', r"\\\g<0>", _text(value)) + '"'
 
 
 def _integer(value: Any) -> int:
@@ -98,7 +128,7 @@ def _number(value: Any) -> Any:
         return Decimal(repr(value))  # PostgreSQL would keep only 15 digits of a float
     if type(value) not in (int, str, Decimal):
         raise TypeError
-    return Decimal(value) if type(value) is str else value
+    return Decimal(_NOT_FINITE.get(value, value)) if type(value) is str else value
 
 
 def _boolean(value: Any) -> bool:
@@ -113,7 +143,7 @@ def _date(value: Any) -> Any:
     if value in ("infinity", "-infinity"):
         return value
     if type(value) is int:
-        return infinity(value, 2**31 - 1) or EPOCH.date() + timedelta(value)
+        return INFINITE_DATES.get(value) or EPOCH.date() + timedelta(value)
     return value.date() if isinstance(value, datetime) else date.fromisoformat(str(value))
 
 
@@ -159,4 +189,5 @@ _SIMPLE: Final[tuple[tuple[Any, Convert], ...]] = (
     (sa.LargeBinary | sa.BINARY | sa.VARBINARY, _binary),
     (sa.Date, _date),
     (postgresql.INTERVAL, _interval),
+    (postgresql.HSTORE, _hstore),
 )

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 import sqlalchemy as sa
+from sqlalchemy.dialects import postgresql
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
@@ -17,7 +18,7 @@ from ottla.connect.connectors.sql.open_transactions import open_transactions, sh
 from ottla.connect.connectors.sql.parameters import WRONG_VALUE
 from ottla.connect.connectors.sql.positions import Condition, Order
 from ottla.connect.connectors.sql.source_keys import SourceKeys
-from ottla.connect.connectors.sql.tables import TableName, reflect
+from ottla.connect.connectors.sql.tables import TableName, reflect, type_of
 
 _log: Final = logging.getLogger("ottla.connect")
 _BLIND_DELAY_MS: Final = 30_000
@@ -25,6 +26,13 @@ _ROUNDING: Final = timedelta(seconds=1)
 """A column may keep only whole seconds, so a later transaction can still get a timestamp this old."""
 _WARNING_S: Final = 60
 _EVERYTHING: Final[sa.ColumnClause[Any]] = sa.literal_column("*")
+_UNKNOWN_ELEMENTS: Final = (
+    sa.Enum,
+    sa.types.NullType,
+    postgresql.DOMAIN,
+    postgresql.CITEXT,
+    postgresql.HSTORE,
+)
 _CLOCKS: Final = {
     "postgresql": "SELECT extract(epoch FROM clock_timestamp())",
     "mysql": "SELECT unix_timestamp(now(6))",
@@ -145,7 +153,7 @@ class TableReader:
             described = list(result.cursor.description)
         if self._table is not None and (columns := reflect(connection, self._table)):
             return columns
-        return [{"name": each[0], "type": _type_of(connection, each), "nullable": True} for each in described]
+        return [{"name": each[0], "type": type_of(connection, each), "nullable": True} for each in described]
 
     def _batches(
         self, connection: sa.Connection, order: Order | None, conditions: list[Condition]
@@ -155,7 +163,7 @@ class TableReader:
         if len(set(names)) < len(names):
             raise ConnectError("Two columns have the same name. Rename one with AS.")
         schema, conversions = self._describe(columns)
-        selected: list[Any] = [sa.column(sa.quoted_name(name, quote=True)) for name in names]
+        selected = [_selected(each["name"], each["type"], self._fields.dialect) for each in columns]
         labels = [term.label(f"ottla_{at}") for at, term in enumerate(terms)]
         query = self._select(*selected, *labels).where(*conditions).order_by(*terms)
         size, width = self._keys.batch_max_rows, len(names)
@@ -202,15 +210,10 @@ def _clock(connection: sa.Connection) -> datetime:
     return datetime.fromtimestamp(float(connection.scalar(sa.text(_CLOCKS[connection.dialect.name]))), UTC)
 
 
-def _type_of(connection: sa.Connection, described: Any) -> Any:
-    """Return SQLAlchemy's type for a column of a query. Only PostgreSQL tells it exactly."""
-    if connection.dialect.name != "postgresql":
-        return None
-    name = connection.scalar(sa.text("SELECT format_type(:oid, NULL)"), {"oid": described.type_code})
-    kind = getattr(connection.dialect, "ischema_names", {}).get(name.removesuffix("[]"), sa.types.NullType)
-    element: Any
-    if kind is sa.NUMERIC:
-        element = kind(described.precision, described.scale)
-    else:
-        element = kind(timezone=True) if "with time zone" in name else kind()
-    return sa.ARRAY(element) if name.endswith("[]") else element
+def _selected(name: str, kind: Any, dialect: str) -> Any:
+    """Let PostgreSQL turn the types into texts that psycopg and SQLAlchemy do not both know."""
+    column: Any = sa.column(sa.quoted_name(name, quote=True))
+    if isinstance(kind, sa.types.NullType) and dialect == "postgresql":
+        return sa.cast(column, sa.Text).label(None)
+    is_unknown = isinstance(kind, sa.ARRAY) and isinstance(kind.item_type, _UNKNOWN_ELEMENTS)
+    return sa.cast(column, sa.ARRAY(sa.Text)).label(None) if is_unknown else column

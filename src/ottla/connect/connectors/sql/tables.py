@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 from sqlalchemy import exc
+from sqlalchemy.dialects import postgresql
 from sqlalchemy.schema import CreateColumn, CreateTable
 
 from ottla.connect.api.errors import ConnectError, DataError
@@ -34,9 +35,35 @@ def reflect(connection: sa.Connection, table: TableName) -> list[Any] | None:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", exc.SAWarning)  # about types that it does not know
         try:
-            return list(sa.inspect(connection).get_columns(table.name, table.schema))
+            columns = sa.inspect(connection).get_columns(table.name, table.schema)
         except exc.NoSuchTableError:
             return None
+    return [{**each, "type": _without_domain(connection, each["type"])} for each in columns]
+
+
+def _without_domain(connection: sa.Connection, kind: Any) -> Any:
+    """PostgreSQL describes a result with the base type. SQLAlchemy's lacks precision and time zone."""
+    if not isinstance(kind, postgresql.DOMAIN):
+        return kind
+    with connection.execute(sa.select(sa.cast(sa.null(), kind)).where(sa.false())) as result:
+        (described,) = result.cursor.description
+    return type_of(connection, described)
+
+
+def type_of(connection: sa.Connection, described: Any) -> Any:
+    """Return SQLAlchemy's type for a column of a query. Only PostgreSQL tells it exactly."""
+    if connection.dialect.name != "postgresql":
+        return None
+    name = connection.scalar(sa.text("SELECT format_type(:oid, NULL)"), {"oid": described.type_code})
+    kind = getattr(connection.dialect, "ischema_names", {}).get(name.removesuffix("[]"), sa.types.NullType)
+    element: Any
+    if kind is sa.NUMERIC:
+        element = kind(described.precision, described.scale)
+    elif "time zone" in name:
+        element = kind(timezone="with time zone" in name, precision=described.precision)
+    else:
+        element = kind()
+    return sa.ARRAY(element) if name.endswith("[]") else element
 
 
 def find_column(field: str, columns: Mapping[str, Any]) -> str | None:
@@ -63,6 +90,10 @@ class Tables:
         if columns is not None and not self._missing(change, columns):
             return columns
         columns = self._read(table)
+        if self._database.dialect == "postgresql" and len(table.name.encode()) > _NAME_BYTES_MAX:
+            raise ConnectError(
+                f"The name of the table {table} exceeds {_NAME_BYTES_MAX} bytes. Change table.name.format."
+            )
         if columns is None and not self._creates:
             raise ConnectError(f"The table {table} does not exist. Create it, or set auto.create=true.")
         if columns is None and change.action == "delete":
