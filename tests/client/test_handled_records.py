@@ -46,6 +46,11 @@ class RemoteNumbers:
         await self.responds.wait()
         self._has_schema = True
 
+    id_in_header = False
+
+    def header_size(self, data: bytes) -> int:
+        return 0
+
     def serialize(self, data: int) -> bytes:
         return b"%d" % data
 

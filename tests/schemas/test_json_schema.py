@@ -46,6 +46,7 @@ def tagged(tag: str, **properties: Any) -> dict[str, Any]:
         ({"oneOf": [tagged("a", x=INT), tagged("b")]}, {"oneOf": [tagged("a")]}, ""),
         ({"oneOf": [open_(a=INT), open_(b=INT)]}, open_(a=INT), "$ ONE_OF_AMBIGUOUS"),
         (INT | {"not": {"const": 1}}, INT, "$ KEYWORD_CHANGED"),
+        ({"not": {}}, INT, "$ KEYWORD_CHANGED"),
         (closed(a=INT, next={"$ref": "#"}), closed(next={"$ref": "#"}), ""),
         (
             {"$ref": "#/$defs/a", "$defs": {"a": INT}},

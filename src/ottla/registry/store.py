@@ -22,7 +22,7 @@ from ottla.schemas.subjects.parser import Parser
 from ottla.schemas.subjects.records import Record
 
 Result = TypeVar("Result")
-_BACKOFF_MIN_MS, _BACKOFF_MAX_MS = 20, 1_000
+_TURN_MAX_S: Final = 1
 _CLOSE_S: Final = 1
 
 
@@ -39,6 +39,9 @@ class Store:
         self._writing = asyncio.Lock()
         self._producer: Producer | None = None
         """Only one whose transactions have all committed."""
+        self._turn_s = 0.0
+        """How long the last start of a producer took, with its first transaction."""
+        self._resumes_s = 0.0
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
@@ -64,7 +67,7 @@ class Store:
     async def execute(self, command: Callable[[], Change[Result]]) -> Result:
         """Return the result of a command when its records are committed and applied. Raises Refusal."""
         applied = self.reader.applied
-        change, failure, backoff_ms = await self.compute(command), "", _BACKOFF_MIN_MS
+        change, failure = await self.compute(command), ""
         if not change.records:
             return change.result
         with suppress(TimeoutError):
@@ -81,10 +84,6 @@ class Store:
                         raise self._refusal(error) from None
                     except KafkaError as error:
                         failure = f" {error}"
-                    await asyncio.sleep(
-                        SystemEntropy().below(backoff_ms) / 1000
-                    )  # let another instance finish
-                    backoff_ms = min(2 * backoff_ms, _BACKOFF_MAX_MS)
         text = (
             f"Kafka has not confirmed the change within {self._config.timeout_ms} ms. Send it again.{failure}"
         )
@@ -93,21 +92,30 @@ class Store:
     @asynccontextmanager
     async def _fencing(self) -> AsyncIterator[Producer]:
         """Yield a producer that is fenced unless the state has all records."""
+        loop = asyncio.get_running_loop()
+        await asyncio.sleep(max(self._resumes_s - loop.time(), 0))
+        started_s, is_starting = loop.time(), self._producer is None
         try:
             await self.reader.check_topic()
-            if self._producer is None:
-                self._producer = Producer(
-                    **self._config.client, transactional_id=self._transactional_id, linger_ms=0
-                )
-                self._producer.cluster.never_created = frozenset({self._config.topic})
-                await self._producer.start()
-                await self.reader.catch_up()
-            yield self._producer
+            yield self._producer or await self._start_producer()
         except Refusal:
             raise
         except BaseException:
             await self._close_producer()
             raise
+        finally:
+            if is_starting:
+                self._turn_s = min(loop.time() - started_s, _TURN_MAX_S)
+            if self._producer is None:
+                # Another instance may have fenced this one. At once, they would only fence each other.
+                self._resumes_s = loop.time() + self._turn_s * (3 + 2 * SystemEntropy().jitter())
+
+    async def _start_producer(self) -> Producer:
+        self._producer = Producer(**self._config.client, transactional_id=self._transactional_id, linger_ms=0)
+        self._producer.cluster.never_created = frozenset({self._config.topic})
+        await self._producer.start()
+        await self.reader.catch_up()
+        return self._producer
 
     async def _write(self, producer: Producer, records: Sequence[Record]) -> None:
         if records:

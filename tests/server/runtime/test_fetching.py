@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pytest
 
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.ids import BrokerId
+from ottla.protocol.ids import BrokerId, Offset
 from ottla.protocol.uuid import Uuid
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.origin import Origin
@@ -25,6 +25,7 @@ from ottla.server.runtime.partitions.partitions import Partitions
 from tests.server.core.log.a_log import START_MS, a_batch, at
 from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk, MemoryFile
 from tests.server.core.replication.a_partition import Cluster, a_state
+from tests.support.waiting import wait_until_async
 
 ORDERS = Topic("orders", Uuid(b"o" * 16))
 COUNT = 5
@@ -172,3 +173,27 @@ def test_a_waiting_request_gets_one_response_if_the_disk_fails(monkeypatch: pyte
 
 def _fail(file: MemoryFile, position: int, size: int) -> bytes:
     raise OSError("the disk is gone")
+
+
+@pytest.mark.parametrize("has_session", [True, False])
+def test_a_follower_gets_the_records_that_its_own_fetch_has_caused(has_session: bool) -> None:
+    """A transaction coordinator appends to another partition as soon as its own record is committed."""
+
+    async def scene() -> None:
+        reader, responses = Reader(FOLLOWER), list[list[FetchResult]]()
+        reader.append(1)
+        reader.ask((0, 0), (1, 0))
+        coordinator = reader.partitions.find("orders", 1)
+        assert coordinator is not None
+        coordinator.wait_committed(Offset(1), 10**9, at()).read(lambda _: reader.append(0))
+        named = [RequestedPartition("orders", ORDERS.id, *each) for each in _requested(((0, 0), (1, 1)))]
+        reader.session.update({named[1].key: named[1]}, [])
+        params = FetchParams(1, 1_000_000, 10**6, read_committed=False, follower=FOLLOWER)
+        session = reader.session if has_session else None
+        found = PendingFetch(reader.partitions, reader._deadlines, named, params, session).begin(at())
+        assert isinstance(found, Deferred)
+        found.read(responses.append)
+        await wait_until_async(lambda: responses, timeout_s=5)
+        assert [each.requested.partition for each in responses[0] if each.size] == [0]
+
+    asyncio.run(scene())

@@ -130,4 +130,7 @@ def answers(url: str) -> dict[str, Any]:
 @pytest.mark.needs("peer-apicurio")
 def test_apicurio_accepts_and_refuses_the_same_changes(url: str, apicurio: str) -> None:
     ours, theirs = answers(url), answers(apicurio)
-    assert {name: (ours[name], theirs[name]) for name in ours if ours[name] != theirs[name]} == {}
+    different = [name for name in ours if ours[name] != theirs[name]]
+    # Apicurio also accepts a renamed record and an unknown symbol. Avro's own checker does not.
+    assert [name for name in different if '"name": "S"' not in name and name.count('"enum"') < 2] == []
+    assert all(ours[name][2][0] == 409 for name in different)

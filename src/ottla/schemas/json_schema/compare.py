@@ -129,7 +129,7 @@ class _Comparison:
 
     def _of_unchangeable(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         for keywords, types in _UNCHANGEABLE.items():
-            is_used = case.type in types and reader.get(keywords[0], {}) != {}
+            is_used = case.type in types and keywords[0] in reader
             if is_used and not self._has_same(case, reader, keywords):
                 yield rules.CHANGED.at(path, keyword=keywords[0])
         keyword = _UNEVALUATED.get(case.type, "")

@@ -166,8 +166,9 @@ def _as_newest_draft(schema: dict[str, Any]) -> dict[str, Any]:
         del newest["required"]
     if "dependencies" in schema:
         pairs = _typed(schema, "dependencies", "object").items()
-        newest.setdefault("dependentRequired", {k: v for k, v in pairs if isinstance(v, list)})
-        newest.setdefault("dependentSchemas", {k: v for k, v in pairs if not isinstance(v, list)})
+        for key, has_names in (("dependentRequired", True), ("dependentSchemas", False)):
+            if chosen := {name: each for name, each in pairs if isinstance(each, list) == has_names}:
+                newest.setdefault(key, chosen)
     return newest
 
 
