@@ -2,7 +2,6 @@
 
 import tomllib
 
-import pytest
 from tools.docs.pages import pages
 
 from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
@@ -10,12 +9,9 @@ from ottla.server.config.support import BROKER_SUPPORTED, TOPIC_SUPPORTED
 from tests.support.paths import ROOT
 
 
-@pytest.mark.parametrize(
-    "name", ["configuration.md", "apis.md", "commands.md", "python-reference.md", "streams-reference.md"]
-)
-def test_a_page_is_up_to_date(name: str) -> None:
-    path = ROOT / "docs" / name
-    assert path.read_text(encoding="utf-8") == pages()[path], f"docs/{name} is stale: run `make docs`"
+def test_all_generated_pages_are_up_to_date() -> None:
+    stale = [path.name for path, text in pages().items() if path.read_text(encoding="utf-8") != text]
+    assert not stale, "run `make docs`"
 
 
 def test_exactly_the_supported_keys_have_a_description() -> None:

@@ -26,10 +26,11 @@ def test_written_data_can_be_read_again(message: type[Message]) -> None:
 
 
 @each_message
-def test_an_incomplete_message_is_refused(message: type[Message]) -> None:
+@pytest.mark.parametrize("sizes", [60, pytest.param(10**9, marks=pytest.mark.proof)])
+def test_an_incomplete_message_is_refused(message: type[Message], sizes: int) -> None:
     for version in versions(message):
         data = written(invented(message, version, 0), version)
-        for size in range(len(data)):
+        for size in random.Random(version).sample(range(len(data)), min(len(data), sizes)):
             with pytest.raises(ProtocolError):
                 message.read(Reader(data[:size]), version)
 
