@@ -171,3 +171,21 @@ def test_an_id_of_two_schemas_returns_that_of_the_named_subject(kafka: Kafka) ->
     with schema_registry(kafka, topic) as url:
         found = [call(f"{url}/schemas/ids/7?subject={each}").body["schema"] for each in "ab"]
     assert found == ['"long"', '"string"']
+
+
+def test_a_reference_may_name_the_default_context(client: SchemaRegistryClient) -> None:
+    client.register_schema("bed", Schema('{"type":"fixed","name":"Bed","size":1}', "AVRO"))
+    plain, prefixed = (
+        Schema(json.dumps(record(bed="Bed")), "AVRO", [SchemaReference("Bed", each, 1)])
+        for each in ("bed", ":.:bed")
+    )
+    assert client.register_schema("stay", prefixed) == client.register_schema("stay", plain)
+
+
+@pytest.mark.parametrize("word", ["NaN", "Infinity", "-Infinity"])
+def test_an_avro_default_that_is_not_finite_needs_no_quotes(url: str, word: str) -> None:
+    def schema(default: object) -> object:
+        field = {"name": "a", "type": "double", "doc": f'" {word} \\', "default": default}
+        return {"type": "record", "name": "R", "fields": [field]}
+
+    assert register(url, "s", schema(float(word)))["id"] == register(url, "s", schema(word))["id"]

@@ -6,6 +6,7 @@ from typing import Any, TypeVar
 from uuid import UUID
 
 from msgspec import Struct, ValidationError, convert, field, to_builtins
+from msgspec.structs import replace
 
 from ottla.protocol.authorization import Operation
 from ottla.registry import permissions
@@ -98,7 +99,10 @@ class Call:
         except ValidationError as error:
             advice = " Send the schema as a text, with its quotes escaped." * ("$.schema`" in str(error))
             raise InvalidSchema(f"{error}.{advice}") from None
-        subjects = {each.subject for each in body.references or ()}
+        body.references = tuple(
+            replace(each, subject=each.subject.removeprefix(":.:")) for each in body.references or ()
+        )
+        subjects = {each.subject for each in body.references}
         for hidden in subjects - await permissions.visible(self.request.user, subjects):
             await permissions.require(self.request.user, Operation.DESCRIBE, hidden)
         return body

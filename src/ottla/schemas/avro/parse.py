@@ -16,18 +16,24 @@ _NAME: Final = re.compile(r"[^\W\d]\w*")
 _NAME_LENGTH_MAX: Final = 1_000
 """Of a full name. Each type has a copy of its namespace."""
 _INNER_KEYS: Final = {"array": "items", "map": "values"}
+_TEXT_OR_NOT_FINITE: Final = re.compile(r'"(?:[^"\\]++|\\.)*+"?|(NaN|-?Infinity)', re.DOTALL)
 
 
 def parse(text: str, dependencies: Dependencies) -> Parsed:
     """Raises InvalidSchema."""
     named: dict[str, Type] = {}
     for _, dependency in dependencies:
-        _Parser(named).type_of(read_json(dependency), "")
+        _Parser(named).type_of(_read(dependency), "")
     parser = _Parser(named)
-    root = parser.type_of(read_json(text), "")
+    root = parser.type_of(_read(text), "")
     referenced = named.keys() - parser.defined
     plain, normalized = (write(root, referenced, is_sorted=each) for each in (False, True))
     return Parsed("AVRO", plain, normalized, plain, normalized, root.name or None, root)
+
+
+def _read(text: str) -> Any:
+    """Java's library accepts NaN and Infinity without quotes, which JSON does not."""
+    return read_json(_TEXT_OR_NOT_FINITE.sub(lambda found: f'"{found[1]}"' if found[1] else found[0], text))
 
 
 class _Parser:
