@@ -189,3 +189,17 @@ def test_an_avro_default_that_is_not_finite_needs_no_quotes(url: str, word: str)
         return {"type": "record", "name": "R", "fields": [field]}
 
     assert register(url, "s", schema(float(word)))["id"] == register(url, "s", schema(word))["id"]
+
+
+@pytest.mark.parametrize(
+    "uri", ["http://json-schema.org/draft-07/schema#", "https://json-schema.org/draft/2020-12/schema"]
+)
+def test_a_metaschema_needs_no_reference_and_restricts_values(url: str, uri: str) -> None:
+    def add(subject: str, schema: object) -> Any:
+        body = {"schemaType": "JSON", "schema": json.dumps({"items": schema})}
+        return call(f"{url}/subjects/{subject}/versions", "POST", body).body
+
+    assert "id" in add("s", {"$ref": uri})
+    assert "id" in add("s", {"$ref": uri, "description": "a form"})
+    assert "id" in add("s", {})
+    assert "KEYWORD_CHANGED" in add("s", {"$ref": uri, "description": "again"})["message"]

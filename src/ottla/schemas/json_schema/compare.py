@@ -16,6 +16,7 @@ from ottla.schemas.json_schema.nodes import ANYTHING, NOTHING, TYPES, Node, part
 
 _UNCHANGEABLE: Final = {
     ("not",): TYPES,
+    ("metaschema",): TYPES,
     ("if", "then", "else"): TYPES,
     ("contains", "minContains", "maxContains"): ("array",),
     ("propertyNames",): ("object",),

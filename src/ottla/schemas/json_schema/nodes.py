@@ -13,6 +13,7 @@ TYPES: Final = ("null", "boolean", "integer", "number", "string", "array", "obje
 class Node(dict[str, Any]):
     """Keywords, whose schemas are nodes. `$ref` is a part of `allOf`, and `const` is an `enum`.
 
+    A `$ref` to the schema of a draft itself is the keyword `metaschema`, with the name of that draft.
     Nodes can form cycles, so they are equal only to themselves.
     """
 

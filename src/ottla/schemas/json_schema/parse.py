@@ -1,5 +1,6 @@
 """Checks a JSON Schema, and resolves each `$ref` among its references. Nothing is ever fetched."""
 
+import re
 from collections.abc import Callable
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, Final, NamedTuple
@@ -30,6 +31,10 @@ _REFS: Final = ("$ref", "$dynamicRef", "$recursiveRef")
 _DATA: Final = ("enum", "const", "default", "examples")
 _NAMED_SCHEMAS: Final = (*_MAPS, "$defs", "definitions", "dependencies")
 _URI_LENGTH_MAX: Final = 2_000
+_METASCHEMA: Final = re.compile(
+    r"https?://json-schema\.org/(draft-0[467]|draft/(?:2019-09|2020-12))/schema#?"
+)
+"""Validators have these built in."""
 
 
 def parse(text: str, dependencies: Dependencies) -> Parsed:
@@ -148,6 +153,8 @@ class _Parser:
                 return self._node(self._by_uri[uri])
             if document in self._by_uri and fragment[:1] in ("", "/"):
                 return self._node(_follow(self._by_uri[document], fragment, ref))
+        if known := _METASCHEMA.fullmatch(ref):
+            return Node(metaschema=known[1])
         raise InvalidSchema(
             f"the $ref {shown(ref)} is not among its references, and the registry fetches nothing. "
             "Register that schema, and add a reference with this name."
