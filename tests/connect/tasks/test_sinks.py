@@ -2,13 +2,16 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 
 import pytest
 
 from ottla.client import Consumer, Producer, TopicPartition
 from ottla.connect import ConfigException, ConnectError, DataError, Retry, SinkRecord
+from ottla.connect.connectors.http.sink import HttpSink
 from ottla.connect.tasks.replay import Replayed, replay
 from ottla.testing import Kafka
+from tests.connect.connectors.http.peers import Reply, WebServer
 from tests.connect.tasks.running import (
     TOLERANT,
     Collector,
@@ -328,3 +331,23 @@ async def test_a_dead_letter_does_not_quote_a_secret(kafka: Kafka, kafka_topic: 
     async with running(runner(kafka.bootstrap, Quoting(), keys | {"password": "tiger"})):
         [letter] = await read(kafka, dead, 1)
     assert context(letter)["exception.message"] == "[hidden] was refused"
+
+
+@pytest.mark.parametrize(("status", "batch_size"), [(403, "500"), (403, "1"), (503, "500")])
+@in_loop
+async def test_a_task_that_ends_within_a_write_commits_what_the_target_has_accepted(
+    kafka: Kafka, kafka_topic: str, status: int, batch_size: str
+) -> None:
+    kafka.produce(kafka_topic, b"a", b"b", b"c", b"d")
+    with WebServer(lambda call: Reply(status if call.body == b"c" else 200)) as server:
+        keys = keys_of(kafka_topic) | {
+            "consumer.override.max.poll.records": batch_size,
+            "errors.retry.delay.max.ms": "60000",
+        }
+        task = runner(kafka.bootstrap, HttpSink.configured({"http.api.url": server.url}), keys)
+        ending = asyncio.create_task(task.run())
+        await until(lambda: ending.done() or task.progress.last_error)
+        task.stop()
+        with suppress(ConnectError):
+            await ending
+    assert await committed(kafka, kafka_topic) == 2

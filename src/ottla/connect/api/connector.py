@@ -189,6 +189,9 @@ class Sink(Connector):
         ```
     """
 
+    needs_exact_numbers: ClassVar[bool] = False
+    """Whether a fraction in JSON without a schema is a `Decimal`, which keeps its digits, or a `float`."""
+
     @property
     def task(self) -> SinkTask:
         """The task that runs this instance. Available from `open` on."""
@@ -213,6 +216,14 @@ class Sink(Connector):
 
         After a DataError, the records are written again one by one, to find the wrong ones.
         """
+
+    def accepted_count(self, records: Sequence[SinkRecord]) -> int | None:
+        """Return how many of the first records of a failed `write` are durable. It must not block.
+
+        They and the records of all earlier calls are committed without `flush`, so a restart does not repeat
+        them. A rejected record is not durable. Default: None, as a sink with a buffer must return.
+        """
+        return None
 
     def flush(self) -> MaybeAsync[None]:
         """Make all records of earlier `write` calls durable. Their offsets are committed afterwards."""

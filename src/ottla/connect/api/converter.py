@@ -14,6 +14,9 @@ class Converter(Plugin, ABC):
     has_schema_ids: ClassVar[bool] = False
     """Whether data begins with the id of its schema. If a record has it in a header, the worker moves it."""
 
+    def use_exact_numbers(self) -> None:
+        """From now on, read a fraction without a schema as a `Decimal`, if the format has its digits."""
+
     @abstractmethod
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
         """Return the bytes of a value. Raises DataError."""

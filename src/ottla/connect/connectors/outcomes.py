@@ -23,6 +23,11 @@ class Outcomes:
                 raise error
         return [each for each in records if id(each) not in self._errors]
 
+    def accepted_count(self, records: Sequence[SinkRecord]) -> int:
+        """Return how many of the first records the target has accepted."""
+        others = (at for at, each in enumerate(records) if self._errors.get(id(each), True) is not None)
+        return next(others, len(records))
+
     def add(self, record: SinkRecord, error: DataError | None = None) -> None:
         """Note that the target has accepted a record, or has refused it for good."""
         self._errors[id(record)] = error

@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
+from ottla.connect.api.connector import Sink
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError, DataError, explain
 from ottla.connect.api.plugin import Plugin
@@ -82,6 +83,9 @@ class Pipeline:
         self.key_converter = create_converter("key", properties, worker)
         self.value_converter = create_converter("value", properties, worker)
         self.header_converter = create_converter("header", properties, worker)
+        if isinstance(configured.connector, Sink) and configured.connector.needs_exact_numbers:
+            self.key_converter.use_exact_numbers()
+            self.value_converter.use_exact_numbers()
         by_header = {KEY_HEADER: self.key_converter, VALUE_HEADER: self.value_converter}
         self._id_headers = [name for name, each in by_header.items() if each.has_schema_ids]
         self._source_class = configured.connector.class_name

@@ -173,12 +173,28 @@ class SinkRunner(BaseRunner, RebalanceListener):
             if len(records) > 1:
                 return await self._write_one_by_one(batch, records)
             refused = [(records[0], error)]
+        except (ConnectError, Interrupted):
+            self._keep_accepted(batch, records)
+            raise
         self.progress.records += len(records) - len(refused)
         wrong = self._located(batch, refused) if refused else []
         if wrong and not self._wrong_records.is_tolerated(wrong[0][1]):
             return wrong[0]
         await self._report(batch, wrong)
         return None
+
+    def _keep_accepted(self, batch: list[RawRecord], records: list[SinkRecord]) -> None:
+        """After a write has failed or was given up, count the records that the target has as flushed."""
+        count = self._sink.accepted_count(records)
+        if count is None:
+            return
+        if count > 0:
+            last = records[count - 1]
+            end = _indexes(batch)[last.original_topic, last.original_partition, last.offset] + 1
+            self._offsets.mark_written(batch[:end])
+            self._undelivered = len(batch) - end
+            self.progress.records += count
+        self._offsets.mark_flushed()
 
     async def _write_one_by_one(
         self, batch: list[RawRecord], records: list[SinkRecord]

@@ -40,6 +40,13 @@ def test_the_body_has_the_configured_form(
     assert [each.body for each in server.calls] == bodies
 
 
+@pytest.mark.parametrize("number", [b"1.50", b"0.12345678901234567890", b"1E+999"])
+def test_a_fraction_keeps_its_digits(server: WebServer, number: bytes) -> None:
+    with sink(server) as driver:
+        driver.write(b'{"a":[%b]}' % number)
+    assert server.calls[0].body == b'{"a":[%b]}' % number
+
+
 def test_a_value_in_the_address_can_not_lead_to_another_path(server: WebServer) -> None:
     with sink(server, "/${topic}/${key}?bed=${bed.id}", behavior_on_null_values="delete") as driver:
         driver.write({"bed": {"id": "1&x"}}, {}, key="../a b")

@@ -36,6 +36,7 @@ class FhirSink(Sink, ServerKeys):
 
     class_name = "ottla.connect.FhirSink"
     plugin_version = __version__
+    needs_exact_numbers = True
     refuses_unknown_keys = True
 
     identifier_systems: list[str] = setting(default=[], importance="HIGH")
@@ -64,6 +65,9 @@ class FhirSink(Sink, ServerKeys):
                 self._outcomes.add(record, error)
                 raise
             self._outcomes.add(record)
+
+    def accepted_count(self, records: Sequence[SinkRecord]) -> int:
+        return self._outcomes.accepted_count(records)
 
     async def close(self) -> None:
         await self._server.aclose()

@@ -80,6 +80,9 @@ class MllpSink(Sink, TlsClientKeys):
                 raise
             self._outcomes.add(record)
 
+    def accepted_count(self, records: Sequence[SinkRecord]) -> int:
+        return self._outcomes.accepted_count(records)
+
     async def close(self) -> None:
         self._disconnect()
 

@@ -36,6 +36,7 @@ class HttpSink(Sink, ClientKeys):
 
     class_name = "io.confluent.connect.http.HttpSinkConnector"
     plugin_version = __version__
+    needs_exact_numbers = True
     refuses_unknown_keys = True
 
     http_api_url: str = setting(importance="HIGH")
@@ -79,6 +80,9 @@ class HttpSink(Sink, ClientKeys):
             for record in call.records:
                 self._outcomes.add(record)
 
+    def accepted_count(self, records: Sequence[SinkRecord]) -> int:
+        return self._outcomes.accepted_count(records)
+
     async def close(self) -> None:
         await self._client.aclose()
 
@@ -86,6 +90,7 @@ class HttpSink(Sink, ClientKeys):
         call, encode = None, as_json if self.request_body_format == "json" else as_bytes
         for record in records:
             if record.value is None and not self._is_deleted(record):
+                self._outcomes.add(record)
                 continue
             method = "DELETE" if record.value is None else self.request_method
             target = fill(self._url.target, record)

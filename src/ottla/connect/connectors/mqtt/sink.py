@@ -30,6 +30,7 @@ class MqttSinkConnector(MqttKeys, Sink):
 
     class_name = "io.confluent.connect.mqtt.MqttSinkConnector"
     plugin_version = __version__
+    needs_exact_numbers = True
     refuses_unknown_keys = True
 
     mqtt_topic: str = setting(default="{topic}", check=_check_topic, importance="HIGH")

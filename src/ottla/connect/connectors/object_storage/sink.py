@@ -29,6 +29,7 @@ class S3SinkConnector(StorageKeys, Sink):
 
     class_name = "io.confluent.connect.s3.S3SinkConnector"
     plugin_version = __version__
+    needs_exact_numbers = True
     refuses_unknown_keys = True
 
     @property

@@ -25,6 +25,7 @@ from ottla.connect.connectors.sql.debezium import (
 Convert = Callable[[Any], Any]
 """Gets each value except None. Raises one of `WRONG_VALUE`."""
 WRONG_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, RecursionError, msgspec.DecodeError)
+_INTEGER_DIGITS_MAX: Final = 20
 _JSON: Final = msgspec.json.Encoder(decimal_format="number")
 _NOT_FINITE: Final = {theirs: text for text, theirs in NOT_FINITE.items()}
 _QUOTED: Final = r'"(?:[^"\\]++|\\.)*+"'
@@ -65,9 +66,13 @@ class Parameters:
         for kinds, convert in _SIMPLE:
             if isinstance(column, kinds):
                 return convert
-        return _scalar if self.dialect == "sqlite" else _text
+        if self.dialect != "sqlite":
+            return _text
+        return _scalar if schema else lambda value: float(value) if type(value) is Decimal else _scalar(value)
 
     def _timestamp(self, value: Any, unit: timedelta, *, has_zone: bool) -> Any:
+        if type(value) is Decimal:
+            value = float(value)
         if type(value) in (int, float):
             if infinite := INFINITE_TIMESTAMPS.get(value):
                 return infinite
@@ -118,6 +123,8 @@ def _quoted(value: Any) -> str:
 def _integer(value: Any) -> int:
     if type(value) is int:
         return value
+    if type(value) is Decimal and value.adjusted() > _INTEGER_DIGITS_MAX:  # `int` of 1e999999999 takes hours
+        raise ValueError
     if isinstance(value, bytes) or (not isinstance(value, str) and int(value) != value):
         raise ValueError
     return int(value)

@@ -37,6 +37,7 @@ class SqlSink(Sink, DatabaseKeys):
 
     class_name = "io.confluent.connect.jdbc.JdbcSinkConnector"
     plugin_version = __version__
+    needs_exact_numbers = True
     refuses_unknown_keys = True
 
     table_name_format: str = setting(default="${topic}", check=not_empty)

@@ -60,6 +60,9 @@ class JsonConverter(Converter):
                 f"Failed to parse schema in converter config schema.content: {error}"
             ) from None
 
+    def use_exact_numbers(self) -> None:
+        self._rules.fractions = Decimal
+
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
         if value is None and schema is None:
             return None
@@ -75,7 +78,8 @@ class JsonConverter(Converter):
             return None, None
         try:
             if not self.schemas_enable:
-                return None, read_schemaless(read_json(data, float))
+                fractions = self._rules.fractions
+                return None, read_schemaless(read_json(data, fractions), fractions)
             self._rules.allowance = ALLOWANCE + 4 * len(data)
             (schema, read), payload = (
                 (self._fixed, read_json(data, Decimal)) if self._fixed else self._open(data)

@@ -32,6 +32,8 @@ class Rules:
 
     The schema is part of the data. Its defaults and optional fields let a small record fill the memory.
     """
+    fractions: type[float] | type[Decimal] = float
+    """The class of a fraction without a schema."""
 
     def spend(self, size: int) -> None:
         self.allowance -= size
@@ -39,24 +41,24 @@ class Rules:
             raise WrongValue("The fields and defaults of the schema make the value too large.")
 
 
-def read_schemaless(node: Any) -> Any:
+def read_schemaless(node: Any, fractions: type[float] | type[Decimal] = float) -> Any:
     """Return the value of a tree without a schema. Reuses parts of the tree."""
     kind = node.__class__
     if kind is dict:
         if not _CHANGED.isdisjoint(map(type, node.values())):
             for key, each in node.items():
                 if each.__class__ in _CHANGED:
-                    node[key] = read_schemaless(each)
+                    node[key] = read_schemaless(each, fractions)
         return hash_map(node)
     if kind is list:
-        return [read_schemaless(each) if each.__class__ in _CHANGED else each for each in node]
-    return float(node) if kind is Decimal else node
+        return [read_schemaless(each, fractions) if each.__class__ in _CHANGED else each for each in node]
+    return fractions(node) if kind is Decimal else node
 
 
 def reader_of(schema: Schema | None, rules: Rules) -> Reader:
     """Return a function that reads trees whose fractions are `Decimal`. The function raises DataError."""
     if schema is None:
-        return read_schemaless
+        return lambda node: read_schemaless(node, rules.fractions)
     read = _logical_reader(schema) or _plain_reader(schema, rules)
     default = schema.default if rules.replaces_null else None
     is_mutable = default.__class__ in (list, dict)

@@ -44,6 +44,13 @@ class JsonSchemaConverter(RegisteredConverter):
     object_additional_properties: bool = False
     """Whether the schemas that it registers allow other properties. If so, they can't gain a field."""
 
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        self._fractions: type[float] | type[Decimal] = float
+
+    def use_exact_numbers(self) -> None:
+        self._fractions = Decimal
+
     def _text_of(self, schema: Schema) -> str:
         return write_json(self._json_of(replace(schema, optional=False))).decode()
 
@@ -64,7 +71,7 @@ class JsonSchemaConverter(RegisteredConverter):
             schema = _Reader().read(parsed(registered).model, ())
             read = reader_of(schema, rules)
         except (NotInConnect, DataError):
-            return lambda content: (None, read_schemaless(read_json(content, float)))
+            return lambda content: (None, read_schemaless(read_json(content, self._fractions), self._fractions))
 
         def decode(content: bytes) -> tuple[Schema, Any]:
             rules.allowance = ALLOWANCE + 4 * len(content)
