@@ -140,3 +140,11 @@ def test_a_link_to_the_same_page_ends_the_search() -> None:
     for _ in range(2):
         cursor.read(page, START_S)
     assert not cursor.has_more
+
+
+def test_a_last_page_with_resources_and_a_link_to_itself_ends_the_search() -> None:
+    resource = {"resourceType": "Patient", "id": "1", "meta": {"lastUpdated": "2026-01-01T00:00:00Z"}}
+    page = {"entry": [{"resource": resource}], "link": [{"relation": "next", "url": "Patient?page=2"}]}
+    cursor = Cursor("Patient", "", {})
+    changes = [each for _ in range(10) if cursor.has_more for each in cursor.read(page, 2**31)]
+    assert (len(changes), cursor.has_more) == (1, False)

@@ -143,6 +143,7 @@ def test_a_token_is_reused_until_the_server_refuses_it(server: WebServer) -> Non
         {"sensitive_headers": "private"},
         {"auth_type": "BASIC"},
         {"bearer_token": "private"},
+        {"headers": "Content-Encoding:gzip"},
     ],
 )
 def test_wrong_settings_are_refused_without_their_secrets(named: dict[str, object]) -> None:

@@ -74,6 +74,7 @@ class Cursor:
             horizon_s: Later resources wait, because a transaction with an earlier time may still be open.
         """
         is_following, start, changes = self.next_page is not None, self._time, list[Change]()
+        known = len(self._pass)
         self._horizon_s = self._horizon_s if is_following else horizon_s
         horizon = datetime.fromtimestamp(max(self._horizon_s, 0), UTC)
         for time, resource in self._matches(page):
@@ -88,7 +89,7 @@ class Cursor:
                 return changes
             if change := self._advance(time, resource):
                 changes.append(change)
-        link = self._next_link(page)
+        link = self._next_link(page, has_news=len(self._pass) > known)
         if link is not None and self._time == start:
             self.next_page, self.has_more = link, True
         elif is_following and self._pass != self._last_pass:
@@ -138,11 +139,11 @@ class Cursor:
             raise ConnectError("The server ignores _sort=_lastUpdated, so the source would miss resources.")
         return list(zip(times, wanted, strict=True))
 
-    def _next_link(self, page: Resource) -> str | None:
+    def _next_link(self, page: Resource, *, has_news: bool) -> str | None:
         """Some servers give their last page a link to itself."""
         urls = (str(each.get("url")) for each in objects(page, "link") if each.get("relation") == "next")
         link = next(map(self._on_own_server, urls), None)
-        return None if link == self.next_page and not objects(page, "entry") else link
+        return None if link == self.next_page and not has_news else link
 
     def _on_own_server(self, link: str) -> str:
         """Drop the host of a link. Behind a proxy it is often wrong, and no other host may get the login."""

@@ -86,10 +86,14 @@ class ClientKeys(TlsClientKeys):
         headers = {}
         for text in filter(str.strip, self.header_separator.join(texts).split(self.header_separator)):
             found = _HEADER.fullmatch(text)
-            if found is None or found[1].lower() in ("content-length", "transfer-encoding"):
+            if found is None or found[1].lower() in (
+                "content-length",
+                "content-encoding",
+                "transfer-encoding",
+            ):
                 raise ConfigException(
                     "headers and sensitive.headers have the form Name:value|Name:value, in ASCII, without "
-                    "Content-Length and Transfer-Encoding."
+                    "Content-Length, Content-Encoding and Transfer-Encoding."
                 )
             headers[found[1].title()] = found[2]
         return headers

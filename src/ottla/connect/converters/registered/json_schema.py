@@ -71,7 +71,10 @@ class JsonSchemaConverter(RegisteredConverter):
             schema = _Reader().read(parsed(registered).model, ())
             read = reader_of(schema, rules)
         except (NotInConnect, DataError):
-            return lambda content: (None, read_schemaless(read_json(content, self._fractions), self._fractions))
+            return lambda content: (
+                None,
+                read_schemaless(read_json(content, self._fractions), self._fractions),
+            )
 
         def decode(content: bytes) -> tuple[Schema, Any]:
             rules.allowance = ALLOWANCE + 4 * len(content)
