@@ -28,6 +28,7 @@ WRONG_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, Recursio
 _INTEGER_DIGITS_MAX: Final = 20
 _JSON: Final = msgspec.json.Encoder(decimal_format="number")
 _NOT_FINITE: Final = {theirs: text for text, theirs in NOT_FINITE.items()}
+_OFFSET: Final = re.compile(r"(?:Z|[+-]\d\d(?::?\d\d){0,2})$")
 _QUOTED: Final = r'"(?:[^"\\]++|\\.)*+"'
 _HSTORE: Final = re.compile(rf"(?:{_QUOTED}=>(?:{_QUOTED}|NULL)(?:, (?!$)|$))*+", re.DOTALL)
 
@@ -59,7 +60,7 @@ class Parameters:
             is_micro = is_event and (precision is None or precision > 3)
             unit = timedelta(microseconds=1 if is_micro else 1000)
             if isinstance(column, sa.Time):
-                return lambda value: time_of_day(unit * value) if type(value) is int else _text(value)
+                return lambda value: self._time(value, unit, has_zone=column.timezone)
             return lambda value: self._timestamp(value, unit, has_zone=column.timezone)
         if isinstance(column, sa.JSON):
             return _json_or_text if is_event or schema is not None else _json
@@ -69,6 +70,16 @@ class Parameters:
         if self.dialect != "sqlite":
             return _text
         return _scalar if schema else lambda value: float(value) if type(value) is Decimal else _scalar(value)
+
+    def _time(self, value: Any, unit: timedelta, *, has_zone: bool) -> Any:
+        """A column without a zone would drop an offset. The zone counts as it was on 1 January 1970."""
+        if type(value) is int:
+            return time_of_day(unit * value)
+        text = _text(value)
+        if has_zone or not _OFFSET.search(text):
+            return text
+        moment = datetime.combine(EPOCH.date(), time.fromisoformat(text))
+        return moment.astimezone(self.zone).time().isoformat()
 
     def _timestamp(self, value: Any, unit: timedelta, *, has_zone: bool) -> Any:
         if type(value) is Decimal:
@@ -120,6 +131,13 @@ def _quoted(value: Any) -> str:
     return "NULL" if value is None else '"' + re.sub(r'["\\]', r"\\\g<0>", _text(value)) + '"'
 
 
+def _plain(value: Any) -> Any:
+    """Python reads "1_0" and the digits of other scripts as numbers."""
+    if isinstance(value, str) and ("_" in value or not value.isascii()):
+        raise ValueError
+    return value
+
+
 def _integer(value: Any) -> int:
     if type(value) is int:
         return value
@@ -127,7 +145,7 @@ def _integer(value: Any) -> int:
         raise ValueError
     if isinstance(value, bytes) or (not isinstance(value, str) and int(value) != value):
         raise ValueError
-    return int(value)
+    return int(_plain(value))
 
 
 def _number(value: Any) -> Any:
@@ -135,7 +153,7 @@ def _number(value: Any) -> Any:
         return Decimal(repr(value))  # PostgreSQL would keep only 15 digits of a float
     if type(value) not in (int, str, Decimal):
         raise TypeError
-    return Decimal(_NOT_FINITE.get(value, value)) if type(value) is str else value
+    return Decimal(_NOT_FINITE.get(value) or _plain(value)) if type(value) is str else value
 
 
 def _boolean(value: Any) -> bool:
@@ -190,7 +208,7 @@ def _for_sqlite(value: Any) -> Any:
 _SIMPLE: Final[tuple[tuple[Any, Convert], ...]] = (
     (sa.String, _text),
     (sa.Integer, _integer),
-    (sa.Float, float),
+    (sa.Float, _chain(_plain, float)),
     (sa.Numeric, _number),
     (sa.Boolean, _boolean),
     (sa.LargeBinary | sa.BINARY | sa.VARBINARY, _binary),
