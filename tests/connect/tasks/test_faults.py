@@ -1,15 +1,17 @@
 """Tasks beside a simulated broker: outages, and a stop or a cancellation at every step."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 
 import pytest
 
 from ottla.client import Admin, Consumer, Producer
-from ottla.connect import Retry, SinkRecord, Source, SourceRecord
+from ottla.client.admin import ALL_OPERATIONS, Acl, Operation, PatternType, PermissionType, ResourceType
+from ottla.connect import ConnectError, Retry, SinkRecord, Source, SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset, decode_offset
 from ottla.connect.tasks.runner import Runner
+from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.sim.machine import SimMachine
 from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
@@ -18,15 +20,15 @@ from tests.connect.tasks.running import FILE, Collector, Storage, exactly_once, 
 pytestmark = pytest.mark.integration
 SERVERS = f"{HOST}:{PORT}"
 SINK = {"name": "sink", "topics": "lines"}
+KEEPS_WRONG = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "failed"}
 EXACTLY_ONCE = exactly_once("offsets")
 both_deliveries = pytest.mark.parametrize("worker", [{}, EXACTLY_ONCE], ids=["at least once", "exactly once"])
 
 
-def simulate(check: Callable[[SimMachine], Awaitable[None]]) -> None:
+def simulate(check: Callable[[SimMachine], Awaitable[None]], keys: Mapping[str, str] | None = None) -> None:
     world = SimWorld(1)
-    machine = single_node(
-        world, {"transaction.state.log.num.partitions": "1", "auto.create.topics.enable": "false"}
-    )
+    own = {"transaction.state.log.num.partitions": "1", "auto.create.topics.enable": "false"}
+    machine = single_node(world, {**own, **(keys or {})})
 
     async def live() -> None:
         await machine.start()
@@ -248,5 +250,99 @@ def test_slow_sinks_that_push_each_other_out_of_the_group_still_finish() -> None
                 await asyncio.sleep(150)
                 assert (one.progress.lag, other.progress.lag) == (0, 0)
         assert {int(str(each)) for each in first.flushed + second.flushed} == set(range(9))
+
+    simulate(check)
+
+
+class Routed(Source):
+    """Has a numbered record for each topic that a sender has chosen."""
+
+    def __post_init__(self) -> None:
+        self.topics: list[str] = []
+
+    async def run(self) -> None:
+        for number, topic in enumerate(self.topics):
+            await self.task.enqueue(SourceRecord(topic=topic, value=number, is_topic_from_sender=True))
+
+
+@both_deliveries
+def test_a_missing_topic_that_a_sender_has_chosen_affects_only_its_records(worker: dict[str, str]) -> None:
+    source = Routed()
+    source.topics = ["lines", *["missing"] * 100, *(f"missing-{each}" for each in range(5)), "lines"]
+
+    async def check(_: SimMachine) -> None:
+        async with running(runner(SERVERS, source, KEEPS_WRONG, worker)) as task:
+            await asyncio.sleep(20)
+            assert "The topic does not exist" in (task.progress.last_error or "")
+        assert await numbers() == [0, 106]
+        assert [int(value) for _, value in await read("failed")] == list(range(1, 106))
+
+    simulate(check)
+
+
+def test_an_outage_does_not_make_the_topic_of_a_sender_count_as_missing() -> None:
+    class Late(Source):
+        async def run(self) -> None:
+            await asyncio.sleep(10)
+            await self.task.send(SourceRecord(topic="lines", value=1, is_topic_from_sender=True))
+
+    async def check(machine: SimMachine) -> None:
+        async with running(runner(SERVERS, Late(), {"errors.tolerance": "all"})):
+            await asyncio.sleep(5)
+            machine.kill()
+            await asyncio.sleep(200)
+            await machine.start()
+            await asyncio.sleep(20)
+        assert await numbers() == [1]
+
+    simulate(check)
+
+
+@both_deliveries
+@pytest.mark.parametrize("denied", [ALL_OPERATIONS, Operation.WRITE, Operation.CREATE])
+def test_a_forbidden_topic_that_a_sender_has_chosen_affects_only_its_records(
+    worker: dict[str, str], denied: int
+) -> None:
+    source = Routed()
+    source.topics = ["lines", "forbidden", "lines", "forbidden", "lines"]
+    allowed = Acl(
+        ResourceType.TOPIC,
+        "forbidden",
+        PatternType.LITERAL,
+        "User:*",
+        "*",
+        ALL_OPERATIONS,
+        PermissionType.ALLOW,
+    )
+    creation = {f"topic.creation.default.{each}": "1" for each in ("partitions", "replication.factor")}
+
+    async def check(_: SimMachine) -> None:
+        async with Admin(bootstrap_servers=SERVERS) as admin:
+            of_cluster = allowed._replace(resource_type=ResourceType.CLUSTER, resource_name="kafka-cluster")
+            await admin.create_acls([allowed, of_cluster])
+            targets = [allowed, of_cluster] if denied is Operation.CREATE else [allowed]
+            await admin.create_acls(
+                [each._replace(operation=denied, permission_type=PermissionType.DENY) for each in targets]
+            )
+        async with running(runner(SERVERS, source, KEEPS_WRONG | creation, worker)):
+            await asyncio.sleep(10)
+        assert await numbers() == [0, 2, 4]
+        assert [value for _, value in await read("failed")] == [b"1", b"3"]
+
+    simulate(check, {"authorizer.class.name": STANDARD_AUTHORIZER, "allow.everyone.if.no.acl.found": "true"})
+
+
+def test_a_deleted_topic_that_a_sender_has_chosen_ends_the_task_instead_of_blocking_it() -> None:
+    class Deleting(Source):
+        async def run(self) -> None:
+            record = SourceRecord(topic="lines", value=1, is_topic_from_sender=True)
+            await self.task.send(record)
+            async with Admin(bootstrap_servers=SERVERS) as admin:
+                await admin.delete_topics(["lines"])
+            await self.task.send(record)
+
+    async def check(_: SimMachine) -> None:
+        with pytest.raises(ConnectError, match="The topic lines was deleted"):
+            await asyncio.wait_for(runner(SERVERS, Deleting()).run(), 60)
 
     simulate(check)

@@ -1,8 +1,9 @@
 """The source and the sink with Mosquitto, but without Kafka."""
 
+import asyncio
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -12,8 +13,10 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
 from ottla.connect import ConnectError
+from ottla.connect.connectors.mqtt.keys import MqttKeys
 from ottla.connect.connectors.mqtt.sink import MqttSinkConnector
 from ottla.connect.connectors.mqtt.source import MqttSourceConnector
+from ottla.connect.connectors.mqtt.subscriber import Subscriber
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.certificates import create_certificates
 from tests.support.oracle.ports import free_ports
@@ -121,6 +124,7 @@ def test_a_route_gives_topic_and_key_and_properties_become_headers(
         "mqtt",
         f"{name}/other",
     )
+    assert (routed.is_topic_from_sender, other.is_topic_from_sender) == (True, False)
     assert {each.key: each.value for each in routed.headers} == {
         "mqtt.topic": f"{name}/7/pulse",
         "mqtt.qos": "1",
@@ -251,3 +255,42 @@ def test_a_refusal_says_what_to_check(secured: Keys, keys: Keys, advice: str) ->
         SinkDriver(MqttSinkConnector, secured | keys, timeout_ms=_TIMEOUT_MS) as sink,
     ):
         sink.write(b"72")
+
+
+def test_a_device_can_not_forge_the_headers_of_the_source(
+    server: Mosquitto, device: Device, name: str
+) -> None:
+    properties = Properties(PacketTypes.PUBLISH)  # type: ignore[no-untyped-call]
+    properties.UserProperty = ("mqtt.topic", "ward/8")
+    with subscribed(server, name, {"mqtt.version": "5"}) as source:
+        device.publish(name, [b"72"], properties=properties)
+        (record,) = source.read(1)
+    assert [each.value for each in record.headers if each.key == "mqtt.topic"] == [name]
+
+
+def test_a_new_filter_begins_before_the_one_that_it_replaces_ends(server: Mosquitto, name: str) -> None:
+    async def change() -> None:
+        subscriber = Subscriber()
+        await subscriber.open(MqttKeys.configured({"mqtt.server.uri": server.uri}), name, is_clean=True)
+        with closing(subscriber.connection):
+            subscriber.subscribe([f"{name}/#"], 1, obsolete=[f"{name}/7"])
+            await asyncio.to_thread(wait_until, lambda: server.log.count(f"SUBSCRIBE from {name}"), equals=2)
+
+    asyncio.run(change())
+    assert server.log.index(f" SUBSCRIBE from {name}") < server.log.index(f" UNSUBSCRIBE from {name}")
+
+
+def test_the_sink_does_not_turn_numbers_into_null(server: Mosquitto, device: Device, name: str) -> None:
+    device.subscribe(name)
+    keys = {"value.converter": JSON, "value.converter.schemas.enable": "false"}
+    with new_sink(server, name, keys) as sink:
+        sink.write(b'{"low":-1e999}')
+    assert device.receive(1) == [(name, b'{"low":"-Infinity"}')]
+
+
+def test_a_key_that_leads_to_a_forbidden_topic_affects_only_its_record(secured: Keys) -> None:
+    keys = secured | {"mqtt.version": "5", "mqtt.topic": "{key}/alarm", "errors.tolerance": "all"}
+    with SinkDriver(MqttSinkConnector, keys, timeout_ms=_TIMEOUT_MS) as sink:
+        for key in ("lab", "ward"):
+            sink.write(b"72", key=key)
+        assert sink.wrong_offsets == [0]

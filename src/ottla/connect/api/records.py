@@ -67,6 +67,8 @@ class SourceRecord(Record, frozen=True, kw_only=True):
 
     The record is treated like one that causes a `DataError`.
     """
+    is_topic_from_sender: bool = False
+    """Whether the sender has chosen `topic`. If it is missing or forbidden, only the record is wrong."""
 
 
 class SinkRecord(Record, frozen=True, kw_only=True):

@@ -18,11 +18,13 @@ from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import OnDurable, Submitted, SubmittedRecords
 from ottla.connect.tasks.dead_letters import DeadLetters
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
+from ottla.connect.tasks.sender_topics import SenderTopics
 from ottla.connect.tasks.steps import Steps
 from ottla.connect.tasks.topic_creation import TopicCreation
 from ottla.connect.tasks.wrong_records import WrongRecords, place_in_source
 from ottla.protocol.errors import (
     ApiError,
+    ErrorCode,
     InvalidTopic,
     RecordRefused,
     RecordTooLarge,
@@ -67,6 +69,7 @@ class Outgoing(Submitted):
     """Its place in the order of the source."""
     is_offered: bool = False
     """Whether the source gets the error if the record is wrong."""
+    is_topic_from_sender: bool = False
 
     def __call__(self, result: RecordMetadata | Exception) -> None:
         writer = self.writer
@@ -101,6 +104,7 @@ class SourceWriter:
         self._refused: deque[tuple[Outgoing, Exception]] = deque()
         self._known_topics: dict[str, tuple[bytes | None, int]] = {}
         """The id of each topic, and its number of partitions."""
+        self._sender_topics = SenderTopics(parts.producer.cluster, parts.steps)
         self._is_closed = False
 
     # --- for the source --------------------------------------------------------------------------
@@ -231,6 +235,7 @@ class SourceWriter:
         """Raise ConnectError if a partition is gone, because the producer would wait for it forever."""
         while True:
             await asyncio.sleep(_WATCH_INTERVAL_S)
+            self._sender_topics.check_deletions()
             for topic, (known_id, known_count) in self._known_topics.items():
                 topic_id, count = self._shape_of(topic)
                 if count >= known_count:
@@ -256,6 +261,7 @@ class SourceWriter:
         first, self._taken_count = self._taken_count, self._taken_count + len(taken)
         for number, outgoing in enumerate(taken, first):
             record, outgoing.record, outgoing.number = outgoing.record, None, number
+            outgoing.is_topic_from_sender = record is not None and record.is_topic_from_sender
             try:
                 outgoing.encoded = encoded = None if record is None else encode(record)
             except StageError as error:
@@ -288,7 +294,7 @@ class SourceWriter:
                 self._return_to_source(outgoing, final)
                 return None
             self._parts.wrong_records.tolerate(place, final, record)
-            outgoing.error = final
+            outgoing.error, outgoing.is_topic_from_sender = final, False
             return (
                 self._parts.dead_letters.of_source(record, final) if self._parts.dead_letters.topic else None
             )
@@ -305,16 +311,18 @@ class SourceWriter:
             return
         try:
             if topic not in self._known_topics:
-                await self._find(topic)
+                await self._find(topic, is_from_sender=outgoing.is_topic_from_sender)
             await self._producer.buffer.wait_and_append(
                 topic, value, key, headers, partition, timestamp_ms, outgoing
             )
-        except ApiError as error:
+        except (ApiError, DataError) as error:
             outgoing.is_alone = True
             self.refuse(outgoing, error)
 
-    async def _find(self, topic: str) -> None:
-        await self._parts.topics.ensure(topic)
+    async def _find(self, topic: str, *, is_from_sender: bool) -> None:
+        await self._parts.topics.ensure(topic, is_from_sender=is_from_sender)
+        if is_from_sender:
+            await self._sender_topics.wait_for(topic)
         await self._steps.of_kafka(f"the topic {topic}", partial(self._producer.partitions_for, topic))
         self._known_topics[topic] = self._shape_of(topic)
 
@@ -325,7 +333,9 @@ class SourceWriter:
     async def _handle_refused(self) -> None:
         while self._refused:
             outgoing, error = self._refused.popleft()
-            if not isinstance(error, _OF_ONE_RECORD):
+            if outgoing.is_topic_from_sender and _is_forbidden_topic(error):
+                outgoing.is_alone = True
+            elif not isinstance(error, _OF_ONE_RECORD):
                 place = place_in_source(outgoing.partition, outgoing.offset)
                 raise ConnectError(f"{place} was not written to Kafka: {explain(error)}") from error
             if outgoing.is_alone or isinstance(error, RecordTooLarge):  # the producer splits large batches
@@ -354,7 +364,7 @@ class SourceWriter:
                 raise ConnectError(text) from cause
             self._steps.survive(f"{place} is too large for {dead_letters.topic}. Only its place is there.")
         if dead_letters.topic:
-            outgoing.encoded, outgoing.is_alone = letter, False
+            outgoing.encoded, outgoing.is_alone, outgoing.is_topic_from_sender = letter, False, False
             await self._append(outgoing)
         else:
             outgoing.is_acknowledged, outgoing.encoded = True, None
@@ -392,6 +402,10 @@ def _check_last_offset(records: Sequence[SourceRecord]) -> None:
         if isinstance(record, SourceRecord) and record.source_offset is not None:
             check_positions(record.source_partition, record.source_offset)
             return
+
+
+def _is_forbidden_topic(error: Exception) -> bool:
+    return isinstance(error, ApiError) and error.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
 
 
 def _size(record: SourceRecord) -> int:

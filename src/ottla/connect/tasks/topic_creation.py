@@ -124,14 +124,19 @@ class TopicCreation:
                 with suppress(Interrupted):
                     await self.ensure(topic)
 
-    async def ensure(self, topic: str) -> None:
-        """Create a topic if it is missing and has a rule. Raises ConnectError, and InvalidTopic."""
+    async def ensure(self, topic: str, *, is_from_sender: bool = False) -> None:
+        """Create a topic if it is missing and has a rule. Raises ConnectError, and InvalidTopic.
+
+        Raises AuthorizationFailed if the sender of a record has chosen a forbidden topic.
+        """
         rule = next((each for each in self._rules if each.matches(topic)), None)
         if rule is None:
             return
         try:
             await self._steps.of_kafka(f"the creation of topic {topic}", partial(self._create, topic, rule))
         except (InvalidConfiguration, AuthorizationFailed) as error:
+            if is_from_sender and isinstance(error, AuthorizationFailed):
+                raise
             raise ConnectError(
                 f"The topic {topic} can't be created: {error} Create it yourself, or correct the "
                 f"connector's keys {_PREFIX}* or {_DEAD_LETTERS_FACTOR}."

@@ -26,6 +26,7 @@ def test_a_wrong_uri_is_refused_and_not_quoted(uri: str) -> None:
     [
         ("mqtt.qos", "2", "before Kafka has it"),
         ("mqtt.topics", "", "1 to 65535 bytes"),
+        ("mqtt.topics", "ward/7,ward/+", "each message twice"),
         ("mqtt.password", "secret", "needs mqtt.username"),
         ("mqtt.ssl.trust.store.path", "/ca.pem", "need ssl://"),
     ],

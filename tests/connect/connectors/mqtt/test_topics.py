@@ -1,6 +1,8 @@
+from itertools import product
+
 import pytest
 
-from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_name
+from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_name, overlap
 
 
 @pytest.mark.parametrize(
@@ -58,3 +60,12 @@ def test_devices_cannot_choose_topics_that_collide_in_kafka() -> None:
     route = Route("ward/{sign} -> vitals.{sign}:{sign}")
     assert route.apply("ward/a.b") == ("vitals.a_b", "a.b")
     assert route.apply("ward/a_b") == ("vitals.a_b", "a_b")
+
+
+def test_filters_overlap_if_a_topic_matches_both() -> None:
+    names = ["/".join(each) for count in (1, 2, 3) for each in product("ab", repeat=count)]
+    filters = ["#", "+", "a", "b", "a/#", "b/#", "a/+", "+/b", "a/a", "+/a/#", "a/+/b", "+/+/a"]
+    matches = {each: set(filter(Route(f"{each} -> t").apply, names)) for each in filters}
+    for first, second in product(filters, repeat=2):
+        assert overlap(first, f"$share/g/{second}") == bool(matches[first] & matches[second])
+    assert not overlap("#", "$SYS/#")

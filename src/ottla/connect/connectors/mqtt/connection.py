@@ -231,7 +231,10 @@ class Connection:
         elif self.has_session is None:
             cause = "Check whether it expects TLS, or a certificate of the client."
         else:
-            cause = "If this repeats, see its log: another client may have the same mqtt.client.id."
+            cause = (
+                "If this repeats, see its log: another client may have the same mqtt.client.id, or a sink "
+                "may need a lower mqtt.payload.max.bytes."
+            )
         self.fail(Retry(f"{self.name} has closed the connection. {cause}"))
 
 

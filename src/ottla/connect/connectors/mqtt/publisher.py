@@ -23,8 +23,9 @@ _OF_ONE_MESSAGE: Final = (0x90, 0x99)
 class Publisher:
     """Its session is clean: Kafka has the messages to repeat, and old packet ids could hide new messages."""
 
-    def __init__(self, qos: int, *, retains: bool) -> None:
+    def __init__(self, qos: int, *, retains: bool, has_topic_per_key: bool) -> None:
         self._qos, self._retains = qos, retains
+        self._of_one_message = (*_OF_ONE_MESSAGE, _NOT_AUTHORIZED) if has_topic_per_key else _OF_ONE_MESSAGE
         self._in_flight: dict[int, int] = {}
         """The index of each unacknowledged message, by packet id."""
         self._refused: dict[int, str] = {}
@@ -68,7 +69,7 @@ class Publisher:
         if not reason.is_failure:
             return
         text = f"{self.connection.name} refuses a message: {reason}."
-        if reason.value in _OF_ONE_MESSAGE:
+        if reason.value in self._of_one_message:
             self._refused[index] = text
         elif reason.value == _NOT_AUTHORIZED:
             self.connection.fail(ConnectError(f"{text} Check the permissions of the user."))

@@ -3,16 +3,15 @@
 from collections.abc import Sequence
 from typing import Any, Final
 
-import msgspec
-
 from ottla import __version__
 from ottla.connect import DataError, Sink, SinkRecord, setting
 from ottla.connect.connectors.mqtt.keys import MqttKeys
 from ottla.connect.connectors.mqtt.publisher import Publisher
 from ottla.connect.connectors.mqtt.topics import Template, check_name
+from ottla.connect.converters.json.syntax import write_json
+from ottla.connect.converters.json.writing import write_schemaless
 
 _PLACEHOLDERS: Final = ("topic", "key")
-_encode_json: Final = msgspec.json.Encoder(decimal_format="number").encode
 
 
 def _check_topic(text: str) -> None:
@@ -70,7 +69,11 @@ class MqttSinkConnector(MqttKeys, Sink):
     async def _connected(self) -> Publisher:
         if self._publisher is None or self._publisher.connection.error is not None:
             await self.close()
-            publisher = Publisher(self.mqtt_qos, retains=self.mqtt_retained_enabled)
+            publisher = Publisher(
+                self.mqtt_qos,
+                retains=self.mqtt_retained_enabled,
+                has_topic_per_key="key" in self._template.names,
+            )
             await publisher.open(self, self.client_id(self.task.connector, self.task.id))
             self._publisher = publisher
         return self._publisher
@@ -93,7 +96,7 @@ class MqttSinkConnector(MqttKeys, Sink):
             if value is None or isinstance(value, bytes):
                 payload = value or b""
             else:
-                payload = value.encode() if isinstance(value, str) else _encode_json(value)
+                payload = value.encode() if isinstance(value, str) else write_json(write_schemaless(value))
         except (TypeError, ValueError, RecursionError):
             raise DataError("The value can't be written as text or JSON.") from None
         if len(payload) > self.mqtt_payload_max_bytes:

@@ -4,6 +4,7 @@ import json
 import logging
 from collections.abc import Mapping, Sequence
 from functools import lru_cache, partial
+from itertools import product
 from typing import Any, Final, Literal
 
 import msgspec
@@ -13,12 +14,14 @@ from ottla import __version__
 from ottla.connect import ConnectError, Header, Schema, Source, SourceRecord, Type, setting
 from ottla.connect.connectors.mqtt.keys import MqttKeys
 from ottla.connect.connectors.mqtt.subscriber import Subscriber
-from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_kafka_topic, is_shared
+from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_kafka_topic, is_shared, overlap
 
 _log = logging.getLogger(__name__)
 _TEXT: Final = Schema(Type.STRING)
 _BYTES: Final = Schema(Type.BYTES)
 _SCHEMAS: Final = {"bytes": _BYTES, "text": _TEXT, "json": None}
+_OWN_HEADERS: Final = frozenset({"mqtt.topic", "mqtt.qos", "mqtt.retained", "mqtt.duplicate"})
+"""A device must not set them. With its own `mqtt.topic`, it could pose as another device."""
 _CACHED_TOPICS_MAX: Final = 1_024
 _QUIET_S: Final = 2.0
 """A session without subscriptions counts as empty if the server sends nothing for this time."""
@@ -27,6 +30,13 @@ _QUIET_S: Final = 2.0
 def _check_filters(filters: list[str]) -> None:
     for each in filters or [""]:
         check_filter(each)
+    patterns = {each for each in filters if "+" in each or "#" in each or is_shared(each)}
+    for first, second in product(sorted(patterns), filters):
+        if first != second and overlap(first, second):
+            raise ValueError(
+                f"{first} and {second} overlap, so the server could send each message twice. Use one filter "
+                "for both, and mqtt.routes to separate their messages"
+            )
 
 
 def _check_qos(qos: int) -> None:
@@ -42,8 +52,8 @@ class MqttSourceConnector(MqttKeys, Source):
     refuses_unknown_keys = True
 
     mqtt_topics: list[str] = setting(check=_check_filters, importance="HIGH")
-    """The filters to subscribe to, such as `ward/+/pulse`. All tasks share those of the form
-    `$share/GROUP/FILTER`, and the first task has the others."""
+    """The filters to subscribe to, such as `ward/+/pulse`. They must not overlap. All tasks share those of
+    the form `$share/GROUP/FILTER`, and the first task has the others."""
     kafka_topic: str = setting(default="mqtt", check=check_kafka_topic, importance="HIGH")
     """The topic of the messages that match no route. Their key is their MQTT topic."""
     mqtt_routes: list[str] = setting(default=[], check=lambda texts: [Route(each) for each in texts])
@@ -117,11 +127,12 @@ class MqttSourceConnector(MqttKeys, Source):
             await enqueue(self._record(message), partial(subscriber.acknowledge, message.mid, message.qos))
 
     def _record(self, message: MQTTMessage) -> SourceRecord:
-        topic, key, origin = self._cached_target(message.topic)
+        topic, key, is_topic_from_sender, origin = self._cached_target(message.topic)
         headers = (origin, *_flag_headers(message.qos, bool(message.retain), bool(message.dup)))
         if (properties := message.properties) is not None:
             headers += tuple(
-                Header(name, text, _TEXT) for name, text in getattr(properties, "UserProperty", ())
+                Header(f"user.{name}" if name in _OWN_HEADERS else name, text, _TEXT)
+                for name, text in getattr(properties, "UserProperty", ())
             )
         schema, rejection = _SCHEMAS[self.mqtt_payload_format], None
         try:
@@ -137,6 +148,7 @@ class MqttSourceConnector(MqttKeys, Source):
             value_schema=schema,
             headers=headers,
             rejection=rejection,
+            is_topic_from_sender=is_topic_from_sender,
         )
 
     def _value(self, payload: bytes) -> Any:
@@ -144,10 +156,13 @@ class MqttSourceConnector(MqttKeys, Source):
             return msgspec.json.decode(payload) if payload else None
         return payload.decode() if self.mqtt_payload_format == "text" else payload
 
-    def _target(self, name: str) -> tuple[str, str, Header]:
-        """Return the Kafka topic, the key and the header for an MQTT topic."""
-        targets = filter(None, (route.apply(name) for route in self._routes))
-        return *next(targets, (self.kafka_topic, name)), Header("mqtt.topic", name, _TEXT)
+    def _target(self, name: str) -> tuple[str, str, bool, Header]:
+        """Return the Kafka topic, the key, whether the device has chosen that topic, and the header."""
+        origin = Header("mqtt.topic", name, _TEXT)
+        for route in self._routes:
+            if target := route.apply(name):
+                return *target, route.is_topic_from_sender, origin
+        return self.kafka_topic, name, False, origin
 
 
 @lru_cache

@@ -33,8 +33,6 @@ class Subscriber:
     def subscribe(self, filters: Sequence[str], qos: int, *, obsolete: Collection[str]) -> None:
         """Change the subscriptions. It does not wait: the response may be behind a backlog of messages."""
         client = self.connection.client
-        for each in obsolete:
-            client.unsubscribe(each)
         for each in filters:
             if self.connection.is_version_5:
                 options = SubscribeOptions(qos, retainHandling=SubscribeOptions.RETAIN_SEND_IF_NEW_SUB)
@@ -42,6 +40,8 @@ class Subscriber:
             else:
                 _, packet_id = client.subscribe(each, qos)
             self._requests[packet_id] = each, qos
+        for each in obsolete:  # last, or messages that match an old and a new filter could be lost
+            client.unsubscribe(each)
 
     async def take(self) -> list[MQTTMessage]:
         """Wait for messages. Raises Retry or ConnectError, after the messages that came before."""

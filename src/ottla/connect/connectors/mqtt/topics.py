@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Collection, Mapping
+from itertools import zip_longest
 from typing import Final
 
 _NAME: Final = re.compile(r"\{(\w+)\}")
@@ -44,6 +45,19 @@ def is_shared(text: str) -> bool:
     return text.startswith("$share/")
 
 
+def overlap(first: str, second: str) -> bool:
+    """Return whether some topic matches both filters."""
+    filters = [each.split("/", 2)[2] if is_shared(each) else each for each in (first, second)]
+    if filters[0].startswith("$") != filters[1].startswith("$"):  # wildcards do not match a leading $
+        return False
+    for levels in zip_longest(*(each.split("/") for each in filters)):
+        if "#" in levels:
+            return True
+        if None in levels or (levels[0] != levels[1] and "+" not in levels):
+            return False
+    return True
+
+
 def check_kafka_topic(name: str) -> None:
     if not name or _NOT_FOR_KAFKA.search(name):
         raise ValueError("The name of a Kafka topic consists of a-z, A-Z, 0-9, '.', '_' and '-'")
@@ -80,6 +94,7 @@ class Route:
         self._topic = Template(topic, self._names)
         self._key = Template(key, self._names) if colon else None
         check_kafka_topic(_NAME.sub("a", topic))
+        self.is_topic_from_sender = bool(self._topic.names)
 
     def apply(self, name: str) -> tuple[str, str] | None:
         """Return the Kafka topic and the key for an MQTT topic, or None if the pattern does not match."""

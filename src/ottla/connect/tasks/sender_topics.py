@@ -1,0 +1,60 @@
+"""Limits how long a source waits for a topic that the sender of a record has chosen."""
+
+import asyncio
+from functools import partial
+from typing import Final
+
+from ottla.client.cluster import Cluster
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.tasks.steps import Steps
+from ottla.protocol.errors import ErrorCode
+
+_PAUSE_S: Final = 0.1
+_FIRST_PAUSES: Final = 100
+_LATER_PAUSES: Final = 10
+_CHECKS_BEFORE_DELETED: Final = 10
+_MISSING_MAX: Final = 10_000
+
+
+class SenderTopics:
+    """Kafka responds alike for a topic that it is creating and for one that it will never create.
+
+    So the first missing topic gets 10 s, and further ones get 1 s. A topic that has stayed missing is only
+    requested again. Time in which no broker responds does not count.
+    """
+
+    def __init__(self, cluster: Cluster, steps: Steps) -> None:
+        self._cluster, self._steps = cluster, steps
+        self._missing: set[str] = set()
+        self._found: dict[str, int] = {}
+        """The topics that have existed, each with the number of checks that have missed it since."""
+
+    async def wait_for(self, topic: str) -> None:
+        """Raise DataError if the topic stays missing. The producer reports the other errors of a topic."""
+        pauses = 0 if topic in self._missing else _LATER_PAUSES if self._missing else _FIRST_PAUSES
+        while await self._is_missing(topic):
+            if not pauses:
+                if len(self._missing) >= _MISSING_MAX:
+                    self._missing.pop()
+                self._missing.add(topic)
+                raise DataError("The topic does not exist. Create it, or set the keys topic.creation.*.")
+            pauses -= 1
+            await asyncio.sleep(_PAUSE_S)
+        self._missing.discard(topic)
+        self._found[topic] = 0
+
+    def check_deletions(self) -> None:
+        """Raise ConnectError if a topic stays deleted, because the producer would wait for it forever."""
+        for topic, misses in self._found.items():
+            found = self._cluster.view.topics.get(topic)
+            is_missing = found is not None and found.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+            self._found[topic] = misses + 1 if is_missing else 0
+            if self._found[topic] >= _CHECKS_BEFORE_DELETED:
+                raise ConnectError(
+                    f"The topic {topic} was deleted. The next task treats its records as wrong."
+                )
+
+    async def _is_missing(self, topic: str) -> bool:
+        refresh = partial(self._cluster.refresh, [topic], create=True)
+        found = (await self._steps.of_kafka(f"the topic {topic}", refresh)).topics.get(topic)
+        return found is None or found.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
