@@ -84,7 +84,7 @@ BUGS = tuple(
         (_locks_do_not_expire, Invariant.LIVENESS, 1),
         (_released_records_are_always_delivered_again, Invariant.DELIVERY_LIMIT, 1),
         (_a_group_starts_at_the_end_of_the_log, Invariant.COMPLETE_DELIVERY, 1),
-        (_a_new_leader_finishes_records_that_a_member_had, Invariant.COMPLETE_DELIVERY, 2),
+        (_a_new_leader_finishes_records_that_a_member_had, Invariant.COMPLETE_DELIVERY, 1),
         (_dead_letters_have_no_value, Invariant.DEAD_LETTERS, 1),
     )
 )

@@ -194,7 +194,7 @@ BUGS = (
     PlantedBug(
         "a transaction is complete after its first marker",
         [Invariant.LIVENESS, Invariant.EXACTLY_ONCE],
-        2,
+        1,
         _a_transaction_is_complete_after_its_first_marker,
         TRANSACTIONS,
     ),

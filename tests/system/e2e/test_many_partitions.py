@@ -1,5 +1,6 @@
 """The creation of thousands of partitions does not block other requests."""
 
+from itertools import dropwhile
 from pathlib import Path
 
 from ottla.protocol.errors import ErrorCode
@@ -30,5 +31,7 @@ def test_requests_are_answered_while_thousands_of_partitions_are_created(tmp_pat
         while responses[-1] is not ErrorCode.NONE:
             responses.append(_list_last_offset(connection))
         connection.close()
+    # The controller answers before the broker has the metadata of the topic.
+    responses = list(dropwhile(lambda each: each is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, responses))
     assert set(responses) == {ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE}
     assert len(responses) >= _RESPONSES_MIN
