@@ -5,8 +5,9 @@ from pathlib import Path
 from typing import Literal
 
 from ottla.connect.api.settings import Configurable, Secret
-from ottla.net.tls.contexts import client_context, server_context
+from ottla.net.tls.contexts import client_context
 from ottla.net.tls.settings import TlsSettings
+from ottla.protocol.config_exception import ConfigException
 
 
 class _Stores(Configurable):
@@ -49,15 +50,19 @@ class TlsServerKeys(_Stores):
     ssl_client_auth: Literal["none", "requested", "required"] = "none"
     """Whether senders need a certificate that the trust store accepts."""
 
+    def __post_init__(self) -> None:
+        if self.ssl_keystore_location is None and (
+            self.ssl_client_auth != "none" or self._stores() != TlsSettings()
+        ):
+            raise ConfigException(
+                "The keys ssl.* need ssl.keystore.location. Without it, the port would have neither TLS nor "
+                "client certificates."
+            )
+
     def tls_settings(self) -> TlsSettings | None:
         if self.ssl_keystore_location is None:
             return None
         return self._stores()._replace(client_auth=self.ssl_client_auth)
-
-    def tls_context(self) -> ssl.SSLContext | None:
-        """Raises TlsError."""
-        settings = self.tls_settings()
-        return None if settings is None else server_context(settings)
 
 
 def _text(value: Path | Secret | None) -> str | None:
