@@ -18,10 +18,16 @@ if TYPE_CHECKING:
 
 _KEPT = ("Location", "Retry-After", "WWW-Authenticate")
 """The headers of responses that callers get."""
+_HEADER_BYTES_MAX = 2**16
 
 
 class PeerUnreachable(Exception):
     """An instance has not responded. The text has its address, but not the path of the request."""
+
+    def __init__(self, text: str, status: int | None = None) -> None:
+        super().__init__(text)
+        self.status = status
+        """That of the response, if only its body has failed."""
 
 
 class Peers:
@@ -58,7 +64,8 @@ class Peers:
         if url.scheme != "https" and not (self._allows_plain or is_loopback(url.hostname or "")):
             raise PeerUnreachable(f"{base_url} is not asked, because it has no TLS.")
         if self._session is None:
-            self._session = ClientSession(cookie_jar=DummyCookieJar())
+            self._session = ClientSession(cookie_jar=DummyCookieJar(), max_field_size=_HEADER_BYTES_MAX)
+        status = None
         try:
             async with (
                 asyncio.timeout(timeout_s),
@@ -71,12 +78,11 @@ class Peers:
                     ssl=self._tls() if self._tls is not None and url.scheme == "https" else True,
                 ) as response,
             ):
+                status = response.status
                 kept = {
                     name: response.headers[name] for name in self._kept_headers if name in response.headers
                 }
-                return Response(
-                    response.status, await self._read(base_url, response), response.content_type, kept
-                )
+                return Response(status, await self._read(base_url, response), response.content_type, kept)
         except TimeoutError:
             reason = "timed out"
         except ClientConnectorError as error:  # its own text has the repr of the TLS context
@@ -85,14 +91,15 @@ class Peers:
             reason = str(error)
         except (ClientError, ValueError) as error:  # its text can have the path, and so the key of a record
             reason = type(error).__name__
-        raise PeerUnreachable(f"{base_url} does not respond: {reason}.")
+        raise PeerUnreachable(f"{base_url} does not respond: {reason}.", status)
 
     async def _read(self, base_url: str, response: "ClientResponse") -> bytes:
         body, bytes_max = bytearray(), self._response_bytes_max
         while chunk := await response.content.readany():
             body += chunk
             if bytes_max is not None and len(body) > bytes_max:
-                raise PeerUnreachable(f"{base_url} has sent a response of more than {bytes_max} bytes.")
+                text = f"{base_url} has sent a response of more than {bytes_max} bytes."
+                raise PeerUnreachable(text, response.status)
         return bytes(body)
 
     async def aclose(self) -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from ottla.connect.connectors.hl7.sink import MllpSink
 from ottla.testing import SinkDriver
-from tests.connect.connectors.hl7.samples import ack, admission, control_id, receiver
+from tests.connect.connectors.hl7.samples import ack, admission, control_id, frame, receiver
 
 CONFIG = {"host": "127.0.0.1", "value.converter": "Hl7Converter", "errors.tolerance": "all"}
 
@@ -35,6 +35,8 @@ def accept(message: bytes) -> bytes:
     ("second", "ids", "wrong"),
     [
         (ack("2", "CA"), "123", []),
+        (ack("2")[:-1], "123", []),
+        (frame(b"MSA|AA|2"), "123", []),
         (ack("2", "AE"), "123", [1]),
         (ack("2", "AR"), "1223", []),
         (ack("2", "AR", "ERR|||200"), "123", [1]),
@@ -90,3 +92,14 @@ def test_segments_end_with_cr_and_each_message_asks_for_both_answers(acks: str, 
 def test_texts_and_bytes_are_sent_unless_they_would_break_the_frame(converter: str) -> None:
     messages = [b"junk", admission(name="a\x0bb"), admission(name="Zoë")]
     assert deliver(messages, accept, value_converter=converter) == (messages[2:], [0, 1])
+
+
+@pytest.mark.parametrize(
+    ("number", "text"),
+    [(b"1.50", b"1.50"), (b"1e-7", b"0.0000001"), (b"1e3", b"1000"), (b"9" * 20 + b".1", b"9" * 20 + b".1")],
+)
+def test_a_number_keeps_its_digits_and_has_no_exponent(number: bytes, text: bytes) -> None:
+    value = b'{"segments": [{"segment": "MSH", "control_id": "1"}, {"segment": "NTE", "1": %b}]}'
+    keys = {"value_converter": "JsonConverter", "value_converter_schemas_enable": False}
+    (received,), wrong = deliver([value % b"1e999999999", value % number], accept, closes=False, **keys)
+    assert (received.rpartition(b"NTE|")[2], wrong) == (text + b"\r", [0])

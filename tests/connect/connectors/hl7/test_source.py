@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from ottla.connect import ConfigException
 from ottla.connect.connectors.folder.source import FolderSource
 from ottla.connect.connectors.hl7.json_form import from_json
 from ottla.connect.connectors.hl7.message import Message
@@ -120,6 +121,22 @@ def test_a_new_connection_replaces_the_oldest_idle_one() -> None:
         idle = adt.send(frame(b"x"))
         answer(idle)
         assert (answer(adt.send(frame(b"x"))), read_frame(idle)) == ("AR", b"")
+
+
+def test_connections_without_a_message_do_not_replace_a_feed() -> None:
+    with feed(max_connections=3) as adt:
+        sender = adt.send(frame(admission(1)))
+        adt.source.read(1)
+        assert answer(sender) == "AA 1"
+        assert [answer(adt.send(frame(b"x"))) for _ in range(5)] == ["AR"] * 5
+        sender.sendall(frame(admission(1)))
+        assert answer(sender) == "AA 1"
+
+
+@pytest.mark.parametrize("keys", [{"ssl_client_auth": "required"}, {"ssl_truststore_location": "ca.pem"}])
+def test_settings_of_tls_without_a_key_store_open_no_port(keys: dict[str, str]) -> None:
+    with pytest.raises(ConfigException, match=r"ssl\.keystore\.location"), feed(**keys):
+        pass
 
 
 @pytest.mark.parametrize("end", [b"\r", b"\r\n"])

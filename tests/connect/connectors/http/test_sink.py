@@ -150,3 +150,20 @@ def test_wrong_settings_are_refused_without_their_secrets(named: dict[str, objec
     with pytest.raises(ConfigException) as caught:
         SinkDriver(HttpSink, keys(http_api_url="http://a/") | keys(**named))
     assert "private" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    "reply",
+    [Reply(200, b"ok", {"Content-Encoding": "gzip"}), Reply(200, b"", {"Set-Cookie": "a" * 20_000})],
+    ids=["broken body", "long header"],
+)
+def test_a_request_that_has_succeeded_is_not_repeated(server: WebServer, reply: Reply) -> None:
+    server.answer = lambda _: reply if len(server.calls) == 1 else Reply()
+    with sink(server) as driver:
+        driver.write("a", "b")
+    assert [each.body for each in server.calls] == [b"a", b"b"]
+
+
+def test_a_token_that_no_header_can_hold_is_refused(server: WebServer) -> None:
+    with pytest.raises(ConfigException, match="ASCII"), sink(server, auth_type="BEARER", bearer_token="a\nb"):
+        pass

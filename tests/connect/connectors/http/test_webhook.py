@@ -5,6 +5,7 @@ from decimal import Decimal
 
 import pytest
 
+from ottla.connect import ConfigException
 from ottla.connect.connectors.http.webhook import WebhookSource
 from ottla.testing import SourceDriver
 from tests.connect.connectors.http.peers import keys, posting
@@ -55,6 +56,7 @@ def test_a_text_is_read_in_its_charset(port: int) -> None:
         ({"format": "text"}, b"private", {"Content-Type": "text/plain; charset=hex"}, 400),
         ({"body_max_bytes": 5}, b'"private"', {}, 413),
         ({"format": "bytes"}, b"private", {"Content-Encoding": "gzip"}, 415),
+        ({"format": "bytes"}, b"1\r\nx\r\n0\r\n\r\n", {"Transfer-Encoding": "gzip, chunked"}, 415),
         ({"value_converter": "ByteArrayConverter"}, b'"private"', {}, 422),
         ({}, b"{}", {"Origin": "https://evil.example"}, 403),
         ({"bearer_token": "t"}, b"{}", {"Authorization": "Bearer u"}, 401),
@@ -87,3 +89,11 @@ def test_a_wrong_request_is_refused_to_its_sender(
 def test_the_right_login_is_accepted(port: int, named: dict[str, object], headers: dict[str, str]) -> None:
     with webhook(port, **named) as source, posting(port, b"{}", headers) as status:
         assert (len(source.read(1)), status()) == (1, 200)
+
+
+@pytest.mark.parametrize(
+    ("named", "text"), [({"ssl_client_auth": "required"}, "keystore"), ({"bearer_token": "tök"}, "ASCII")]
+)
+def test_a_login_that_can_not_work_opens_no_port(port: int, named: dict[str, object], text: str) -> None:
+    with pytest.raises(ConfigException, match=text), webhook(port, **named):
+        pass

@@ -75,7 +75,7 @@ def read_acknowledgement(data: bytes) -> Acknowledgement | None:
     """Return None for other bytes. Texts that are not in the declared character set do no harm."""
     header = header_of(data)
     separator = re.escape(header.delimiters.field.encode())
-    lines = re.findall(rb"(?<=[\r\n])(?:MSA|ERR)%b[^\r\n]*" % separator, data)
+    lines = re.findall(rb"(?<![^\r\n])(?:MSA|ERR)%b[^\r\n]*" % separator, data)
     message = Message.parse(
         b"\r".join([b"MSH" + header.delimiters.characters.encode(header.encoding), *lines])
     )

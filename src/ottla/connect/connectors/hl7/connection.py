@@ -12,8 +12,10 @@ _KEEPALIVE_S = 60
 class Connection:
     """Its methods raise OSError."""
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, bytes_max: int) -> None:
-        self._reader, self._writer, self._decoder = reader, writer, FrameDecoder(bytes_max)
+    def __init__(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, decoder: FrameDecoder
+    ) -> None:
+        self._reader, self._writer, self._decoder = reader, writer, decoder
         self.peer = str((writer.get_extra_info("peername") or ["an unknown address"])[0])
         if not writer.is_closing():  # a feed can be quiet for hours, and a firewall would forget it
             own = writer.get_extra_info("socket")

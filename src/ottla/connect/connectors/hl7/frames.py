@@ -8,6 +8,7 @@ from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, VALUE_TO
 _START: Final = b"\x0b"
 _MARK: Final = re.compile(b"\x0b(?=MSH)|\x1c[\r\n]")
 """Another 0x0B is a line break of a word processor. Two refusals for its message would confuse the sender."""
+_MARK_WITHOUT_CR: Final = re.compile(b"\x0b(?=MSH)|\x1c")
 _PART_OF_MARK: Final = re.compile(rb"(\x1c|\x0bM?|\x0bMS|)\Z")
 _BETWEEN: Final = re.compile(b"[\r\n \t\0\xef\xbb\xbf]*")
 """Blanks, and the bytes of a byte order mark."""
@@ -31,8 +32,9 @@ def framed(data: bytes) -> bytes:
 class FrameDecoder:
     """Finds the frames of one connection. Of a frame above `bytes_max`, it keeps only the beginning."""
 
-    def __init__(self, bytes_max: int) -> None:
-        self._bytes_max = bytes_max
+    def __init__(self, bytes_max: int, *, needs_cr: bool = True) -> None:
+        """Without `needs_cr`, 0x1C alone ends a frame, as in the acknowledgements of some receivers."""
+        self._bytes_max, self._mark = bytes_max, _MARK if needs_cr else _MARK_WITHOUT_CR
         self._input, self._body = bytearray(), bytearray()
         self._size: int | None = None
         """The length of the current frame so far. None between frames."""
@@ -51,7 +53,7 @@ class FrameDecoder:
         assert self._size is not None, "a frame has started"
         if not self._size and self._input.startswith(_START):  # a repeated 0x0B cuts no message
             self._input = self._input.lstrip(_START)
-        mark = _MARK.search(self._input)
+        mark = self._mark.search(self._input)
         rest = mark or _PART_OF_MARK.search(self._input, max(len(self._input) - 3, 0))
         assert rest is not None, "the end always matches"
         end = rest.start()

@@ -5,6 +5,7 @@ Empty parts are left out, except the last one, which keeps the delimiters before
 
 import re
 from collections.abc import Mapping
+from decimal import Decimal
 from typing import Any, Final
 
 from ottla.connect.connectors.hl7.charsets import check_encoding, declared_encoding
@@ -16,6 +17,7 @@ from ottla.connect.connectors.hl7.names import NO_NAMES, SEGMENT_NAMES, Name, Na
 _UNNAMED: Final = Name("")
 _GAPS_MAX: Final = 2**22
 """How many empty parts the numbers in the JSON of one message can imply."""
+_EXPONENT_MAX: Final = 400
 _NOT_PARTS: Final = ("segment", "end", "spelling", "field_separator", "encoding_characters")
 _SEGMENT_NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")
 _SHAPE: Final = 'The value is no HL7 message. Its JSON has the form {"segments": [{"segment": "MSH", ...}]}.'
@@ -147,7 +149,9 @@ class _Form:
         return self._delimiters.repetition.join([self._write(each, name.parts, 0) for each in values])
 
     def _write(self, value: Any, names: Names | None, level: int) -> str:
-        if value is None or type(value) in (str, int, float):
+        if type(value) in (float, Decimal):
+            value = _digits(Decimal(str(value)))
+        if value is None or type(value) in (str, int):
             return "" if value is None else self._delimiters.escape(str(value))
         if self._levels[level] == "\r":
             raise Hl7Error("A value has subcomponents, and MSH-2 has no delimiter for them.")
@@ -161,6 +165,13 @@ class _Form:
         if self._gaps > _GAPS_MAX:
             raise Hl7Error("The numbers of the fields are too large.")
         return [parts.get(number, "") for number in range(1, last + 1)]
+
+
+def _digits(number: Decimal) -> str:
+    """The type NM has no exponent."""
+    if not number.is_finite() or abs(number.adjusted()) > _EXPONENT_MAX:
+        raise Hl7Error("A number can't be written in digits.")
+    return f"{number:f}"
 
 
 def _number(key: str, names: Names) -> int:

@@ -14,7 +14,7 @@ from ottla.connect.api.settings import not_empty, setting
 from ottla.connect.connectors.hl7.acknowledgements import Acknowledgement, codes_for, read_acknowledgement
 from ottla.connect.connectors.hl7.connection import Connection
 from ottla.connect.connectors.hl7.errors import Hl7Error
-from ottla.connect.connectors.hl7.frames import framed
+from ottla.connect.connectors.hl7.frames import FrameDecoder, framed
 from ottla.connect.connectors.hl7.json_form import as_message
 from ottla.connect.connectors.hl7.message import Message, Segment
 from ottla.connect.connectors.outcomes import Outcomes
@@ -38,6 +38,7 @@ class MllpSink(Sink, TlsClientKeys):
 
     class_name = "ottla.connect.MllpSink"
     plugin_version = __version__
+    needs_exact_numbers = True
     refuses_unknown_keys = True
 
     host: str = setting(check=not_empty, importance="HIGH")
@@ -149,7 +150,7 @@ class MllpSink(Sink, TlsClientKeys):
             try:
                 async with asyncio.timeout(self.ack_timeout_ms / 1000):
                     streams = await asyncio.open_connection(self.host, self.port, ssl=self._tls)
-                self._connection = Connection(*streams, _ANSWER_BYTES_MAX)
+                self._connection = Connection(*streams, FrameDecoder(_ANSWER_BYTES_MAX, needs_cr=False))
             except OSError as error:
                 raise Retry(f"Can't connect to {self.host}:{self.port}: {_reason(error)}.") from None
         self._sent_ids.add(hash(control_id))

@@ -18,7 +18,7 @@ from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, cod
 from ottla.connect.connectors.hl7.charsets import check_encoding
 from ottla.connect.connectors.hl7.connection import Connection
 from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
-from ottla.connect.connectors.hl7.frames import Frame
+from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
 from ottla.connect.connectors.hl7.json_form import to_json
 from ottla.connect.connectors.hl7.message import Message
 from ottla.connect.connectors.hl7.patient_key import PatientKey
@@ -59,7 +59,8 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
     message_max_bytes: int = setting(default=1_048_576, at_least=1024, at_most=2**28)
     """A larger message is refused. So is one whose record is too large for Kafka."""
     max_connections: int = setting(default=100, at_least=1, type="INT")
-    """A further connection replaces the one that has waited for a message longest."""
+    """A further connection replaces the one that has waited longest, among those with an accepted message
+    or among those without, whichever are more."""
     receive_timeout_ms: int = setting(default=60_000, at_least=1)
     """How long a sender may pause within a message. Between messages it may pause without limit."""
 
@@ -71,8 +72,10 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
         self._repeats = Repeats(self.duplicates_window_ms, (offset for _, offset in self.task.offsets()))
         self._writing: dict[str, asyncio.Event] = {}
         self._handlers: set[asyncio.Task[None]] = set()
-        self._idle: dict[Connection, None] = {}
-        """The connections that wait for a message, the oldest first."""
+        self._feeds: dict[Connection, None] = {}
+        """The connections that wait after an accepted message, the oldest first."""
+        self._strangers: dict[Connection, None] = {}
+        """The others that wait. However many come, they can take only half of the places from feeds."""
         self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._logged_ms = self._refused_count = 0
         async with AsyncExitStack() as stack:
@@ -105,21 +108,26 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
         return f"The connector {self.task.connector}"
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        connection = Connection(reader, writer, self.message_max_bytes)
+        connection = Connection(reader, writer, FrameDecoder(self.message_max_bytes))
         if len(self._handlers) >= self.max_connections:
-            oldest = next(iter(self._idle), connection)
-            self._idle.pop(oldest, None)
+            group = self._feeds if len(self._feeds) > len(self._strangers) else self._strangers
+            oldest = next(iter(group), connection)
+            self._forget(oldest)
             oldest.close()
             if oldest is connection:
                 return
-        self._idle[connection] = None
+        self._strangers[connection] = None
         handler = asyncio.create_task(self._serve(connection))
         self._handlers.add(handler)
         handler.add_done_callback(lambda _: self._end(handler, connection))
 
+    def _forget(self, connection: Connection) -> None:
+        self._feeds.pop(connection, None)
+        self._strangers.pop(connection, None)
+
     def _end(self, handler: "asyncio.Task[None]", connection: Connection) -> None:
         self._handlers.discard(handler)
-        self._idle.pop(connection, None)
+        self._forget(connection)
         connection.close()
         if not handler.cancelled() and (error := handler.exception()) and not self._failure.done():
             self._failure.set_exception(error)
@@ -129,9 +137,9 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
         with suppress(OSError, TaskStopped):  # without an acknowledgement, the sender sends the message again
             try:
                 while frame := await connection.receive(self.receive_timeout_ms / 1000):
-                    self._idle.pop(connection, None)
+                    self._forget(connection)
                     message, error = await self._store(frame)
-                    self._idle[connection] = None
+                    (self._strangers if error else self._feeds)[connection] = None
                     await self._answer(connection, message, error)
             except Hl7Error as error:  # a web page could hide a frame in a request, so nothing more is read
                 await self._answer(connection, header_of(b""), error)

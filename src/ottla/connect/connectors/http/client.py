@@ -27,8 +27,9 @@ _NO_ACCESS: Final = (401, 403, 407)
 class Client:
     """One request at a time. It follows no redirect, so that the login reaches no other server."""
 
-    def __init__(self, keys: ClientKeys, origin: str, task_count: int) -> None:
-        """Raises TlsError."""
+    def __init__(self, keys: ClientKeys, origin: str, task_count: int, *, needs_bodies: bool = True) -> None:
+        """Without `needs_bodies`, a status counts even if the body after it is broken. Raises TlsError."""
+        self._needs_bodies = needs_bodies
         self._keys, self.origin, self._headers = keys, origin, keys.extra_headers()
         context = (
             keys.tls_context() if "https" in (origin[:5], (keys.oauth2_token_url or "")[:5].lower()) else None
@@ -69,16 +70,21 @@ class Client:
         if authorization := (await self._credentials()).authorization:
             all_headers["Authorization"] = authorization
         self._next_s = _now_s() + self._interval_s
-        return await self._request(method, Url(self.origin, target), all_headers, body)
+        url = Url(self.origin, target)
+        return await self._request(method, url, all_headers, body, needs_body=self._needs_bodies)
 
-    async def _request(self, method: str, url: Url, headers: Mapping[str, str], body: bytes) -> Response:
+    async def _request(
+        self, method: str, url: Url, headers: Mapping[str, str], body: bytes, *, needs_body: bool = True
+    ) -> Response:
         timeout_s = self._keys.http_request_timeout_ms / 1000
         try:
             return await self._peers.call(
                 method, url.origin, escaped(url.target), timeout_s=timeout_s, headers=headers, body=body
             )
         except PeerUnreachable as error:
-            self._fail(str(error))
+            if error.status is None or needs_body:
+                self._fail(str(error))
+            return Response(error.status)
 
     def _fail(self, text: str, response: Response | None = None) -> NoReturn:
         self._failures += 1

@@ -26,6 +26,17 @@ def status_codes(ranges: list[str]) -> set[int]:
     return codes
 
 
+def check_token(token: Secret) -> None:
+    """Raise ValueError unless a header can hold the token."""
+    if not re.fullmatch("[!-~]([ -~]*[!-~])?", token.value):
+        raise ValueError("Give a token in ASCII, without line breaks and without spaces around it")
+
+
+def _check_optional_token(token: Secret) -> None:
+    if token.value:
+        check_token(token)
+
+
 class ClientKeys(TlsClientKeys):
     """Login, headers, retries and the rate of requests."""
 
@@ -35,7 +46,7 @@ class ClientKeys(TlsClientKeys):
     """The name for `BASIC`."""
     connection_password: Secret | None = None
     """The password for `BASIC`."""
-    bearer_token: Secret | None = None
+    bearer_token: Secret | None = setting(default=None, check=_check_optional_token)
     """The token for `BEARER`."""
     oauth2_token_url: str | None = None
     """Where `OAUTH2` gets its tokens."""

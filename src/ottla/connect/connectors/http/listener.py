@@ -14,6 +14,7 @@ from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import DataError, TaskStopped
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.api.settings import Secret, not_empty, setting
+from ottla.connect.connectors.http.client_keys import check_token
 from ottla.connect.connectors.http.sender_login import SenderLogin, check_signature
 from ottla.connect.connectors.tls_keys import TlsServerKeys
 from ottla.protocol.config_exception import ConfigException
@@ -61,7 +62,7 @@ class ListeningSource(Source, TlsServerKeys):
     """The name with which senders must log in."""
     connection_password: Secret | None = setting(default=None, check=_check_secret)
     """The password of that name."""
-    bearer_token: Secret | None = setting(default=None, check=_check_secret)
+    bearer_token: Secret | None = setting(default=None, check=check_token)
     """The token with which senders must log in instead."""
     hmac_secret: Secret | None = setting(default=None, check=_check_secret)
     """The secret with which senders must sign each body (HMAC-SHA256)."""
@@ -73,6 +74,7 @@ class ListeningSource(Source, TlsServerKeys):
     """The sender gets 503 if Kafka does not have the records after this time."""
 
     def __post_init__(self) -> None:
+        super().__post_init__()
         if bool(self.connection_user) != bool(self.connection_password) or (
             self.connection_user and self.bearer_token
         ):
@@ -104,7 +106,7 @@ class ListeningSource(Source, TlsServerKeys):
         password, token = (
             each.value if each else "" for each in (self.connection_password, self.bearer_token)
         )
-        has_login = password or token or self.hmac_secret or (tls and self.ssl_client_auth == "required")
+        has_login = password or token or self.hmac_secret or self.ssl_client_auth == "required"
         return Service(
             name=f"The connector {self.task.connector}",
             listeners=[Listener("https" if tls else "http", self.host, self.port)],
@@ -120,8 +122,9 @@ class ListeningSource(Source, TlsServerKeys):
     async def _handle(self, request: Request) -> Response:
         if self.hmac_secret is not None:
             check_signature(self.hmac_secret.value, request.body, request.headers.get(self.hmac_header, ""))
-        if request.headers.get("Content-Encoding", "identity").lower() != "identity":
-            raise HttpError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "Send the body without Content-Encoding.")
+        for name, plain in (("Content-Encoding", "identity"), ("Transfer-Encoding", "chunked")):
+            if request.headers.get(name, plain).lower() != plain:
+                raise HttpError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"{name} can only be {plain}.")
         if self._waiting_bytes >= _WAITING_BYTES_MAX:
             raise unavailable("Too many records wait for Kafka.")
         try:

@@ -67,7 +67,8 @@ class HttpSink(Sink, ClientKeys):
             raise ConfigException("batch.json.as.array=false needs batch.max.size=1.")
 
     async def open(self) -> None:
-        self._client, self._outcomes = Client(self, self._url.origin, self.task.count), Outcomes()
+        self._client = Client(self, self._url.origin, self.task.count, needs_bodies=False)
+        self._outcomes = Outcomes()
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
         for call in self._calls(self._outcomes.pending(records)):
