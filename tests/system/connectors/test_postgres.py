@@ -1,5 +1,6 @@
 """Change capture with PostgreSQL, without a worker."""
 
+import asyncio
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -10,6 +11,8 @@ import psycopg
 import pytest
 
 from ottla.connect import ConnectError, SourceRecord
+from ottla.connect.connectors.postgres import source as capturing
+from ottla.connect.connectors.postgres import stream
 from ottla.connect.connectors.postgres.source import PostgresSource
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.testing import SinkDriver, SourceDriver
@@ -279,3 +282,55 @@ def test_the_log_names_a_partitioned_table_whose_rows_are_not_captured(
     database.execute(f"{BEDS} partition by range (id); create table rest partition of beds default")
     with streaming(database, table_include_list="public.beds"):
         assert "publish.via.partition.root" in caplog.text
+
+
+def test_a_task_that_waits_for_kafka_lets_the_server_shut_down(
+    database: Database, postgres: Postgres, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Blocked(PostgresSource):
+        async def poll(self) -> list[SourceRecord]:
+            records = await super().poll()
+            if ("c", 1, 0) in summary(records):
+                monkeypatch.setattr(stream, "_UNREAD_MS_MAX", 0, raising=False)
+                database.execute("insert into beds values (2, 0)")
+                await asyncio.to_thread(postgres.stop)
+                monkeypatch.undo()
+                postgres.start()
+            return records
+
+    database.execute(BEDS)
+    keys = {"topic.prefix": "db", "status.update.interval.ms": 20, **database.capture_keys()}
+    with SourceDriver(Blocked, keys, timeout_ms=60_000) as source:
+        assert source.read() == []
+        database.execute("insert into beds values (1, 0)")
+        assert summary(source.read(2)) == [("c", 1, 0), ("c", 2, 0)]
+
+
+def test_a_publication_that_is_gone_is_a_gap(database: Database) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source:
+        source.restart()
+        database.execute("drop publication dbz_publication")
+        with pytest.raises(ConnectError, match=r"publication .* To start anew"):
+            source.read()
+
+
+def test_a_table_that_is_created_again_returns_to_a_filtered_publication(
+    database: Database, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(capturing, "_LISTING_INTERVAL_MS", 0, raising=False)
+    database.execute(BEDS)
+    with streaming(database, publication_autocreate_mode="filtered") as source:
+        database.execute(f"drop table beds; {BEDS}")
+        assert source.read() == []
+        assert "earlier changes are not captured: public.beds" in caplog.text
+        database.execute("insert into beds values (1, 0)")
+        assert summary(source.read(1)) == [("c", 1, 0)]
+
+
+def test_the_log_names_a_table_whose_key_is_deferrable(
+    database: Database, caplog: pytest.LogCaptureFixture
+) -> None:
+    database.execute("create table beds (id int primary key deferrable)")
+    with streaming(database):
+        assert "refuses updates and deletes" in caplog.text

@@ -235,3 +235,28 @@ def test_the_source_reads_domains_and_arrays_of_any_type(database: Database, key
     with source_of(database, incrementing_column_name="id", **keys) as source:
         (record,) = source.read(1)
     assert record.value == {"id": 1, "f": True, "b": b"hi", "m": ["a", "b c"], "n": ["1", "22"]}
+
+
+def test_the_sink_follows_a_column_that_gets_another_type(database: Database) -> None:
+    database.execute(f"""
+        create table t (n numeric, at timestamp); alter database {database.name} set timezone = 'Asia/Tokyo'
+    """)
+    with sink_of(database, topics="t") as sink:
+        sink.write(*[{"at": 0}] * 10)
+        database.execute("truncate t; alter table t alter at type timestamptz")
+        sink.write({"at": 0})
+        assert database.execute("select at from t") == [(datetime(1970, 1, 1, tzinfo=UTC),)]
+        database.execute("alter table t alter n type int")
+        with pytest.raises(DataError, match="does not fit"):
+            sink.write({"n": 1.5})
+
+
+@pytest.mark.parametrize(("given", "used"), [("off", "on"), ("local", "local")])
+def test_the_sink_waits_until_its_commits_are_durable(database: Database, given: str, used: str) -> None:
+    database.execute(f"""
+        create table t (n int, mode text default current_setting('synchronous_commit'));
+        alter database {database.name} set synchronous_commit = {given}
+    """)
+    with sink_of(database, topics="t") as sink:
+        sink.write({"n": 1})
+    assert database.execute("select mode from t") == [(used,)]

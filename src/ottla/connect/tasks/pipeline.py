@@ -18,7 +18,13 @@ from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.protocol.config_exception import ConfigException, invalid
 from ottla.protocol.errors import KafkaError
+from ottla.protocol.topics import name_refusal
 
+_INVALID_TOPIC: Final = (
+    "A transformation has given its topic an invalid name. Use 1 to 249 ASCII letters, digits, dots, "
+    "hyphens and underscores."
+)
+"""It does not show the name, which can be a part of the record."""
 RawHeaders = Sequence[tuple[str, bytes | None]]
 Encoded = tuple[str, bytes | None, bytes | None, RawHeaders, int | None, int | None]
 """Topic, value, key, headers, partition and timestamp. A NamedTuple takes several times as long to create."""
@@ -155,6 +161,7 @@ class Pipeline:
 
     def transform(self, record: AnyRecord) -> AnyRecord | None:
         """Apply the transformations. Returns None if one has dropped the record. Raises StageError."""
+        topic = record.topic
         for apply, test, is_negated, class_name, alias in self._chain:
             try:
                 if test is not None and bool(test(record)) is is_negated:
@@ -169,6 +176,8 @@ class Pipeline:
                 text = f"It has returned a {type(result).__name__}. Return record.replace(...), or None."
                 raise StageError(Stage.TRANSFORMATION, class_name, ConnectError(text), f"transforms.{alias}")
             record = result
+        if record.topic != topic and isinstance(record, SourceRecord) and name_refusal(str(record.topic)):
+            raise StageError(Stage.KAFKA_PRODUCE, self._source_class, DataError(_INVALID_TOPIC))
         return record
 
     def _decode_headers(self, topic: str, headers: RawHeaders) -> tuple[Header, ...]:

@@ -1,10 +1,14 @@
+import json
+from decimal import Decimal
 from typing import Any
 
 import pytest
 
-from ottla.connect import ConnectError, DataError, Record
+from ottla.connect import ConnectError, DataError, Record, Source, SourceRecord
 from ottla.connect.connectors.postgres.event_router import EventRouter
 from ottla.connect.connectors.postgres.new_record_state import ExtractNewRecordState
+from ottla.connect.converters.json.converter import JsonConverter
+from ottla.testing import SourceDriver
 
 OUTBOX = {"id": 1, "aggregatetype": "stay", "aggregateid": "7", "payload": "{}", "at": "1970-01-01T00:00:01Z"}
 
@@ -81,3 +85,38 @@ def test_a_tombstone_has_the_header_of_a_delete() -> None:
 def test_a_timestamp_that_is_no_time_is_a_wrong_record() -> None:
     with pytest.raises(DataError, match="column at"):
         EventRouter(table_field_event_timestamp="at").apply(event("c", after=OUTBOX | {"at": "soon"}))
+
+
+@pytest.mark.parametrize(
+    "number", ["0.1", "12345678901234567.89", "1e999", "1e-999", "[9007199254740993, 0.5]", "[0.5, 1e999]"]
+)
+def test_an_expanded_payload_keeps_the_value_of_each_number(number: str) -> None:
+    payload = f'{{"n": {number}}}'
+    routed = EventRouter(table_expand_json_payload=True).apply(
+        event("c", after=OUTBOX | {"payload": payload})
+    )
+    assert routed is not None
+    data = JsonConverter.configured({"schemas.enable": "false"}).serialize(
+        "t", routed.value_schema, routed.value
+    )
+    assert json.loads(data or b"", parse_float=Decimal) == json.loads(payload, parse_float=Decimal)
+
+
+class Outbox(Source):
+    def poll(self) -> list[SourceRecord]:
+        row = OUTBOX | {"aggregatetype": "Jane Doe"}
+        return [SourceRecord(topic="t", value=event("c", after=row).value)]
+
+
+@pytest.mark.parametrize("kind", [EventRouter, ExtractNewRecordState])
+def test_a_value_that_is_no_name_of_a_topic_stays_out_of_the_error(kind: type[EventRouter]) -> None:
+    keys = {
+        "transforms": "t",
+        "transforms.t.type": kind.class_name,
+        "transforms.t.route.by.field": "aggregatetype",
+    }
+    with (
+        SourceDriver(Outbox, keys) as source,
+        pytest.raises(ConnectError, match=r"^(?!.*Jane).*invalid name"),
+    ):
+        source.read(1)

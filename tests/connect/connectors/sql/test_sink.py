@@ -133,3 +133,14 @@ def test_a_row_with_the_field_names_of_an_event_is_a_row(db: Sqlite) -> None:
     with SinkDriver(SqlSink, db.config(auto_create=True)) as sink:
         sink.write({"op": "u", "source": "ward", "before": {"a": 1}, "after": {"a": 2}})
     assert db.execute("select op, source, after from test") == [("u", "ward", '{"a":2}')]
+
+
+def test_rows_that_the_database_has_lost_with_their_offset_are_written_again(db: Sqlite) -> None:
+    with SinkDriver(SqlSink, db.config(topics="t", auto_create=True, offsets_table="offsets")) as sink:
+        sink.write({"n": 1}, {"n": 2})
+        db.execute("delete from t where n = 2", "update offsets set next_offset = 1")
+        with pytest.raises(ConnectError, match="gone back"):
+            sink.write({"n": 3})
+        sink.restart()
+        sink.write({"n": 4})
+    assert db.execute("select n from t") == [(1,), (2,), (3,), (4,)]

@@ -112,3 +112,11 @@ def test_a_barrier_follows_a_transaction_that_is_prepared() -> None:
     barrier = Barrier(7, 0, OpenTransactions(frozenset("a")))
     assert not barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("A")), 0)
     assert barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("C")), 0)
+
+
+def test_a_table_that_was_found_and_is_dropped_does_not_stop_the_others(db: Sqlite) -> None:
+    db.execute("create table a (id integer primary key)", "create table b (id integer primary key)")
+    with SourceDriver(SqlSource, db.config(mode="incrementing", poll_interval_ms=0)) as source:
+        assert source.read() == []
+        db.execute("drop table a", "insert into b values (1)")
+        assert [each.value for each in source.read(1)] == [{"id": 1}]

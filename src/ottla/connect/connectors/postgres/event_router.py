@@ -3,6 +3,7 @@
 import json
 import logging
 from datetime import date, datetime
+from decimal import Decimal
 from typing import Any, Final, Literal
 
 from ottla import __version__
@@ -143,13 +144,19 @@ class _Row:
 def _expanded(text: str, schema: Schema | None) -> tuple[Any, Schema | None]:
     """JSON that no schema can describe has none. A text that is no JSON stays as it is."""
     try:
-        value = json.loads(text)
-    except (ValueError, RecursionError):
+        value = json.loads(text, parse_float=_fraction)
+    except (ValueError, ArithmeticError, RecursionError):
         return text, schema
     try:
         return value, _inferred([value], "payload")
     except (ValueError, RecursionError):
         return value, None
+
+
+def _fraction(text: str) -> float | Decimal:
+    """Return a float only if it is written as the same number again."""
+    exact, rounded = Decimal(text), float(text)
+    return rounded if Decimal(repr(rounded)) == exact else exact
 
 
 def _inferred(values: list[Any], name: str) -> Schema:
@@ -166,7 +173,7 @@ def _inferred(values: list[Any], name: str) -> Schema:
     if kind is list:
         elements = [element for each in values for element in each]
         return Schema(Type.ARRAY, optional=True, value_schema=_inferred(elements, name))
-    bits = max(each.bit_length() for each in values) if kind is int else 32
-    if bits > 63:
+    bits = max((each.bit_length() for each in values if type(each) is int), default=0)
+    if kind is Decimal or bits > (53 if kind is float else 63):
         raise ValueError
-    return Schema(Type.INT32 if bits < 32 else _TYPES[kind], optional=True)
+    return Schema(Type.INT32 if kind is int and bits < 32 else _TYPES[kind], optional=True)

@@ -88,7 +88,7 @@ class CaptureKeys(Configurable):
     """The publication, which decides for which tables the server sends changes."""
     publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] = "all_tables"
     """`all_tables` creates a missing publication, and needs a superuser. `filtered` adds the captured
-    tables at each start, and needs their owner. It takes no table out."""
+    tables at each start and each minute, and needs their owner. It takes no table out."""
     publish_via_partition_root: bool = False
     """Whether a new publication treats a partitioned table as one table."""
     snapshot_mode: Literal["initial", "no_data", "never"] = "initial"

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.keys import CaptureKeys
 from ottla.connect.connectors.postgres.session import Session, identifier
+from ottla.connect.connectors.postgres.slot import START_ANEW
 
 _log: Final = logging.getLogger("ottla.connect")
 _TABLES: Final = """
@@ -13,6 +14,7 @@ _TABLES: Final = """
     WHERE relkind IN ('r', 'p') AND relpersistence = 'p'
         AND c.oid >= 16384 AND nspname <> 'information_schema'
 """
+_HAS_ALL_TABLES: Final = "SELECT puballtables FROM pg_publication WHERE pubname = %s"
 _MEMBERS: Final = """
     SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON p.oid = prpubid
         JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace
@@ -29,7 +31,8 @@ _PUBLISHED: Final = """
         to_jsonb(t) -> 'attnames', to_jsonb(t) ->> 'rowfilter',
         relreplident = 'f' OR EXISTS (
             SELECT FROM pg_index
-            WHERE indrelid = c.oid AND (indisreplident OR indisprimary AND relreplident = 'd')
+            WHERE indrelid = c.oid AND indimmediate
+                AND (indisreplident OR indisprimary AND relreplident = 'd')
         )
     FROM pg_publication_tables t JOIN pg_namespace n ON nspname = schemaname
         JOIN pg_class c ON (relnamespace, relname) = (n.oid, tablename)
@@ -54,19 +57,26 @@ async def published_tables(session: Session, keys: CaptureKeys) -> list[Publishe
     return [Published(*row) for row in await session.query(_PUBLISHED, keys.publication_name)]
 
 
-async def ensure_publication(session: Session, keys: CaptureKeys) -> None:
+async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset: bool) -> None:
     """It must be older than the slot, because the server reads it as it was at the time of each change."""
     name, mode = identifier(keys.publication_name), keys.publication_autocreate_mode
-    found = await session.query(
-        "SELECT puballtables FROM pg_publication WHERE pubname = %s", keys.publication_name
-    )
+    found = await session.query(_HAS_ALL_TABLES, keys.publication_name)
     options = " WITH (publish_via_partition_root)" if keys.publish_via_partition_root else ""
+    if not found and has_offset:
+        raise ConnectError(
+            f"The publication {name} does not exist, and a new one would lack the changes since the offset. "
+            f"Check publication.name. {START_ANEW}"
+        )
     if not found and mode == "disabled":
         raise ConnectError(f"The publication {name} does not exist. Create it, or change publication.name.")
     if not found and mode == "all_tables":
         await _define(session, keys, f"CREATE PUBLICATION {name} FOR ALL TABLES{options}")
     elif mode == "filtered" and found != [(True,)]:
-        await _add_captured_tables(session, keys, None if found else options)
+        if not (captured := await _captured_tables(session, keys)):
+            raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
+        if not found:
+            await _define(session, keys, f"CREATE PUBLICATION {name} FOR TABLE {_listed(captured)}{options}")
+        await add_new_tables(session, keys, has_offset=has_offset)
     published = await published_tables(session, keys)
     _warn(published, keys)
     await _warn_of_partitions(session, keys, published)
@@ -78,18 +88,28 @@ async def ensure_publication(session: Session, keys: CaptureKeys) -> None:
         )
 
 
-async def _add_captured_tables(session: Session, keys: CaptureKeys, options_of_new: str | None) -> None:
+async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: bool) -> None:
     """No table is taken out, because another connector may use the same publication."""
-    name = identifier(keys.publication_name)
-    captured = [each for each in await session.query(_TABLES) if keys.captures_table(*each)]
-    if not captured:
-        raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
-    members = set(await session.query(_MEMBERS, keys.publication_name))
-    tables = ", ".join(f"ONLY {identifier(*each)}" for each in captured if each not in members)
-    if options_of_new is not None:
-        await _define(session, keys, f"CREATE PUBLICATION {name} FOR TABLE {tables}{options_of_new}")
-    elif tables:
-        await _define(session, keys, f"ALTER PUBLICATION {name} ADD TABLE {tables}")
+    name = keys.publication_name
+    if await session.query(_HAS_ALL_TABLES, name) != [(False,)]:
+        return
+    members = set(await session.query(_MEMBERS, name))
+    if new := [each for each in await _captured_tables(session, keys) if each not in members]:
+        await _define(session, keys, f"ALTER PUBLICATION {identifier(name)} ADD TABLE {_listed(new)}")
+        if has_offset:
+            _log.warning(
+                "These tables are new in the publication %s. Their earlier changes are not captured: %s",
+                name,
+                ", ".join(map(".".join, new)),
+            )
+
+
+async def _captured_tables(session: Session, keys: CaptureKeys) -> list[tuple[str, str]]:
+    return [each for each in await session.query(_TABLES) if keys.captures_table(*each)]
+
+
+def _listed(tables: list[tuple[str, str]]) -> str:
+    return ", ".join(f"ONLY {identifier(*each)}" for each in tables)
 
 
 async def _warn_of_partitions(session: Session, keys: CaptureKeys, published: list[Published]) -> None:
@@ -124,8 +144,8 @@ def _warn(tables: list[Published], keys: CaptureKeys) -> None:
         _log.warning("No table of the publication %s matches table.include.list yet.", keys.publication_name)
     if names := [f"{each.schema}.{each.name}" for each in tables if not each.has_identity]:
         _log.warning(
-            "PostgreSQL refuses updates and deletes of published tables without a primary key: %s. Give them "
-            "REPLICA IDENTITY FULL, or take them out of the publication %s.",
+            "PostgreSQL refuses updates and deletes of published tables without a primary key, or with a "
+            "deferrable one: %s. Give them REPLICA IDENTITY FULL, or take them out of the publication %s.",
             ", ".join(names),
             keys.publication_name,
         )

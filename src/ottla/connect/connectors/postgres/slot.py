@@ -14,7 +14,7 @@ _SLOT: Final = """
     FROM pg_replication_slots s WHERE slot_name = %s
 """
 _END: Final = "SELECT (CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END)::text"
-_START_ANEW: Final = (
+START_ANEW: Final = (
     "To start anew with a snapshot, stop the connector, drop the slot, and delete the offsets."
 )
 
@@ -27,7 +27,7 @@ async def confirmed_lsn(session: Session, name: str) -> int | None:
         if not is_suitable:
             raise ConnectError(f"The slot {name} belongs to another database or decoder. Change slot.name.")
         if is_lost:
-            raise ConnectError(f"PostgreSQL has deleted changes that the slot {name} needs. {_START_ANEW}")
+            raise ConnectError(f"PostgreSQL has deleted changes that the slot {name} needs. {START_ANEW}")
         if pid is not None or confirmed is None:
             raise Retry(
                 f"Process {pid} of PostgreSQL uses the slot {name}. Each connector needs its own slot.name."
@@ -39,17 +39,15 @@ async def confirmed_lsn(session: Session, name: str) -> int | None:
 async def check_no_gap(session: Session, name: str, confirmed: int | None, position: int) -> None:
     """Raise ConnectError unless the server has all changes from a position on."""
     if confirmed is None:
-        raise ConnectError(
-            f"The slot {name} is gone, and with it the changes since the offset. {_START_ANEW}"
-        )
+        raise ConnectError(f"The slot {name} is gone, and with it the changes since the offset. {START_ANEW}")
     if confirmed > position:
         raise ConnectError(
             f"The slot {name} is at {lsn_text(confirmed)}, after the offset {lsn_text(position)}. "
-            f"It was created again, or another reader has taken changes. {_START_ANEW}"
+            f"It was created again, or another reader has taken changes. {START_ANEW}"
         )
     ((end,),) = await session.query(_END)
     if end is not None and parse_lsn(end) < position:
-        raise ConnectError(f"The log of PostgreSQL ends before the offset, as after a restore. {_START_ANEW}")
+        raise ConnectError(f"The log of PostgreSQL ends before the offset, as after a restore. {START_ANEW}")
 
 
 async def create_slot(keys: CaptureKeys, *, is_temporary: bool, reader: Session | None) -> int:

@@ -1,22 +1,28 @@
 """The connector `PostgresConnector`."""
 
+import logging
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
+from typing import Final
 
 from ottla import __version__
+from ottla.client.ports import wall_ms
 from ottla.connect.api.connector import Source
+from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.events import Events
 from ottla.connect.connectors.postgres.keys import CaptureKeys
 from ottla.connect.connectors.postgres.progress import Progress, from_debezium
-from ottla.connect.connectors.postgres.publication import ensure_publication
+from ottla.connect.connectors.postgres.publication import add_new_tables, ensure_publication
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import check_no_gap, confirmed_lsn, create_slot
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 from ottla.connect.connectors.postgres.stream import Stream
 
 _Batches = AsyncGenerator[list[SourceRecord], None]
+_LISTING_INTERVAL_MS: Final = 60_000
+_log: Final = logging.getLogger("ottla.connect")
 
 
 class PostgresSource(Source, CaptureKeys):
@@ -56,7 +62,8 @@ class PostgresSource(Source, CaptureKeys):
     async def _capture(self) -> _Batches:
         async with aclosing(await Session.connect(self.libpq_options())) as session:
             progress = await self._stored_progress(session)
-            await ensure_publication(session, self)
+            has_offset = self.task.offset(self._events.partition) is not None
+            await ensure_publication(session, self, has_offset=has_offset)
             if progress is None or progress.table_oid is not None:
                 reader = session if progress or self.snapshot_mode == "initial" else None
                 position = await create_slot(self, is_temporary=progress is not None, reader=reader)
@@ -66,9 +73,22 @@ class PostgresSource(Source, CaptureKeys):
                             yield batch
                 progress = Progress(position)
                 await self.task.advance(self._events.partition, progress.offset())
+        listed_ms, is_filtered = wall_ms(), self.publication_autocreate_mode == "filtered"
         async with aclosing(Stream(self.task, self, self._events, progress).batches()) as batches:
             async for batch in batches:
                 yield batch
+                if is_filtered and abs(wall_ms() - listed_ms) >= _LISTING_INTERVAL_MS:
+                    await self._add_new_tables()
+                    listed_ms = wall_ms()
+
+    async def _add_new_tables(self) -> None:
+        """A table that is dropped and created again has left the publication. The others need not wait."""
+        try:
+            async with aclosing(await Session.connect(self.libpq_options())) as session:
+                await session.query("SET lock_timeout = '1s'")
+                await add_new_tables(session, self, has_offset=True)
+        except ConnectError as error:
+            _log.warning("New tables may be missing in the publication %s: %s", self.publication_name, error)
 
     async def _stored_progress(self, session: Session) -> Progress | None:
         """Return None at the first start."""

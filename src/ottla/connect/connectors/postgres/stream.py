@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncGenerator
-from contextlib import aclosing, suppress
+from contextlib import AsyncExitStack, aclosing, suppress
 from struct import Struct
 from typing import Final
 
@@ -32,6 +32,8 @@ _DATA_AT: Final = 25
 _STATUS: Final = Struct(">cQQQq?")
 _EPOCH_MS: Final = 946_684_800_000
 _WAIT_S: Final = 0.2
+_UNREAD_MS_MAX: Final = 30_000
+"""A server can't shut down while it has changes for a connection that is alive, but not read."""
 
 
 class Stream:
@@ -61,6 +63,8 @@ class Stream:
         self._previous_commit_lsn: int | None = None
         self._changes = self._advanced_ms = self._heartbeat_ms = 0
         self._is_at_end = False
+        self._unread_since_ms: int | None = None
+        self._catalog_session: Session | None = None
 
     async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
         keys = self._keys
@@ -75,7 +79,11 @@ class Stream:
             confirming = asyncio.create_task(self._confirm_regularly())
             try:
                 while not self._is_at_end:
-                    yield await self._next_batch()
+                    async with AsyncExitStack() as self._end_of_batch:
+                        batch = await self._next_batch()
+                    self._catalog_session, self._unread_since_ms = None, wall_ms()
+                    yield batch
+                    self._unread_since_ms = None
             finally:
                 confirming.cancel()
 
@@ -118,8 +126,10 @@ class Stream:
             case Origin():
                 self._origin = message
             case Relation() if self._keys.captures_table(message.schema, message.name):
-                async with aclosing(await Session.connect(self._keys.libpq_options())) as session:
-                    self._tables[message.oid] = await self._catalog.table(session, message)
+                if self._catalog_session is None:
+                    self._catalog_session = await Session.connect(self._keys.libpq_options())
+                    self._end_of_batch.push_async_callback(self._catalog_session.aclose)
+                self._tables[message.oid] = await self._catalog.table(self._catalog_session, message)
             case Relation():
                 self._tables[message.oid] = None
 
@@ -163,12 +173,13 @@ class Stream:
         return records
 
     async def _confirm_regularly(self) -> None:
-        """This also keeps the connection open while Kafka is away."""
+        """This also keeps the connection open while Kafka is slow, and closes it if Kafka stays away."""
         with suppress(Retry):  # the next read fails too
-            while True:
+            while self._unread_since_ms is None or wall_ms() - self._unread_since_ms <= _UNREAD_MS_MAX:
                 stored = self._task.stored_offset(self._events.partition) or {}
                 self._send_status(stored.get("position", 0))
                 await asyncio.sleep(self._keys.status_update_interval_ms / 1000)
+            await self._session.aclose()
 
     def _send_status(self, confirmed_lsn: int, *, wants_reply: bool = False) -> None:
         now_us, received_lsn = (wall_ms() - _EPOCH_MS) * 1000, self._progress.position

@@ -50,6 +50,11 @@ class OffsetTable:
         for partition in sorted(ends):
             self._update(connection, partition, self._table.c.next_offset)
         stored = self._read(connection)
+        if any(stored.get(each, -1) < self._expected.get(each, -1) for each in ends):
+            raise ConnectError(
+                f"An offset in {self._name} has gone back, as after a failover or a restore of the database. "
+                "When the task starts again, it continues at the offsets of that table."
+            )
         written = {each: stored[each] for each in ends if stored.get(each, -1) > self._expected.get(each, -1)}
         for partition, end in ends.items():
             if partition not in stored:

@@ -48,6 +48,9 @@ def prepare_source(connection: psycopg.Connection[Any]) -> None:
 
 
 def prepare_sink(connection: psycopg.Connection[Any]) -> None:
-    """The locks of a task whose machine has vanished must not stop the next task for hours."""
+    # The locks of a task whose machine has vanished must not stop the next task for hours.
     connection.execute("SET idle_in_transaction_session_timeout = '60s'")
+    # Offsets are committed after the rows, so a crash of the server must not take these back.
+    if connection.execute("SHOW synchronous_commit").fetchone() == ("off",):
+        connection.execute("SET synchronous_commit = on")
     connection.commit()

@@ -170,6 +170,8 @@ class SqlSink(Sink, DatabaseKeys):
                 for start in range(0, len(rows), self.batch_size):
                     batch = rows[start : start + self.batch_size]
                     statements.execute(connection, table, action, columns, key_size, batch)
+            for table in {each.table for each in runs}:
+                self._tables.check_unchanged(connection, table)
         if offsets:
             offsets.confirm(ends, written)
 

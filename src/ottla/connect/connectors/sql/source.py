@@ -93,12 +93,14 @@ class SqlSource(Source, SourceKeys):
                 for table in self._own_tables()
             }
             self._listing_due_s = now_s() + self.table_poll_interval_ms / 1000
-        for reader in self._readers.values():
+        for table, reader in self._readers.items():
             if now_s() >= reader.due_s:
                 try:
                     yield from self._read(reader, now_s())
                 except ConnectError as error:
                     self._listing_due_s = 0  # the table may be gone
+                    if not isinstance(error, Retry) and table not in self._own_tables():
+                        continue
                     kind = Retry if isinstance(error, Retry) else ConnectError
                     raise kind(f"The source can't read {reader.name}. {error}") from None
                 reader.due_s = 0 if reader.barrier else now_s() + self.query_interval_ms / 1000

@@ -143,8 +143,7 @@ class TableReader:
         return False
 
     def _open_transactions(self, connection: sa.Connection, order: Order) -> Any:
-        quote = connection.dialect.identifier_preparer.quote_identifier
-        name = self._table and ".".join(quote(each).replace("%%", "%") for each in self._table if each)
+        name = self._table and self._table.quoted()
         return open_transactions(connection, name, None if order.timestamp_names else order.id_name)
 
     def _columns(self, connection: sa.Connection) -> list[Any]:

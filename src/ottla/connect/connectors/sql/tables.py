@@ -9,7 +9,7 @@ from sqlalchemy import exc
 from sqlalchemy.dialects import postgresql
 from sqlalchemy.schema import CreateColumn, CreateTable
 
-from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.connectors.sql.changes import Change
 from ottla.connect.connectors.sql.database import Database
 from ottla.connect.connectors.sql.new_columns import SqlType, column_type
@@ -18,6 +18,9 @@ from ottla.connect.converters.values.wrong_value import WrongValue
 _NAME_BYTES_MAX: Final = 63
 """PostgreSQL cuts longer names silently."""
 _COLUMNS_MAX: Final = 1000
+_TYPE_IDS: Final = sa.text(
+    "SELECT attname, atttypid, atttypmod FROM pg_attribute WHERE attrelid = to_regclass(:name) AND attnum > 0"
+)
 
 
 class TableName(NamedTuple):
@@ -28,6 +31,10 @@ class TableName(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.schema}.{self.name}" if self.schema else self.name
+
+    def quoted(self) -> str:
+        """Return the name as PostgreSQL's functions take it."""
+        return ".".join('"' + each.replace('"', '""') + '"' for each in self if each)
 
 
 def reflect(connection: sa.Connection, table: TableName) -> list[Any] | None:
@@ -73,6 +80,11 @@ def find_column(field: str, columns: Mapping[str, Any]) -> str | None:
     return next((each for each in columns if each.lower() == str(field).lower()), None)
 
 
+def _type_ids(connection: sa.Connection, table: TableName) -> set[Any]:
+    is_postgres = connection.dialect.name == "postgresql"
+    return set(connection.execute(_TYPE_IDS, {"name": table.quoted()})) if is_postgres else set()
+
+
 class Tables:
     """Remembers the columns of tables. Each change of a table has a transaction of its own."""
 
@@ -80,9 +92,16 @@ class Tables:
         self._database, self._creates, self._evolves = database, creates, evolves
         self._folds_names = folds_names
         self._known: dict[TableName, dict[str, SqlType]] = {}
+        self._type_ids: dict[TableName, set[Any]] = {}
 
     def forget(self) -> None:
         self._known.clear()
+
+    def check_unchanged(self, connection: sa.Connection, table: TableName) -> None:
+        """Call it before a commit. PostgreSQL would silently cast values that were made for an old type."""
+        if not self._type_ids[table] <= _type_ids(connection, table):
+            self.forget()
+            raise Retry(f"The columns of the table {table} have changed.")
 
     def columns_for(self, table: TableName, change: Change) -> dict[str, SqlType] | None:
         """Return the columns of a table that is ready for a change. None: the row to delete has no table."""
@@ -104,6 +123,7 @@ class Tables:
 
     def _read(self, table: TableName) -> dict[str, SqlType] | None:
         with self._database.transaction() as connection:
+            self._type_ids[table] = _type_ids(connection, table)
             found = reflect(connection, table)
         if found is None:
             return None
