@@ -1,6 +1,7 @@
 """The converters of Avro, JSON Schema and Protobuf."""
 
 import json
+from dataclasses import replace
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from typing import Any
@@ -9,6 +10,8 @@ from uuid import uuid4
 import pytest
 
 from ottla.client.schemas import Avro, SchemaRegistry
+from ottla.client.schemas.as_json import from_json, to_json
+from ottla.client.schemas.schema import Schema as Registered
 from ottla.connect import ConnectError, Converter, DataError, Schema, Type
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, decimal_schema
 from ottla.connect.converters.registered.avro import AvroConverter
@@ -31,10 +34,15 @@ FIELDS: dict[str, tuple[Schema, Any]] = {
     "seen": (TIMESTAMP_SCHEMA.as_optional(), datetime(1969, 12, 31, 23, 59, 59, 999_000, UTC)),
     "before": (BED.as_optional(), None),
     "after": (BED.as_optional(), {"number": 7}),
+    **{name: (TEXT, name) for name in ("名前", "住所", "a-b", "a_b", "aB")},
+    "no_list": (Schema(Type.ARRAY, optional=True, value_schema=TEXT), None),
+    "empty_list": (Schema(Type.ARRAY, optional=True, value_schema=TEXT), []),
+    "no_map": (Schema(Type.MAP, optional=True, key_schema=TEXT, value_schema=TEXT), None),
+    "days": (Schema(Type.INT32, name="io.debezium.time.Date", version=1), 3),
     "beds": (Schema(Type.ARRAY, value_schema=BED), [{"number": 1}]),
     "by_ward": (Schema(Type.MAP, key_schema=TEXT, value_schema=BED), {"a": {"number": 2}}),
 }
-STAY = Schema(Type.STRUCT, name="ward.Stay", fields={name: each for name, (each, _) in FIELDS.items()})
+STAY = Schema(Type.STRUCT, name="io.confluent.Stay", fields={name: each for name, (each, _) in FIELDS.items()})
 VALUE = {name: each for name, (_, each) in FIELDS.items()}
 ALL = pytest.mark.parametrize(
     "class_",
@@ -60,7 +68,9 @@ def test_each_type_of_connect_is_read_as_it_was_written(class_: type[Converter],
     )
     assert value == VALUE
     assert schema is not None
-    assert [(k, v.type) for k, v in schema.fields.items()] == [(k, v.type) for k, v in STAY.fields.items()]
+    assert [(k, v.type, v.name) for k, v in schema.fields.items()] == [
+        (k, v.type, v.name) for k, v in STAY.fields.items()
+    ]
     assert (
         converter(class_, url).deserialize("u", converter(class_, url).serialize("u", schema, value))[1]
         == VALUE
@@ -115,3 +125,84 @@ def test_a_registry_that_is_away_makes_no_record_wrong() -> None:
     with pytest.raises(ConnectError, match="can't be reached") as failed:
         converter(AvroConverter, "http://127.0.0.1:9").deserialize("t", b"\0\0\0\0\1")
     assert not isinstance(failed.value, DataError)
+
+
+def read_back(class_: type[Converter], url: str, fields: dict[str, Schema], value: Any) -> Any:
+    both = converter(class_, url)
+    return both.deserialize("t", both.serialize("t", Schema(Type.STRUCT, fields=fields), value))
+
+
+def read_foreign(class_: Any, url: str, schema: Any, content: bytes) -> Any:
+    id_ = SchemaRegistry(url).register_blocking("foreign", Registered(class_.kind, json.dumps(schema)))
+    return converter(class_, url).deserialize("t", id_.number.to_bytes(5) + content)
+
+
+@pytest.mark.parametrize("class_", [AvroConverter, JsonSchemaConverter])
+def test_a_default_of_each_type_reaches_the_sink(class_: type[Converter], url: str) -> None:
+    fields = {name: replace(schema, default=value) for name, (schema, value) in FIELDS.items()}
+    schema, _ = read_back(class_, url, fields, VALUE)
+    assert {name: each.default for name, each in schema.fields.items()} == VALUE
+
+
+@ALL
+def test_a_default_replaces_only_a_null_that_is_not_allowed(class_: type[Converter], url: str) -> None:
+    fields = {"a": replace(TEXT, default="x"), "b": replace(TEXT, default="x", optional=True)}
+    assert read_back(class_, url, fields, {"a": None, "b": None})[1] == {"a": "x", "b": None}
+
+
+@ALL
+def test_a_value_that_breaks_its_own_schema_is_refused(class_: type[Converter], url: str) -> None:
+    fields = {"a": Schema(Type.INT8), "b": DATE_SCHEMA.as_optional()}
+    for wrong in ({"a": None}, {"a": 300}, {"a": 1, "b": datetime(2020, 1, 1, 5, tzinfo=UTC)}):
+        with pytest.raises(DataError):
+            read_back(class_, url, fields, wrong)
+
+
+@pytest.mark.integration
+def test_a_field_of_protobuf_keeps_its_number_and_no_number_is_given_twice(url: str) -> None:
+    def numbers(names: str) -> list[str]:
+        row = Schema(Type.STRUCT, fields=dict.fromkeys(names, TEXT))
+        schema, _ = read_back(ProtobufConverter, url, {"after": row}, {"after": dict.fromkeys(names, "")})
+        return [n for each in schema.fields["after"].fields.values() for n in each.parameters.values()]
+
+    assert [numbers(each) for each in ("abc", "b", "bd")] == [["1", "2", "3"], ["2"], ["2", "4"]]
+    assert numbers("abc") == ["1", "2", "3"]  # a record of the first version adds no version
+
+
+def test_a_property_that_a_producer_left_out_has_its_default(url: str) -> None:
+    text = {"type": ["string", "null"], "default": "x"}
+    schema = {"type": "object", "properties": {"a": text, "b": text}}
+    assert read_foreign(JsonSchemaConverter, url, schema, b'{"b": null}')[1] == {"a": "x", "b": None}
+
+
+def test_a_default_that_connect_cannot_express_leaves_the_records_readable(url: str) -> None:
+    never = {"name": "a", "type": {"type": "long", "logicalType": "timestamp-millis"}, "default": 2**63 - 1}
+    _, value = read_foreign(AvroConverter, url, record() | {"fields": [never]}, b"\0")
+    assert value == {"a": datetime(1970, 1, 1, tzinfo=UTC)}
+
+
+def test_a_time_beyond_a_day_is_refused(url: str) -> None:
+    with pytest.raises(DataError, match="within a day"):
+        read_foreign(AvroConverter, url, {"type": "int", "logicalType": "time-millis"}, b"\1")
+
+
+def test_a_union_of_an_enum_and_a_string_can_be_written_again(url: str) -> None:
+    union: list[Any] = [{"type": "enum", "name": "E", "symbols": ["A"]}, "string"]
+    schema, value = read_foreign(AvroConverter, url, record(a=union, b=[union[0] | {"name": "F"}, "int"]), bytes(4))
+    assert read_back(AvroConverter, url, schema.fields, value)[1] == value
+
+
+def test_the_client_the_tools_and_the_converter_write_plain_bytes_without_a_length(url: str) -> None:
+    serde = Avro(SchemaRegistry(url), '"bytes"', bytes)
+    serde.register_blocking("t-value")
+    data = converter(AvroConverter, url).serialize("t", Schema(Type.BYTES), b"\2bc")
+    assert serde.serialize(b"\2bc") == data == b"\0\0\0\0\1\2bc"
+    assert serde.deserialize(data) == b"\2bc"
+    assert from_json(serde.schema, to_json(serde.schema, b"\2bc").encode()) == b"\2bc"
+
+
+def test_the_tools_show_all_digits_of_json_and_write_no_nan() -> None:
+    number = Registered("JSON", '{"type": "number"}')
+    assert to_json(number, b"12345678901234567.89") == "12345678901234567.89"
+    with pytest.raises(ValueError, match="no NaN"):
+        from_json(number, b"NaN")

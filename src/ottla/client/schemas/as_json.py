@@ -8,6 +8,8 @@ from google.protobuf import json_format
 from google.protobuf.message import DecodeError, EncodeError
 from google.protobuf.message_factory import GetMessageClass
 from jsonschema import Draft7Validator, validators
+from msgspec import Raw
+from msgspec.json import encode
 from referencing import Registry, Resource
 from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7
@@ -29,8 +31,8 @@ def to_json(schema: Schema, content: bytes) -> str:
             case "PROTOBUF":
                 message = read_message(schema, content)
                 tree = json_format.MessageToDict(message, descriptor_pool=message.DESCRIPTOR.file.pool)
-            case _:
-                tree = json.loads(content)
+            case _:  # numbers keep their digits
+                return encode(json.loads(content, parse_float=Raw, parse_constant=Raw)).decode()
     except (json.JSONDecodeError, UnicodeError, json_format.Error, TypeError, RecursionError):
         raise InvalidData(f"it can't be read as {schema.kind}") from None
     return json.dumps(
@@ -45,7 +47,7 @@ def from_json(schema: Schema, text: bytes) -> bytes:
         if schema.kind == "AVRO":
             return _avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$"))
         if schema.kind == "JSON":
-            check_json(schema, tree)
+            check_json(schema, json.loads(text, parse_constant=_refuse_constant))
             return text.strip()
         file = parsed(schema).model.descriptor
         message = json_format.ParseDict(
@@ -82,6 +84,10 @@ def check_json(schema: Schema, tree: Any) -> None:
         raise InvalidData(
             f"it breaks the rule #/{'/'.join(map(str, error.absolute_schema_path))} of its schema"
         )
+
+
+def _refuse_constant(name: str) -> None:
+    raise InvalidData(f"JSON has no {name}")
 
 
 @lru_cache(100)

@@ -14,6 +14,7 @@ from ottla.client.invalid_data import InvalidData
 from ottla.client.round_trip import check_reads_back, from_msgspec, is_equal
 from ottla.client.schemas.avro_defaults import convert_defaults
 from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
+from ottla.client.schemas.avro_plain import with_length, without_length
 from ottla.client.schemas.avro_references import standing_alone, with_references
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
@@ -71,7 +72,7 @@ class Avro(RegisteredSerde[T]):
             schemaless_writer(out, self._envelope, {"value": datum})
         except Exception:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
             raise InvalidData(f"it does not match the Avro schema{self._invalid_field(datum)}") from None
-        encoded = out.getvalue()
+        encoded = without_length(out.getvalue()) if _is_bytes(self._envelope) else out.getvalue()
         read = self._decode(encoded, self.schema)
         if read != data:
             check_reads_back(without_names(data), read, _is_rounded)
@@ -82,6 +83,7 @@ class Avro(RegisteredSerde[T]):
             if schema not in self._writers:
                 self._writers[schema] = _parse_in_envelope(standing_alone(schema), {})
             writer = self._writers[schema]
+            data = with_length(data) if _is_bytes(writer) else data
             reader = None if writer is self._envelope else self._envelope
             read: Any = schemaless_reader(BytesIO(data), writer, reader, return_record_name=self._needs_names)
             datum = read["value"]
@@ -112,6 +114,11 @@ def _parse_in_envelope(schema: Any, named: dict[str, Any]) -> Any:
     return parse_schema(
         {"type": "record", "name": "_Envelope", "fields": [{"name": "value", "type": schema}]}, named
     )
+
+
+def _is_bytes(envelope: Any) -> bool:
+    schema = envelope["fields"][0]["type"]
+    return bool((schema["type"] if isinstance(schema, dict) else schema) == "bytes")
 
 
 def _is_rounded(written: Any, read: Any) -> bool:

@@ -15,6 +15,18 @@ def label_of(branch: Type) -> str:
     return branch.name or branch.kind
 
 
+def with_length(content: bytes) -> bytes:
+    """Return the Avro of a record whose whole schema is `bytes`. Confluent's serializers write no length."""
+    schemaless_writer(out := BytesIO(), "bytes", content)
+    return out.getvalue()
+
+
+def without_length(encoded: bytes) -> bytes:
+    """The reverse of `with_length`."""
+    content: Any = schemaless_reader(BytesIO(encoded), "bytes", None)
+    return bytes(content)
+
+
 class PlainAvro:
     """Encodes and decodes one type. Logical types stay numbers and bytes."""
 
@@ -22,10 +34,11 @@ class PlainAvro:
         """The values of unions that are not `is_labelled` have no dictionary around them."""
         self._is_labelled, self._defined, self._numbers = is_labelled, set[str](), count()
         self._schema = parse_schema(self._holder("value", root))
+        self._is_bytes = root.kind == "bytes"
 
     def decode(self, content: bytes) -> Any:
         """Raises InvalidData."""
-        stream = BytesIO(content)
+        stream = BytesIO(with_length(content) if self._is_bytes else content)
         try:
             read: Any = schemaless_reader(stream, self._schema, None)
         except Exception as error:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
@@ -39,7 +52,7 @@ class PlainAvro:
             schemaless_writer(out, self._schema, {"value": datum})
         except Exception:  # noqa: BLE001  # as in `decode`
             raise InvalidData("it does not match the Avro schema") from None
-        return out.getvalue()
+        return without_length(out.getvalue()) if self._is_bytes else out.getvalue()
 
     def _holder(self, label: str, type_: Type) -> dict[str, Any]:
         """Return a record with one field, which has the same encoding as the field."""

@@ -24,14 +24,12 @@ class AvroConverter(RegisteredConverter):
 
     def _encoder(self, registered: Registered, schema: Schema | None) -> Encoder:
         root = parsed(registered).model
-        if root.kind == "bytes":  # as in Confluent's serializers, these have no length
-            return lambda value: bytes(avro_values.to_datum(value, root))
         plain = PlainAvro(root, avro_values.is_labelled)
         return lambda value: plain.encode(avro_values.to_datum(value, root))
 
     def _decoder(self, registered: Registered) -> Decoder:
         root = parsed(registered).model
-        decode = bytes if root.kind == "bytes" else PlainAvro(root, avro_values.is_labelled).decode
+        decode = PlainAvro(root, avro_values.is_labelled).decode
         try:
             schema = AvroReader(avro_values.default_of).read(root)
         except NotInConnect:

@@ -1,6 +1,5 @@
 """Converts between Avro's schemas and Connect's, with the attributes `connect.*` of Confluent's converter."""
 
-import re
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
@@ -15,6 +14,7 @@ from ottla.connect.api.schema import (
     decimal_schema,
 )
 from ottla.connect.converters.registered.base import NotInConnect
+from ottla.connect.converters.registered.names import valid_name, valid_names
 from ottla.schemas.avro import types as avro
 
 UNION_NAME: Final = "io.confluent.connect.avro.Union"
@@ -76,7 +76,7 @@ class AvroWriter:
         self._records: list[tuple[str, Schema]] = []
 
     def write(self, schema: Schema, *, is_root: bool = False) -> Any:
-        if schema.name == UNION_NAME:
+        if _is_union(schema):
             members = [self.write(each, is_root=True) for each in schema.fields.values()]
             return ["null", *members] if schema.optional else members
         required = self._required(replace(schema, optional=False))
@@ -120,13 +120,13 @@ class AvroWriter:
             name = f"{wanted}{number}"
         self._records.append((name, schema))
         namespace, _, simple_name = name.rpartition(".")
-        fields = [self._field(key, each) for key, each in schema.fields.items()]
+        fields = [self._field(key, name, schema.fields[key]) for key, name in valid_names(schema.fields)]
         head = {"type": "record", "name": simple_name, "namespace": namespace, "fields": fields}
         return head | _given(more or _attributes(schema))
 
-    def _field(self, name: str, schema: Schema) -> dict[str, Any]:
-        json = {"name": valid_name(name), "type": self.write(schema)}
-        json |= _given({"connect.name": name if name != json["name"] else None})
+    def _field(self, key: str, name: str, schema: Schema) -> dict[str, Any]:
+        json = {"name": name, "type": self.write(schema)}
+        json |= _given({"connect.name": key if key != name else None})
         if schema.default is not None:
             return json | {"default": self._default_of(schema)}
         return json | {"default": None} if schema.optional else json
@@ -196,8 +196,12 @@ def field_name(field: avro.Field) -> str:
     return str(field.attributes.get("connect.name", field.name))
 
 
-def valid_name(name: str) -> str:
-    return re.sub(r"[^A-Za-z0-9_]|^(?=\d)|^$", "_", name)
+def _is_union(schema: Schema) -> bool:
+    """Return whether a struct can become a union again. An enum or a fixed has lost its type by now."""
+    return schema.name == UNION_NAME and all(
+        each.type is Type.STRUCT or name == _KINDS.get(each.type, each.type.lower())
+        for name, each in schema.fields.items()
+    )
 
 
 def _attributes(schema: Schema) -> dict[str, Any]:

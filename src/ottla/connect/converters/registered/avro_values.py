@@ -76,15 +76,28 @@ def to_datum(value: Any, type_: Type) -> Any:
 
 
 def default_of(field: Field) -> Any:
-    """Return the default of a field as a value of Connect. Only those of primitives are kept."""
-    default, type_ = field.attributes.get("default"), field.type
-    type_ = type_.inner[0] if type_.kind == "union" and type_.inner and not is_labelled(type_) else type_
-    if not is_scalar_of(default, type_):
+    """Return the default of a field as a value of Connect, or None if Connect can't express it."""
+    try:
+        return from_datum(_default_datum(field.attributes.get("default"), field.type), field.type)
+    except WrongValue:
         return None
-    is_bytes = type_.kind in ("bytes", "fixed")
-    return from_datum(
-        to_datum(str(default).encode("latin-1", "replace") if is_bytes else default, type_), type_
-    )
+
+
+def _default_datum(default: Any, type_: Type) -> Any:
+    match type_.kind, default:
+        case "union", _ if type_.inner and (default is None or not is_labelled(type_)):
+            return _default_datum(default, type_.inner[0])  # the default has the first type
+        case "record", dict() if default.keys() >= type_.fields.keys():
+            return {name: _default_datum(default[name], each.type) for name, each in type_.fields.items()}
+        case "array", list():
+            return [_default_datum(each, type_.inner[0]) for each in default]
+        case "map", dict():
+            return {key: _default_datum(each, type_.inner[0]) for key, each in default.items()}
+        case "bytes" | "fixed", str():
+            return to_datum(default.encode("latin-1", "replace"), type_)
+        case _ if is_scalar_of(default, type_):
+            return to_datum(default, type_)
+    raise WrongValue("The default does not have the type of its field.")
 
 
 def _to_record(value: Mapping[str, Any], record: Type) -> dict[str, Any]:
@@ -125,6 +138,8 @@ def _logical_value(datum: Any, logical: Schema) -> Any:
         return decimal_from_bytes(datum, logical)
     if logical is DATE_SCHEMA:
         return timestamp_at(datum * DAY_MS).date()
+    if logical is TIME_SCHEMA and not 0 <= datum < DAY_MS:
+        raise WrongValue("The time is not within a day.")
     return timestamp_at(datum).time() if logical is TIME_SCHEMA else timestamp_at(datum)
 
 

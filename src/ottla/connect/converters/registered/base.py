@@ -18,6 +18,8 @@ from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.settings import Secret, definitions, setting
+from ottla.connect.converters.json.writing import Writers
+from ottla.connect.converters.registered.defaults import has_defaults, with_defaults
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.converters.values.wrong_value import TOO_DEEP
 from ottla.protocol.config_exception import ConfigException, java_text
@@ -96,6 +98,7 @@ class RegisteredConverter(Converter):
             raise ConfigException("basic.auth.user.info is missing, which USER_INFO needs.")
         try:
             self._registry = SchemaRegistry.from_properties(texts)
+            self._look_ups = SchemaRegistry.from_properties(texts | {"auto.register.schemas": "false"})
         except ValueError as error:
             raise ConfigException(f"schema.registry.url: {error}") from None
         strategy = (
@@ -139,6 +142,11 @@ class RegisteredConverter(Converter):
     def _decoder(self, registered: Registered) -> Decoder:
         """Return the function that reads the data after a schema's id."""
 
+    def _successor(self, subject: str, schema: Schema, alone: Registered) -> Registered:
+        """Return the schema to register in a subject. `alone` has the text that `_text_of` returned."""
+        del subject, schema
+        return alone
+
     def _writer(self, topic_subject: str, schema: Schema | None) -> tuple[bytes, Encoder]:
         if self.use_latest_version:
             id_, registered = self._latest(
@@ -151,11 +159,25 @@ class RegisteredConverter(Converter):
                 f"and set {self.converter_type}.converter.use.latest.version=true."
             )
         else:
-            registered = Registered(self.kind, self._text_of(schema))
-            id_ = self._registry.register_blocking(
-                self._subject(topic_subject, parsed(registered).name), registered
-            )
-        return id_prefix(id_.number), self._encoder(registered, schema)
+            alone = Registered(self.kind, self._text_of(schema))
+            subject = self._subject(topic_subject, parsed(alone).name)
+            registered = self._successor(subject, schema, alone)
+            id_ = self._registry.register_blocking(subject, registered)
+        encode = self._encoder(registered, schema)
+        return id_prefix(id_.number), encode if schema is None else self._checked(encode, schema)
+
+    def _checked(self, encode: Encoder, schema: Schema) -> Encoder:
+        """Refuse what `JsonConverter` refuses. Protobuf would write 0 for a null, and Avro cut a date."""
+        needs_defaults = has_defaults(schema)
+        check = None if self.kind == "JSON" else Writers(False, False).of(schema)
+
+        def encode_checked(value: Any) -> bytes:
+            value = with_defaults(value, schema, value) if needs_defaults else value
+            if check is not None:
+                check(value)
+            return encode(value)
+
+        return encode_checked
 
     def _subject(self, topic_subject: str, name: str | None) -> str:
         try:

@@ -1,6 +1,7 @@
 """The converter of JSON with a JSON Schema, with the keywords `connect.*` of Confluent's converter."""
 
 import json
+from contextlib import suppress
 from dataclasses import replace
 from decimal import Decimal
 from typing import Any, Final, Literal
@@ -15,6 +16,7 @@ from ottla.connect.converters.json.reading import ALLOWANCE, Rules, read_schemal
 from ottla.connect.converters.json.syntax import read_json, write_json
 from ottla.connect.converters.json.writing import Writers
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
+from ottla.connect.converters.registered.defaults import has_defaults, with_defaults
 from ottla.schemas.json_schema.nodes import NOTHING, Node
 
 _JSON_TYPES: Final = {
@@ -76,9 +78,12 @@ class JsonSchemaConverter(RegisteredConverter):
                 read_schemaless(read_json(content, self._fractions), self._fractions),
             )
 
+        needs_defaults = has_defaults(schema)
+
         def decode(content: bytes) -> tuple[Schema, Any]:
             rules.allowance = ALLOWANCE + 4 * len(content)
-            return schema, read(read_json(content, Decimal))
+            value = read(tree := read_json(content, Decimal))
+            return schema, with_defaults(value, schema, tree) if needs_defaults else value
 
         return decode
 
@@ -95,6 +100,7 @@ class JsonSchemaConverter(RegisteredConverter):
             "connect.type": None if is_implied else schema.type.lower(),
             "connect.version": schema.version,
             "connect.parameters": schema.parameters and dict(schema.parameters),
+            "default": None if schema.default is None else self._json_writers().of(schema)(schema.default),
             **self._parts_of(schema),
         }
         given = {key: value for key, value in keywords.items() if value is not None}
@@ -122,6 +128,14 @@ class _Reader:
         self._count = 0
 
     def read(self, node: Node, entered: tuple[Node, ...]) -> Schema:
+        schema = self._without_default(node, entered)
+        if (default := node.source.get("default")) is not None:
+            with suppress(DataError):  # a default of another type counts as none
+                tree = read_json(json.dumps(default).encode(), Decimal)
+                return replace(schema, default=reader_of(schema, Rules(replaces_null=False))(tree))
+        return schema
+
+    def _without_default(self, node: Node, entered: tuple[Node, ...]) -> Schema:
         self._count += 1
         if node in entered or self._count > _NODES_MAX:
             raise NotInConnect

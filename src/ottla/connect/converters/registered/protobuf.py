@@ -12,21 +12,25 @@ from ottla.client.schemas.as_json import read_message
 from ottla.client.schemas.message_indexes import message_at
 from ottla.client.schemas.schema import Schema as Registered
 from ottla.client.schemas.schema import parsed
+from ottla.client.serde import RegistryError
 from ottla.connect.api.schema import Schema, decimal_schema
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
 from ottla.connect.converters.registered.protobuf_schemas import (
     DECIMAL,
     ProtobufReader,
     ProtobufWriter,
+    fields_of,
     is_map,
     is_wrapper,
+    key_of,
+    null_flags,
     oneof_name,
-    parameters_of,
 )
 from ottla.connect.converters.values.numbers import decimal_from_bytes, decimal_to_bytes, scale_of
 from ottla.connect.converters.values.python_types import as_dict, simplified
 from ottla.connect.converters.values.times import timestamp_at, to_ms
 from ottla.connect.converters.values.wrong_value import WrongValue
+from ottla.schemas.errors import Code
 
 _INT64_MAX: Final = 2**63 - 1
 
@@ -39,6 +43,30 @@ class ProtobufConverter(RegisteredConverter):
 
     def _text_of(self, schema: Schema) -> str:
         return ProtobufWriter().write(schema)
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        self._successors: dict[tuple[str, Registered], Registered] = {}
+
+    def _successor(self, subject: str, schema: Schema, alone: Registered) -> Registered:
+        """The result is kept, so that a source which alternates between schemas adds no more versions."""
+        if (subject, alone) not in self._successors:
+            previous = self._previous(subject, alone)
+            text = alone.text if previous is None else ProtobufWriter().write(schema, previous)
+            self._successors[subject, alone] = Registered(self.kind, text)
+        return self._successors[subject, alone]
+
+    def _previous(self, subject: str, alone: Registered) -> Any:
+        """Return the descriptor of the subject's newest file, unless the subject has `alone` already."""
+        try:
+            self._look_ups.register_blocking(subject, alone)
+        except RegistryError as error:
+            if error.error_code == Code.SCHEMA_NOT_FOUND:
+                _, latest = self._registry.latest_blocking(subject)
+                return parsed(latest).model.descriptor if latest.kind == self.kind else None
+            if error.error_code != Code.SUBJECT_NOT_FOUND:
+                raise
+        return None
 
     def _encoder(self, registered: Registered, schema: Schema | None) -> Encoder:
         class_ = GetMessageClass(message_at(parsed(registered).model.descriptor, [0]))
@@ -77,18 +105,21 @@ def _schema_of(message: Any) -> Schema | None:
 @lru_cache(1_000)
 def _places(message: Any) -> list[tuple[Any, str, str | None]]:
     """Return each field with its name in Connect, and with the name of the struct of its oneof."""
-    return [
-        (each, parameters_of(each).get("connect.name", each.name), oneof_name(each))
-        for each in message.fields
-    ]
+    return [(each, key_of(each), oneof_name(each)) for each in fields_of(message)]
+
+
+_null_flags: Final = lru_cache(1_000)(null_flags)
 
 
 def _struct(message: Any) -> dict[str, Any]:
     struct: dict[str, Any] = {}
+    flags = _null_flags(message.DESCRIPTOR)
     for field, name, oneof in _places(message.DESCRIPTOR):
         raw = getattr(message, field.name)
-        if is_map(field):
-            value: Any = {key: _value(raw[key], field.message_type.fields[1]) for key in sorted(raw)}
+        if field.name in flags and getattr(message, flags[field.name]) and not raw:
+            value: Any = None
+        elif is_map(field):
+            value = {key: _value(raw[key], field.message_type.fields[1]) for key in sorted(raw)}
         elif field.is_repeated:
             value = [_value(each, field) for each in raw]
         else:
@@ -148,7 +179,7 @@ def _arguments(value: Any, message: Any) -> dict[str, Any]:
     arguments = {field.name: _argument(given.pop(name, None), field) for field, name, _ in _places(message)}
     if given:
         raise WrongValue(f"The value has a field that {message.full_name} lacks. Drop it with ReplaceField.")
-    return arguments
+    return arguments | {flag: arguments.get(name) is None for name, flag in _null_flags(message).items()}
 
 
 def _argument(value: Any, field: Any) -> Any:

@@ -3,15 +3,16 @@
 import json
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import count
 from typing import Any, Final
 
-from google.protobuf.descriptor_pb2 import FieldDescriptorProto
+from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto
 from google.protobuf.message_factory import GetMessageClass
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
-from ottla.connect.converters.registered.avro_schemas import valid_name
 from ottla.connect.converters.registered.base import NotInConnect
+from ottla.connect.converters.registered.names import valid_name, valid_names
 
 DECIMAL: Final = "confluent.type.Decimal"
 LOGICAL: Final = {
@@ -39,6 +40,10 @@ _TYPES: Final = {
 """All other integers are INT64."""
 _TAG: Final = "io.confluent.connect.protobuf.Tag"
 _FIELDS_MAX: Final = 100_000
+_NULL_OFFSET: Final = 100_000
+"""An array or a map can't be null. A flag says that it is, whose number is higher by this much."""
+_NULL_OF: Final = "connect.null.of"
+_NAME, _VERSION = "connect.schema.name", "connect.schema.version"
 
 
 def is_wrapper(message: Any) -> bool:
@@ -67,30 +72,68 @@ def parameters_of(field: Any) -> dict[str, str]:
     return dict(options.Extensions[option].params)
 
 
+def key_of(field: Any) -> str:
+    """Return the name in Connect, which may be one that Protobuf does not allow."""
+    return parameters_of(field).get("connect.name", str(field.name))
+
+
+def null_flags(message: Any) -> dict[str, str]:
+    """Return the names of the flags for null, by the names of their arrays and maps."""
+    return {name: each.name for each in message.fields if (name := parameters_of(each).get(_NULL_OF))}
+
+
+def fields_of(message: Any) -> list[Any]:
+    """Return the fields without the flags for null."""
+    return [each for each in message.fields if _NULL_OF not in parameters_of(each)]
+
+
+def _numbers(struct: Schema, previous: Any) -> tuple[dict[str, int], list[int]]:
+    """Return the number of each field, and the numbers that no field may get again.
+
+    A field keeps its number in `previous`, the newest registered message, when a table loses a column.
+    """
+    old, used = dict[str, int](), set[int]()
+    if previous is not None:
+        previous.CopyToProto(proto := DescriptorProto())
+        old = {key_of(each): each.number for each in fields_of(previous)}
+        used = {*old.values(), *(n for r in proto.reserved_range for n in range(r.start, r.end)[:1_000])}
+    stated = {key: int((each.parameters or {}).get(_TAG, 0)) for key, each in struct.fields.items()}
+    taken = used | set(stated.values())
+    free = (each for each in count(1) if each not in taken)
+    numbers = {key: stated[key] or old.get(key, 0) for key in stated}
+    for key, number in numbers.items():
+        if not number or (not stated[key] and number in stated.values()):
+            numbers[key] = next(free)
+    return numbers, sorted(used - set(numbers.values()))
+
+
 class ProtobufWriter:
     """Writes the file of one schema. Raises DataError."""
 
     def __init__(self) -> None:
         self._imports: set[str] = set()
 
-    def write(self, schema: Schema) -> str:
+    def write(self, schema: Schema, previous: Any = None) -> str:
+        """`previous` is the descriptor of the file that the subject has."""
         if schema.type is not Type.STRUCT:
             raise DataError("Protobuf needs a struct. Use HoistField, or StringConverter for keys.")
         *package, name = map(valid_name, (schema.name or "ConnectDefault1").split("."))
-        body = list(self._message(name, schema))
+        body = list(self._message(name, schema, previous and previous.message_types_by_name.get(name)))
         head = ['syntax = "proto3";', *[f"package {'.'.join(package)};"] * bool(package)]
         return "\n".join([*head, *(f'import "{each}";' for each in sorted(self._imports)), "", *body, ""])
 
-    def _message(self, name: str, struct: Schema) -> Iterator[str]:
+    def _message(self, name: str, struct: Schema, previous: Any) -> Iterator[str]:
         yield f"message {name} {{"
-        numbers = [int((each.parameters or {}).get(_TAG, 0)) for each in struct.fields.values()]
-        free = (each for each in range(1, 2 * len(numbers) + 1) if each not in numbers)
-        for (key, schema), number in zip(struct.fields.items(), numbers, strict=True):
-            yield from (f"  {line}" for line in self._field(key, schema, number or next(free)))
+        numbers, reserved = _numbers(struct, previous)
+        yield from (f"  reserved {each};" for each in reserved)
+        # The names of the fields in JSON must differ too.
+        for key, field in valid_names(struct.fields, lambda name: name.replace("_", "").lower()):
+            lines = self._field(key, field, struct.fields[key], number=numbers[key], previous=previous)
+            yield from (f"  {line}" for line in lines)
         yield "}"
 
-    def _field(self, key: str, schema: Schema, number: int) -> Iterator[str]:
-        name, item = valid_name(key), schema.value_schema or schema
+    def _field(self, key: str, name: str, schema: Schema, *, number: int, previous: Any) -> Iterator[str]:
+        item = schema.value_schema or schema
         if item.value_schema is not None:
             raise DataError(f"Protobuf has no arrays or maps directly inside each other, as in {name}.")
         type_, file = next(
@@ -98,7 +141,7 @@ class ProtobufWriter:
             (_SCALARS.get(item.type, f"{name[:1].upper()}{name[1:]}Type"), ""),
         )
         if item.type is Type.STRUCT:
-            yield from self._message(type_, item)
+            yield from self._message(type_, item, previous and previous.nested_types_by_name.get(type_))
         if schema.key_schema is not None:
             type_ = f"map<{_SCALARS.get(schema.key_schema.type)}, {type_}>"
         elif schema.type is Type.ARRAY or (schema.optional and type_ in _TYPES):
@@ -107,15 +150,25 @@ class ProtobufWriter:
             "connect.type": item.type.lower() if item.type in (Type.INT8, Type.INT16) else None,
             "connect.name": key if key != name else None,
             "scale": (item.parameters or {}).get("scale") if file else None,
+            _NAME: None if file else item.name,
+            _VERSION: None if file or item.version is None else str(item.version),
         }
+        self._imports.update(filter(None, [file]))
+        yield f"{type_} {name} = {number}{self._option(parameters)};"
+        given = schema.parameters or {}
+        if item is not schema and schema.optional and (_TAG not in given or _NULL_OF in given):
+            yield f"bool {name}_is_null_{number} = {number + _NULL_OFFSET}{self._option({_NULL_OF: name})};"
+
+    def _option(self, parameters: dict[str, str | None]) -> str:
         pairs = [
             f"{{key: {json.dumps(k)}, value: {json.dumps(v, ensure_ascii=False)}}}"
             for k, v in parameters.items()
             if v
         ]
-        self._imports.update(filter(None, (file, "confluent/meta.proto" * bool(pairs))))
-        option = f" [(confluent.field_meta) = {{params: [{', '.join(pairs)}]}}]" * bool(pairs)
-        yield f"{type_} {name} = {number}{option};"
+        if not pairs:
+            return ""
+        self._imports.add("confluent/meta.proto")
+        return f" [(.confluent.field_meta) = {{params: [{', '.join(pairs)}]}}]"
 
 
 class ProtobufReader:
@@ -128,11 +181,13 @@ class ProtobufReader:
         if message.full_name in entered:
             raise NotInConnect
         fields: dict[str, Any] = {}
-        for each in message.fields:
+        flags = null_flags(message)
+        for each in fields_of(message):
             schema = self._field(each, (*entered, message.full_name))
-            schema = replace(schema, parameters={**(schema.parameters or {}), _TAG: str(each.number)})
+            own = {_TAG: str(each.number)} | ({_NULL_OF: each.name} if each.name in flags else {})
+            schema = replace(schema, parameters={**(schema.parameters or {}), **own})
             if (oneof := oneof_name(each)) is None:
-                fields[parameters_of(each).get("connect.name", each.name)] = schema
+                fields[key_of(each)] = schema
             else:
                 fields.setdefault(oneof, Schema(Type.STRUCT, optional=True)).fields[each.name] = schema
         return Schema(Type.STRUCT, name=message.full_name, fields=fields)
@@ -143,9 +198,13 @@ class ProtobufReader:
             raise NotInConnect
         parameters = parameters_of(field)
         if is_map(field):
-            key, value = (self._item(each, parameters, entered) for each in field.message_type.fields)
+            key, value = field.message_type.fields
+            key, value = (
+                self._item(key, {}, entered),
+                _named(self._item(value, parameters, entered), parameters),
+            )
             return Schema(Type.MAP, optional=True, key_schema=key, value_schema=value)
-        item = self._item(field, parameters, entered)
+        item = _named(self._item(field, parameters, entered), parameters)
         return (
             Schema(Type.ARRAY, optional=True, value_schema=item) if field.is_repeated else item.as_optional()
         )
@@ -165,3 +224,13 @@ class ProtobufReader:
         if is_wrapper(message):
             return self._item(message.fields[0], parameters, entered)
         return LOGICAL[message.full_name][0] if message.full_name in LOGICAL else self.read(message, entered)
+
+
+def _named(schema: Schema, parameters: dict[str, str]) -> Schema:
+    """Restore a name such as `io.debezium.time.Date`, without which a sink sees only a number."""
+    version = parameters.get(_VERSION, "")
+    return replace(
+        schema,
+        name=parameters.get(_NAME, schema.name),
+        version=int(version[:10]) if version.isdecimal() else schema.version,
+    )

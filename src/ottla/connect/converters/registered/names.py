@@ -1,0 +1,21 @@
+"""Names for Avro and Protobuf, which allow only letters of ASCII, digits and `_`."""
+
+import re
+from collections.abc import Callable, Collection
+from zlib import crc32
+
+
+def valid_name(name: str) -> str:
+    """Return `a_u00f1o` for `año`, like Debezium's `avro_unicode`, and `mg_dl` for `mg/dl`."""
+    escaped = re.sub(r"[^\x00-\x7f]", lambda found: f"_u{ord(found[0]):04x}", name)
+    return re.sub(r"[^A-Za-z0-9_]|^(?=\d)|^$", "_", escaped)
+
+
+def valid_names(keys: Collection[str], fold: Callable[[str], str] = str) -> list[tuple[str, str]]:
+    """Return each key with a name of its own. Two names count as equal if `fold` makes them equal."""
+    names, taken = {key: valid_name(key) for key in keys}, set[str]()
+    for key in sorted(keys, key=lambda key: names[key] != key):  # valid keys keep their names
+        if fold(names[key]) in taken:
+            names[key] += f"_{crc32(key.encode(errors='replace')):08x}"
+        taken.add(fold(names[key]))
+    return list(names.items())
