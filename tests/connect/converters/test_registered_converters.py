@@ -42,7 +42,9 @@ FIELDS: dict[str, tuple[Schema, Any]] = {
     "beds": (Schema(Type.ARRAY, value_schema=BED), [{"number": 1}]),
     "by_ward": (Schema(Type.MAP, key_schema=TEXT, value_schema=BED), {"a": {"number": 2}}),
 }
-STAY = Schema(Type.STRUCT, name="io.confluent.Stay", fields={name: each for name, (each, _) in FIELDS.items()})
+STAY = Schema(
+    Type.STRUCT, name="io.confluent.Stay", fields={name: each for name, (each, _) in FIELDS.items()}
+)
 VALUE = {name: each for name, (_, each) in FIELDS.items()}
 ALL = pytest.mark.parametrize(
     "class_",
@@ -188,7 +190,9 @@ def test_a_time_beyond_a_day_is_refused(url: str) -> None:
 
 def test_a_union_of_an_enum_and_a_string_can_be_written_again(url: str) -> None:
     union: list[Any] = [{"type": "enum", "name": "E", "symbols": ["A"]}, "string"]
-    schema, value = read_foreign(AvroConverter, url, record(a=union, b=[union[0] | {"name": "F"}, "int"]), bytes(4))
+    schema, value = read_foreign(
+        AvroConverter, url, record(a=union, b=[union[0] | {"name": "F"}, "int"]), bytes(4)
+    )
     assert read_back(AvroConverter, url, schema.fields, value)[1] == value
 
 
@@ -206,3 +210,27 @@ def test_the_tools_show_all_digits_of_json_and_write_no_nan() -> None:
     assert to_json(number, b"12345678901234567.89") == "12345678901234567.89"
     with pytest.raises(ValueError, match="no NaN"):
         from_json(number, b"NaN")
+
+
+@pytest.mark.parametrize("items", ["null", {"type": "record", "name": "Empty", "fields": []}])
+def test_ten_bytes_that_stand_for_endless_empty_values_are_refused(items: Any, url: str) -> None:
+    schema, endless = {"type": "array", "items": items}, b"\xfe" + b"\xff" * 7 + b"\x7f\0"
+    assert len(read_foreign(AvroConverter, url, schema, b"\4\0")[1]) == 2
+    with pytest.raises(DataError, match="too many values"):
+        read_foreign(AvroConverter, url, schema, endless)
+    with pytest.raises(ValueError, match="too many values"):
+        Avro(SchemaRegistry(url), json.dumps(schema), list).deserialize(b"\0\0\0\0\1" + endless)
+
+
+def test_recursive_avro_is_read_unless_it_is_deep_enough_to_crash_the_process(url: str) -> None:
+    texts = {"type": "map", "values": {"type": "array", "items": "string"}}
+    schema = record(next=["null", "R"], texts=texts, ratio="double", big="long")
+    serde = Avro(SchemaRegistry(url), json.dumps(schema), dict)
+    serde.register_blocking("t-value")
+    last = {"next": None, "texts": {"a": ["b", ""]}, "ratio": 0.5, "big": -(2**63)}
+    assert serde.deserialize(serde.serialize(last | {"next": last})) == last | {"next": last}
+    deep = b"\0\0\0\0\1" + b"\2" * 500_000
+    with pytest.raises(ValueError, match="levels"):
+        serde.deserialize(deep)
+    with pytest.raises(DataError, match="levels"):
+        converter(AvroConverter, url).deserialize("t", deep)

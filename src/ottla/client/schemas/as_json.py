@@ -15,7 +15,7 @@ from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7
 
 from ottla.client.invalid_data import InvalidData
-from ottla.client.schemas.avro_plain import PlainAvro, label_of
+from ottla.client.schemas.avro_plain import label_of, plain_avro
 from ottla.client.schemas.message_indexes import message_at, read_indexes
 from ottla.client.schemas.schema import Schema, parsed
 from ottla.schemas.avro.types import Type
@@ -27,7 +27,7 @@ def to_json(schema: Schema, content: bytes) -> str:
     try:
         match schema.kind:
             case "AVRO":
-                tree = _avro(schema).decode(content)
+                tree = plain_avro(schema).decode(content)
             case "PROTOBUF":
                 message = read_message(schema, content)
                 tree = json_format.MessageToDict(message, descriptor_pool=message.DESCRIPTOR.file.pool)
@@ -45,7 +45,7 @@ def from_json(schema: Schema, text: bytes) -> bytes:
     try:
         tree = json.loads(text)
         if schema.kind == "AVRO":
-            return _avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$"))
+            return plain_avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$"))
         if schema.kind == "JSON":
             check_json(schema, json.loads(text, parse_constant=_refuse_constant))
             return text.strip()
@@ -96,11 +96,6 @@ def _validator(schema: Schema) -> Any:
     known = [(name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()]
     root = json.loads(schema.text)
     return validators.validator_for(root, Draft7Validator)(root, registry=Registry().with_resources(known))
-
-
-@lru_cache(100)
-def _avro(schema: Schema) -> PlainAvro:
-    return PlainAvro(parsed(schema).model)
 
 
 def _avro_datum(tree: Any, type_: Type, path: str) -> Any:

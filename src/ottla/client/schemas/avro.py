@@ -14,7 +14,7 @@ from ottla.client.invalid_data import InvalidData
 from ottla.client.round_trip import check_reads_back, from_msgspec, is_equal
 from ottla.client.schemas.avro_defaults import convert_defaults
 from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
-from ottla.client.schemas.avro_plain import with_length, without_length
+from ottla.client.schemas.avro_plain import plain_avro, with_length, without_length
 from ottla.client.schemas.avro_references import standing_alone, with_references
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
@@ -80,6 +80,7 @@ class Avro(RegisteredSerde[T]):
 
     def _decode(self, data: bytes, schema: Schema) -> T:
         try:
+            plain_avro(schema).check_bounds(data)
             if schema not in self._writers:
                 self._writers[schema] = _parse_in_envelope(standing_alone(schema), {})
             writer = self._writers[schema]
@@ -87,12 +88,16 @@ class Avro(RegisteredSerde[T]):
             reader = None if writer is self._envelope else self._envelope
             read: Any = schemaless_reader(BytesIO(data), writer, reader, return_record_name=self._needs_names)
             datum = read["value"]
+        except InvalidData:
+            raise
         except Exception as error:  # noqa: BLE001  # as in `_encode`
             raise InvalidData(f"it is not valid Avro for this schema: {type(error).__name__}") from None
         try:
             found: T = from_datum(datum, self._type) if self._needs_names else convert(datum, self._type)
         except (TypeError, ValueError) as error:
             raise from_msgspec(error) from None
+        except RecursionError:
+            raise InvalidData("it is nested too deeply") from None
         return found
 
     def _invalid_field(self, datum: Any) -> str:

@@ -1,6 +1,7 @@
 """Avro data without a Python type, in the shape of Avro's JSON: a union's value is `{"string": "a"}`."""
 
 from collections.abc import Callable
+from functools import lru_cache
 from io import BytesIO
 from itertools import count
 from typing import Any
@@ -8,6 +9,8 @@ from typing import Any
 from fastavro import parse_schema, schemaless_reader, schemaless_writer
 
 from ottla.client.invalid_data import InvalidData
+from ottla.client.schemas.avro_bounds import check_bounds, needs_check
+from ottla.client.schemas.schema import Schema, parsed
 from ottla.schemas.avro.types import Type
 
 
@@ -35,9 +38,16 @@ class PlainAvro:
         self._is_labelled, self._defined, self._numbers = is_labelled, set[str](), count()
         self._schema = parse_schema(self._holder("value", root))
         self._is_bytes = root.kind == "bytes"
+        self._root, self._needs_check = root, needs_check(root)
+
+    def check_bounds(self, content: bytes) -> None:
+        """Raise InvalidData if fastavro would crash or hang."""
+        if self._needs_check:
+            check_bounds(self._root, content)
 
     def decode(self, content: bytes) -> Any:
         """Raises InvalidData."""
+        self.check_bounds(content)
         stream = BytesIO(with_length(content) if self._is_bytes else content)
         try:
             read: Any = schemaless_reader(stream, self._schema, None)
@@ -85,3 +95,8 @@ class PlainAvro:
             **own,
             **({"fields": fields} if type_.kind == "record" else {}),
         }
+
+
+@lru_cache(1_000)
+def plain_avro(schema: Schema) -> PlainAvro:
+    return PlainAvro(parsed(schema).model)
