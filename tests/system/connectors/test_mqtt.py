@@ -247,6 +247,7 @@ def test_messages_pass_with_tls_and_a_login(secured: Keys, name: str, version: s
         ({"mqtt.password": "wrong", "mqtt.version": "5"}, "Check mqtt.username and mqtt.password"),
         ({"mqtt.ssl.trust.store.path": ""}, "certificate that is not trusted"),
         ({"mqtt.version": "5"}, "Check the permissions"),
+        ({"mqtt.version": "5", "mqtt.qos": 2}, "Check the permissions"),
     ],
 )
 def test_a_refusal_says_what_to_check(secured: Keys, keys: Keys, advice: str) -> None:
@@ -285,7 +286,7 @@ def test_the_sink_does_not_turn_numbers_into_null(server: Mosquitto, device: Dev
     keys = {"value.converter": JSON, "value.converter.schemas.enable": "false"}
     with new_sink(server, name, keys) as sink:
         sink.write(b'{"low":-1e999}')
-    assert device.receive(1) == [(name, b'{"low":"-Infinity"}')]
+    assert device.receive(1) == [(name, b'{"low":-1E+999}')]
 
 
 def test_a_key_that_leads_to_a_forbidden_topic_affects_only_its_record(secured: Keys) -> None:
@@ -294,3 +295,24 @@ def test_a_key_that_leads_to_a_forbidden_topic_affects_only_its_record(secured: 
         for key in ("lab", "ward"):
             sink.write(b"72", key=key)
         assert sink.wrong_offsets == [0]
+
+
+@pytest.mark.parametrize(
+    ("limit", "version", "qos"),
+    [
+        ("max_packet_size", "3.1.1", 0),
+        ("max_packet_size", "3.1.1", 1),
+        ("message_size_limit", "5", 1),
+        ("message_size_limit", "5", 2),
+    ],
+)
+def test_a_record_above_a_limit_that_the_server_does_not_announce_affects_only_itself(
+    tmp_path: Path, name: str, limit: str, version: str, qos: int
+) -> None:
+    keys = {"mqtt.version": version, "mqtt.qos": qos, "errors.tolerance": "all"}
+    with Mosquitto(tmp_path, f"{limit} 2000") as server, Device(server.port) as device:
+        device.subscribe(name)
+        with new_sink(server, name, keys) as sink:
+            sink.write(b"70", bytes(3_000), bytes(1_000), b"72")
+            assert sink.wrong_offsets == [1]
+        assert device.receive(3) == [(name, each) for each in (b"70", bytes(1_000), b"72")]

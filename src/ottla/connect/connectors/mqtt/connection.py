@@ -4,10 +4,10 @@ import asyncio
 import socket
 import ssl
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from paho.mqtt.client import Client, ConnectFlags, DisconnectFlags, MQTTv5, MQTTv311
-from paho.mqtt.enums import CallbackAPIVersion
+from paho.mqtt.enums import CallbackAPIVersion, MQTTErrorCode
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 from paho.mqtt.reasoncodes import ReasonCode
@@ -20,6 +20,8 @@ _PACKETS_PER_READ: Final = 500
 _RECEIVE_MAXIMUM: Final = 1_000
 """How many unacknowledged messages a server of MQTT 5 may send."""
 _NEVER_EXPIRES: Final = 0xFFFF_FFFF
+PACKET_TOO_LARGE: Final = 0x95
+_FIRST_FAILURE: Final = 0x80
 _LOGIN: Final = "Check mqtt.username and mqtt.password."
 _ADVICE_BY_REFUSAL: Final = {
     0x84: "Change mqtt.version.",
@@ -29,10 +31,34 @@ _ADVICE_BY_REFUSAL: Final = {
 }
 
 
+class Closed(Retry):
+    """The server has closed the connection without a reason, or because a packet was too large."""
+
+
 class _Client(Client):
     def ping(self) -> None:
         """Send a keep-alive. `loop_misc` would close a connection that is only not being read."""
         self._send_pingreq()
+
+    def _handle_pubrec(self) -> MQTTErrorCode:
+        """The library would take a refusal for a success."""
+        return self._handle_refusal() if self._is_refusal() else super()._handle_pubrec()
+
+    def _handle_pubackcomp(self, cmd: Literal["PUBACK", "PUBCOMP"]) -> MQTTErrorCode:
+        """The library would not understand Mosquitto's refusal of a large message."""
+        is_refusal = cmd == "PUBACK" and self._is_refusal()
+        return self._handle_refusal() if is_refusal else super()._handle_pubackcomp(cmd)
+
+    def _is_refusal(self) -> bool:
+        packet = self._in_packet["packet"]
+        return len(packet) > 2 and packet[2] >= _FIRST_FAILURE
+
+    def _handle_refusal(self) -> MQTTErrorCode:
+        packet = self._in_packet["packet"]
+        kind = PacketTypes.DISCONNECT if packet[2] == PACKET_TOO_LARGE else PacketTypes.PUBACK
+        properties = Properties(kind)  # type: ignore[no-untyped-call]
+        reason = ReasonCode(kind, identifier=packet[2])
+        return self._do_on_publish(int.from_bytes(packet[:2], "big"), reason, properties)
 
 
 class _TlsSocket(ssl.SSLSocket):
@@ -231,11 +257,9 @@ class Connection:
         elif self.has_session is None:
             cause = "Check whether it expects TLS, or a certificate of the client."
         else:
-            cause = (
-                "If this repeats, see its log: another client may have the same mqtt.client.id, or a sink "
-                "may need a lower mqtt.payload.max.bytes."
-            )
-        self.fail(Retry(f"{self.name} has closed the connection. {cause}"))
+            cause = "If this repeats, see its log: another client may have the same mqtt.client.id."
+        has_other_reason = flags.is_disconnect_packet_from_server and reason.value != PACKET_TOO_LARGE
+        self.fail((Retry if has_other_reason else Closed)(f"{self.name} has closed the connection. {cause}"))
 
 
 async def connect(

@@ -1,5 +1,6 @@
 """Publishes messages, several at a time, and waits for their acknowledgements."""
 
+import asyncio
 from collections.abc import Sequence
 from typing import Final
 
@@ -7,7 +8,7 @@ from paho.mqtt.client import Client
 from paho.mqtt.reasoncodes import ReasonCode
 
 from ottla.connect import ConnectError, Retry
-from ottla.connect.connectors.mqtt.connection import Connection, connect
+from ottla.connect.connectors.mqtt.connection import PACKET_TOO_LARGE, Closed, Connection, connect
 from ottla.connect.connectors.mqtt.keys import MqttKeys
 
 _IN_FLIGHT_MAX: Final = 500
@@ -15,25 +16,38 @@ _IN_FLIGHT_MAX_QOS_2: Final = 20
 """The default of Mosquitto, which can't announce its limit with MQTT 3.1.1."""
 _PACKET_BYTES_MAX: Final = 268_435_455
 _HEADER_BYTES: Final = 10
+_BYTES_OF_EVERY_SERVER: Final = 256
+_PAUSES_S: Final = (0.1, 0.3, 0)
+"""After each attempt with a message that may be too large."""
 _NOT_AUTHORIZED: Final = 0x87
-_OF_ONE_MESSAGE: Final = (0x90, 0x99)
-"""Topic name invalid, and payload format invalid."""
+_OF_ONE_MESSAGE: Final = (0x90, 0x99, PACKET_TOO_LARGE)
+"""The first two are an invalid topic name, and an invalid payload format."""
 
 
 class Publisher:
-    """Its session is clean: Kafka has the messages to repeat, and old packet ids could hide new messages."""
+    """Its session is clean: Kafka has the messages to repeat, and old packet ids could hide new messages.
 
-    def __init__(self, qos: int, *, retains: bool, has_topic_per_key: bool) -> None:
-        self._qos, self._retains = qos, retains
+    A server may only close the connection if a message is too large. To know which one it was, a message
+    goes alone if the connection has not yet carried one of its size.
+    """
+
+    def __init__(
+        self, keys: MqttKeys, client_id: str, qos: int, *, retains: bool, has_topic_per_key: bool
+    ) -> None:
+        self._keys, self._client_id, self._qos, self._retains = keys, client_id, qos, retains
         self._of_one_message = (*_OF_ONE_MESSAGE, _NOT_AUTHORIZED) if has_topic_per_key else _OF_ONE_MESSAGE
-        self._in_flight: dict[int, int] = {}
-        """The index of each unacknowledged message, by packet id."""
         self._refused: dict[int, str] = {}
+        self._is_prepared = False
 
-    async def open(self, keys: MqttKeys, client_id: str) -> None:
-        await connect(keys, client_id, is_clean=True, prepare=self._prepare)
+    async def connect(self) -> None:
+        """Connect unless there is a sound connection. Raises Retry or ConnectError."""
+        if self._is_prepared and self.connection.error is None:
+            return
+        self.close()
+        await connect(self._keys, self._client_id, is_clean=True, prepare=self._prepare)
         limits, name = self.connection.limits, self.connection.name
-        if self._qos > getattr(limits, "MaximumQoS", 2):
+        qos_max = getattr(limits, "MaximumQoS", 2)
+        if self._qos > qos_max:
             self.connection.fail(ConnectError(f"{name} does not support QoS {self._qos}. Lower mqtt.qos."))
         if self._retains and not getattr(limits, "RetainAvailable", True):
             self.connection.fail(
@@ -42,23 +56,59 @@ class Publisher:
         own_limit = _IN_FLIGHT_MAX_QOS_2 if self._qos == 2 else _IN_FLIGHT_MAX
         self._in_flight_max = min(getattr(limits, "ReceiveMaximum", own_limit), _IN_FLIGHT_MAX)
         self._packet_bytes_max = getattr(limits, "MaximumPacketSize", _PACKET_BYTES_MAX)
+        self._qos_alone = self._qos or min(1, qos_max)
+        self._carried_bytes = _BYTES_OF_EVERY_SERVER
+
+    def close(self) -> None:
+        if self._is_prepared:
+            self.connection.close()
 
     async def publish(self, messages: Sequence[tuple[str, bytes]]) -> dict[int, str]:
         """Return the reasons of refused messages by their index. Raises Retry or ConnectError."""
-        connection, in_flight = self.connection, self._in_flight
+        await self.connect()
         self._refused = {}
         for index, (topic, payload) in enumerate(messages):
-            if _HEADER_BYTES + len(topic.encode()) + len(payload) > self._packet_bytes_max:
+            size = _HEADER_BYTES + len(topic.encode()) + len(payload)
+            if size > self._packet_bytes_max:
                 self._refused[index] = f"The MQTT server takes at most {self._packet_bytes_max} bytes."
-                continue
-            if len(in_flight) >= self._in_flight_max or connection.error:
-                await connection.until(lambda: len(in_flight) < self._in_flight_max)
-            in_flight[connection.client.publish(topic, payload, self._qos, self._retains).mid] = index
-        await connection.until(lambda: not in_flight)
+            elif size > self._carried_bytes:
+                await self._publish_alone(index, topic, payload, size)
+            else:
+                if len(self._in_flight) >= self._in_flight_max or self.connection.error:
+                    await self.connection.until(lambda: len(self._in_flight) < self._in_flight_max)
+                self._send(index, topic, payload, self._qos)
+        await self._settle()
         return self._refused
 
+    async def _publish_alone(self, index: int, topic: str, payload: bytes, size: int) -> None:
+        """Refuse a message after which the server always closes the connection, but accepts a new one."""
+        await self._settle()
+        for pause_s in _PAUSES_S:
+            self._send(index, topic, payload, self._qos_alone)
+            try:
+                await self._settle()
+            except Closed:
+                await asyncio.sleep(pause_s)
+                await self.connect()
+            else:
+                if index not in self._refused:
+                    self._carried_bytes = size
+                return
+        self._refused[index] = (
+            f"{self.connection.name} closes the connection each time it gets this message. Its {size} bytes "
+            "are probably too many. See the server's log."
+        )
+
+    def _send(self, index: int, topic: str, payload: bytes, qos: int) -> None:
+        self._in_flight[self.connection.client.publish(topic, payload, qos, self._retains).mid] = index
+
+    async def _settle(self) -> None:
+        await self.connection.until(lambda: not self._in_flight)
+
     def _prepare(self, connection: Connection) -> None:
-        self.connection = connection
+        self.connection, self._is_prepared = connection, True
+        self._in_flight: dict[int, int] = {}
+        """The index of each unacknowledged message, by packet id."""
         connection.client.on_publish = self._on_publish
 
     def _on_publish(

@@ -45,8 +45,14 @@ class MqttSinkConnector(MqttKeys, Sink):
 
     async def open(self) -> None:
         self._template = Template(self.mqtt_topic, _PLACEHOLDERS)
-        self._publisher: Publisher | None = None
-        await self._connected()
+        self._publisher = Publisher(
+            self,
+            self.client_id(self.task.connector, self.task.id),
+            self.mqtt_qos,
+            retains=self.mqtt_retained_enabled,
+            has_topic_per_key="key" in self._template.names,
+        )
+        await self._publisher.connect()
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
         valid, messages = [], []
@@ -57,26 +63,11 @@ class MqttSinkConnector(MqttKeys, Sink):
                 valid.append(record)
             except DataError as error:
                 self.task.reject(record, str(error))
-        publisher = await self._connected()
-        for index, reason in (await publisher.publish(messages)).items():
+        for index, reason in (await self._publisher.publish(messages)).items():
             self.task.reject(valid[index], reason)
 
     async def close(self) -> None:
-        if self._publisher is not None:
-            self._publisher.connection.close()
-        self._publisher = None
-
-    async def _connected(self) -> Publisher:
-        if self._publisher is None or self._publisher.connection.error is not None:
-            await self.close()
-            publisher = Publisher(
-                self.mqtt_qos,
-                retains=self.mqtt_retained_enabled,
-                has_topic_per_key="key" in self._template.names,
-            )
-            await publisher.open(self, self.client_id(self.task.connector, self.task.id))
-            self._publisher = publisher
-        return self._publisher
+        self._publisher.close()
 
     def _name(self, record: SinkRecord, known: dict[tuple[str, str], str]) -> str:
         """Return the MQTT topic of a record. `known` caches it by topic and key."""
