@@ -1,5 +1,7 @@
 """Decoding fetched data: records from the position on, without control batches and aborted transactions."""
 
+import weakref
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -95,6 +97,16 @@ def test_the_position_advances_with_each_batch() -> None:
     found = fetched(a_batch(0, b"a", b"b"), a_batch(5, b"c"))
     seen = [(len(found.next_records()), found.position, found.is_decoded) for _ in range(2)]
     assert seen == [(2, 2, False), (1, 6, True)]
+
+
+@pytest.mark.parametrize("calls", [0, 1, 2, 3])
+def test_fetched_data_is_freed_without_a_garbage_collection(calls: int) -> None:
+    found = fetched(a_batch(0, b"a"), a_batch(1, b"b"))
+    for _ in range(calls):
+        found.next_records()
+    reference = weakref.ref(found)
+    del found
+    assert reference() is None
 
 
 def test_an_incomplete_batch_is_left_for_the_next_fetch() -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 from ottla.client.consuming.membership import Membership
 from ottla.client.core.consumer.fetch_session import FetchSession
-from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.client.core.consumer.fetched import FetchedPartition, _Reader
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.producer import producer
 from ottla.client.core.producer.batch import Batch
@@ -61,14 +61,16 @@ def _batches_overtake_each_other() -> Plant:
 
 
 def _the_first_record_of_a_fetch_is_skipped() -> Plant:
+    next_records = FetchedPartition.next_records
+
     def skip(self: FetchedPartition) -> list[Any]:
-        return next(self._lists, [])[1:]
+        return next_records(self)[1:]
 
     return instead(FetchedPartition, "next_records", skip)
 
 
 def _aborted_records_are_returned() -> Plant:
-    return instead(FetchedPartition, "_is_hidden", lambda self, at, header: header.is_control)
+    return instead(_Reader, "_is_hidden", lambda self, at, header: header.is_control)
 
 
 def _old_data_is_read_after_a_revocation() -> Plant:

@@ -31,45 +31,47 @@ class FetchedPartition:
     ) -> None:
         self.partition, self.position = partition, position
         self.leader_epoch = leader_epoch
-        self._buffer: Buffer = data.records or b""
-        self._read_committed, self._check_crcs = read_committed, check_crcs
-        aborted = data.aborted_transactions or []
-        self._aborted = sorted(((each.first_offset, each.producer_id) for each in aborted), reverse=True)
-        self._aborting: set[int] = set()
-        self._lists = self._read()
-        self._is_last_batch = False
         self.is_decoded = False
         """Whether all records were returned."""
+        self._parts = _Reader(data, read_committed=read_committed, check_crcs=check_crcs).parts(partition)
 
     def next_records(self) -> list[RawRecord]:
         """Return the next few hundred records, or [] after the last one.
 
         Raises CorruptBatch, InvalidRecord.
         """
-        return next(self._lists, [])
+        for header, found, is_last_batch in self._parts:
+            end = found[-1].offset + 1 if found else header.last_offset + 1
+            if end <= self.position:
+                continue
+            start, self.position, self.leader_epoch = self.position, end, header.leader_epoch
+            if found:
+                self.is_decoded = is_last_batch and end > header.last_offset
+                return found if found[0].offset >= start else [each for each in found if each.offset >= start]
+        self.is_decoded = True
+        return []
 
-    def _read(self) -> Iterator[list[RawRecord]]:
+
+class _Reader:
+    """It does not know its `FetchedPartition`: a cycle would keep megabytes until a garbage collection."""
+
+    def __init__(self, data: PartitionData, *, read_committed: bool, check_crcs: bool) -> None:
+        self._buffer: Buffer = data.records or b""
+        self._read_committed, self._check_crcs = read_committed, check_crcs
+        aborted = data.aborted_transactions or []
+        self._aborted = sorted(((each.first_offset, each.producer_id) for each in aborted), reverse=True)
+        self._aborting: set[int] = set()
+
+    def parts(self, partition: TopicPartition) -> Iterator[tuple[BatchHeader, list[RawRecord], bool]]:
+        """Yield a header, some of its records, and whether it is the last. An empty list ends each batch."""
         for at, header in batches(self._buffer):
             if self._check_crcs:
                 validate(self._buffer, at, header)
+            is_last = at + header.size >= len(self._buffer)
             if not self._is_hidden(at, header):
-                self._is_last_batch = at + header.size >= len(self._buffer)
-                yield from self._records(at, header)
-            if self.position <= header.last_offset:
-                self.position, self.leader_epoch = header.last_offset + 1, header.leader_epoch
-        self.is_decoded = True
-
-    def _records(self, at: int, header: BatchHeader) -> Iterator[list[RawRecord]]:
-        for found in decoded(record_bytes(self._buffer, at, header), header, self.partition):
-            new = found
-            if found[0].offset < self.position:
-                new = [record for record in found if record.offset >= self.position]
-            if not new:
-                continue
-            self.position, self.leader_epoch = new[-1].offset + 1, header.leader_epoch
-            if self.position > header.last_offset:
-                self.is_decoded = self._is_last_batch
-            yield new
+                for found in decoded(record_bytes(self._buffer, at, header), header, partition):
+                    yield header, found, is_last
+            yield header, [], is_last
 
     def _is_hidden(self, at: int, header: BatchHeader) -> bool:
         """Return whether to skip the batch: a control batch or, with read_committed, an aborted one."""
