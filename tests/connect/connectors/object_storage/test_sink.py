@@ -2,6 +2,7 @@ import gzip
 import json
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
+from functools import reduce
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -170,6 +171,21 @@ def test_each_schema_has_its_own_parquet_object_and_wrong_records_have_none(tmp_
         assert sink.wrong_offsets == [2, 3, 4]
     tables = [parquet.ParquetFile(each).read().to_pydict() for each in sorted(tmp_path.rglob("*.parquet"))]
     assert tables == [{"bpm": [70, 72]}, {"bpm": ["high"]}]
+
+
+@pytest.mark.parametrize(
+    "column",
+    [
+        decimal_schema(-2),
+        decimal_schema(39),
+        reduce(lambda inner, _: Schema(Type.ARRAY, value_schema=inner), range(60), PULSE),
+    ],
+)
+def test_a_type_that_parquet_does_not_have_affects_only_its_record(tmp_path: Path, column: Schema) -> None:
+    with new_sink(tmp_path, PARQUET) as sink:
+        sink.write({"dose": None}, schema=Schema(Type.STRUCT, fields={"dose": column.as_optional()}))
+        sink.write({"bpm": 72}, schema=PULSE)
+        assert sink.wrong_offsets == [0]
 
 
 @pytest.mark.parametrize(

@@ -28,7 +28,7 @@ _TEMPORAL: Final = {
     TIME_SCHEMA.name: pa.time32("ms"),
     TIMESTAMP_SCHEMA.name: pa.timestamp("ms", "UTC"),
 }
-_ERRORS: Final = (pa.ArrowException, ValueError, TypeError, OverflowError, KeyError, RecursionError)
+_ERRORS: Final = (pa.ArrowException, OSError, ValueError, TypeError, OverflowError, KeyError, RecursionError)
 
 
 class Parquet:
@@ -59,7 +59,8 @@ class Parquet:
 
     def _layout(self, schema: Schema) -> tuple[str, Any]:
         struct = _arrow_type(schema)
-        self.content([pa.array([], struct)])  # some types of Arrow, such as an empty struct, can't be written
+        # Some types of Arrow can't be written, such as a negative scale, or not read, such as deep nesting.
+        parquet.read_schema(pa.BufferReader(self.content([pa.array([], struct)])))
         return str(struct), struct
 
 
