@@ -205,3 +205,12 @@ def test_a_deletion_survives_compaction_if_another_registry_spelled_the_keys_dif
     registry.commit(delete_mode(registry.state, None))
     state = registry.after_compaction().state
     assert (state.subjects(), state.configs, state.modes) == ([], {}, {})
+
+
+def test_a_subject_keeps_its_configuration_until_it_is_deleted_for_good(registry: Registry) -> None:
+    registry.register("a", "int")
+    registry.commit(set_config(registry.state, "a", {"compatibility": "FULL"}))
+    registry.commit(delete_subject(registry.state, "a", is_permanent=False))
+    assert registry.state.config("a").level == "FULL"
+    registry.commit(delete_subject(registry.state, "a", is_permanent=True))
+    assert registry.state.configs == {}

@@ -7,8 +7,8 @@ from typing import Final
 from ottla.protocol.authorization import Operation
 from ottla.web.users import User
 
-_OF_TOPIC: Final = re.compile(r"([\w.-]{1,249})-(?!.*\.proto$)[\w.]+", re.ASCII)
-"""TOPIC-key, TOPIC-value and TOPIC-RECORD."""
+_OF_TOPIC: Final = re.compile(r"([\w.-]{1,249})-(?!.*\.proto$)[^/-]+", re.ASCII)
+"""TOPIC-key, TOPIC-value and TOPIC-RECORD. The title of a JSON Schema can have any letter."""
 
 
 def topic_of(subject: str) -> str | None:

@@ -8,14 +8,19 @@ from ottla.protocol.wire.primitives import put_varint
 _DEPTH_MAX = 32
 
 
-def write_indexes(descriptor: Any) -> bytes:
-    """Return the length of the path and its indexes as zigzag varints, or 0 for the first message."""
+def path_of(descriptor: Any, *, counts_maps: bool = False) -> list[int]:
+    """Return the indexes of a message in its file. confluent-kafka also counts the entries of maps."""
     path: list[int] = []
     while (parent := descriptor.containing_type) is not None:
-        path.insert(0, [each.name for each in _messages(parent.nested_types)].index(descriptor.name))
+        siblings = parent.nested_types if counts_maps else _messages(parent.nested_types)
+        path.insert(0, [each.name for each in siblings].index(descriptor.name))
         descriptor = parent
-    path.insert(0, list(descriptor.file.message_types_by_name).index(descriptor.name))
-    out = bytearray()
+    return [list(descriptor.file.message_types_by_name).index(descriptor.name), *path]
+
+
+def write_indexes(descriptor: Any) -> bytes:
+    """Return the length of the path and its indexes as zigzag varints, or 0 for the first message."""
+    path, out = path_of(descriptor), bytearray()
     for number in (0,) if path == [0] else (len(path), *path):
         put_varint(out, number)
     return bytes(out)

@@ -1,5 +1,6 @@
 """Several types of events in one topic, each with its own schema."""
 
+from itertools import permutations
 from typing import Any, Generic, TypeVar
 
 from ottla.client.invalid_data import InvalidData
@@ -24,6 +25,12 @@ class OneOf(Generic[T]):
             raise ValueError(
                 'Each serde needs its own name, and subject_strategy="topic_record" or "record".'
             )
+        for one, other in permutations(serdes, 2):
+            if one.is_mistaken_for(other):
+                raise ValueError(
+                    f"Clients number {one.name} and {other.name} differently, and would confuse them. "
+                    "Declare nested messages before the fields with a map."
+                )
         self.serdes, self._first = serdes, serdes[0]
         self.id_in_header = any(each.id_in_header for each in serdes)
 

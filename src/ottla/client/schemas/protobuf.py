@@ -1,26 +1,33 @@
 """Protocol Buffers with registered schemas."""
 
+import asyncio
 from base64 import b64encode
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, Final, TypeVar
 
 from google.protobuf.message import DecodeError, EncodeError, Message
 
 from ottla.client.invalid_data import InvalidData
-from ottla.client.schemas.message_indexes import message_at, read_indexes, write_indexes
+from ottla.client.schema_ids import split_id
+from ottla.client.schemas.message_indexes import message_at, path_of, read_indexes, write_indexes
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import Schema, parsed
+from ottla.client.serde import RegistryError
 
 M = TypeVar("M", bound=Message)
 _TOO_DEEP_SIZE_MIN: Final = 200
 """Parsers refuse more than 100 levels, and each level takes at least two bytes."""
+_ACCEPTED_MAX: Final = 1_000
 _BUILT_IN: Final = ("google/protobuf/", "google/type/", "confluent/")
 """Files that each registry has."""
 
 
 class Protobuf(RegisteredSerde[M]):
-    """Messages of one generated class. Each file that it imports is registered under its name."""
+    """Messages of one generated class. Each file that it imports is registered under its name.
+
+    A record of a message with another name is refused. Its package may differ.
+    """
 
     def __init__(
         self,
@@ -35,13 +42,35 @@ class Protobuf(RegisteredSerde[M]):
             registry, _schema_of(descriptor.file), descriptor.full_name, subject_strategy, id_in_header
         )
         self._message = message
+        self._accepted: set[tuple[Schema, bytes]] = set()
+        """The schemas and indexes that are known to name this message."""
+
+    async def look_up(self, data: bytes) -> None:
+        if (id_ := split_id(data)[0]) is not None:
+            schema = await self.registry.find(id_)
+            if schema.kind == self.schema.kind and schema != self.schema:
+                await asyncio.to_thread(_compiled, schema)
 
     def is_for_value(self, data: object) -> bool:
         return isinstance(data, self._message)
 
     def is_for_content(self, content: bytes, schema: Schema) -> bool:
-        file = self._message.DESCRIPTOR.file if schema is self.schema else parsed(schema).model.descriptor
-        return bool(message_at(file, read_indexes(content)[0]).full_name == self.name)
+        file = self._message.DESCRIPTOR.file if schema == self.schema else parsed(schema).model.descriptor
+        return self._name_at(file, read_indexes(content)[0]) == self.name
+
+    def is_mistaken_for(self, other: RegisteredSerde[Any]) -> bool:
+        return other.schema == self.schema and other.is_for_content(self._place(), self.schema)
+
+    def _name_at(self, file: Any, path: list[int]) -> str:
+        """Return the full name of the message at `path`, however the writer has counted, or an empty text."""
+        own = self._message.DESCRIPTOR
+        counts_maps = path == path_of(own, counts_maps=True) != path_of(own)
+        try:
+            if counts_maps and own.full_name.startswith(f"{message_at(file, path[:1]).full_name}."):
+                return str(own.full_name)
+            return str(message_at(file, path).full_name)
+        except InvalidData:
+            return ""
 
     def _place(self) -> bytes:
         return write_indexes(self._message.DESCRIPTOR)
@@ -61,12 +90,33 @@ class Protobuf(RegisteredSerde[M]):
         return content
 
     def _decode(self, data: bytes, schema: Schema) -> M:
+        size = 1 if data[:1] == b"\0" else read_indexes(data)[1]
+        if (schema, data[:size]) not in self._accepted:
+            self._check_name(data, schema)
+            if len(self._accepted) < _ACCEPTED_MAX:
+                self._accepted.add((schema, data[:size]))
         found: M = self._message()
         try:
-            found.ParseFromString(data[1 if data[:1] == b"\0" else read_indexes(data)[1] :])
+            found.ParseFromString(data[size:])
         except DecodeError:
             raise InvalidData(f"it is not a valid `{self._message.__name__}`") from None
         return found
+
+    def _check_name(self, data: bytes, schema: Schema) -> None:
+        """The bytes of any message can be parsed as most others, and then have wrong values."""
+        own = self._message.DESCRIPTOR
+        file = own.file if schema == self.schema else _compiled(schema)
+        if file is not None and self._name_at(file, read_indexes(data)[0]).rpartition(".")[2] != own.name:
+            raise InvalidData(f"it is not a `{own.name}`. For a topic with several messages, use OneOf")
+
+
+@lru_cache(_ACCEPTED_MAX)
+def _compiled(schema: Schema) -> Any:
+    """Return the descriptor of a file, or None: other registries accept files that `protoc` refuses."""
+    try:
+        return parsed(schema).model.descriptor
+    except (InvalidData, RegistryError):
+        return None
 
 
 @cache

@@ -1,7 +1,7 @@
 """What all serdes with registered schemas share."""
 
 from abc import ABC, abstractmethod
-from typing import Generic, Literal, TypeVar, get_args
+from typing import Any, Generic, Literal, TypeVar, get_args
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.schema_ids import id_prefix, split_id
@@ -90,6 +90,10 @@ class RegisteredSerde(ABC, Generic[T]):
     @abstractmethod
     def is_for_content(self, content: bytes, schema: Schema) -> bool:
         """Return whether data of the same format was written with a type of this name."""
+
+    def is_mistaken_for(self, other: "RegisteredSerde[Any]") -> bool:
+        """Return whether a serde with another name would take the records of this one for its own."""
+        return False
 
     def _use_id(self, id_: SchemaId) -> None:
         if self._prefix is None:  # a schema has the same id in all subjects

@@ -49,11 +49,11 @@ def _delete(state: State, versions: Sequence[Version], is_permanent: bool) -> li
                     f"One or more references exist to the schema {{magic=1,keytype=SCHEMA,subject={subject},"
                     f"version={version.version}}}. Delete the schema with the id {user.id} first.",
                 )
-    if is_permanent:
-        tombstones = (each for version in versions for each in state.tombstones(records.tombstone(version)))
-        return [records.last_id_record(state.last_id), *tombstones]
-    changes = [records.version_record(structs.replace(each, is_deleted=True)) for each in versions]
-    if len(versions) == len(state.versions(subject)):  # the subject ends
+    if not is_permanent:
+        return [records.version_record(structs.replace(each, is_deleted=True)) for each in versions]
+    changes = [records.last_id_record(state.last_id)]
+    changes += [each for version in versions for each in state.tombstones(records.tombstone(version))]
+    if len(versions) == len(state.versions(subject, with_deleted=True)):  # the subject ends
         changes += state.tombstones(records.config_record(subject, None)) * (subject in state.configs)
         changes += state.tombstones(records.mode_record(subject, None)) * (subject in state.modes)
     return changes

@@ -1,0 +1,55 @@
+"""A Protobuf record is only read as the message that it was written as."""
+
+from typing import Any
+
+import pytest
+from google.protobuf.message_factory import GetMessageClass
+
+from ottla.client.schemas import OneOf, Protobuf, SchemaRegistry
+from ottla.client.schemas.schema import Schema, parsed
+
+FILE = """syntax = "proto3";
+package ward;
+message Bed { int32 number = 1; }
+message Stay {
+  map<string, int32> fees = 1;
+  message Moved { int32 bed = 1; }
+  message Left { int32 day = 1; }
+}"""
+REGISTRY = SchemaRegistry("mock://protobuf-types")
+
+
+def class_of(name: str, text: str = FILE) -> Any:
+    return GetMessageClass(parsed(Schema("PROTOBUF", text)).model.descriptor.pool.FindMessageTypeByName(name))
+
+
+def serde_of(name: str) -> Protobuf[Any]:
+    serde = Protobuf(REGISTRY, class_of(name), subject_strategy="record")
+    serde.register_blocking("stays-value")
+    return serde
+
+
+def test_another_message_of_the_same_file_is_refused() -> None:
+    data = serde_of("ward.Stay.Moved").serialize(class_of("ward.Stay.Moved")(bed=7))
+    with pytest.raises(ValueError, match="it is not a `Bed`"):
+        serde_of("ward.Bed").deserialize(data)
+
+
+def test_a_message_of_another_file_is_read_if_it_has_the_same_name() -> None:
+    data = serde_of("ward.Bed").serialize(class_of("ward.Bed")(number=7))
+    text = 'syntax = "proto3"; package copy; message Fee { int32 cents = 1; } message Bed { int32 n = 1; }'
+    assert Protobuf(REGISTRY, class_of("copy.Bed", text)).deserialize(data).n == 7
+    with pytest.raises(ValueError, match="it is not a `Fee`"):
+        Protobuf(REGISTRY, class_of("copy.Fee", text)).deserialize(data)
+
+
+def test_indexes_that_count_the_entries_of_maps_are_understood() -> None:
+    left = serde_of("ward.Stay.Left")
+    of_confluent_kafka = left.serialize(class_of("ward.Stay.Left")())[:5] + b"\4\2\4" + b"\x08\7"
+    assert left.deserialize(of_confluent_kafka).day == 7
+    assert OneOf[Any](serde_of("ward.Bed"), left).deserialize(of_confluent_kafka).day == 7
+
+
+def test_messages_that_clients_number_differently_can_not_share_a_topic() -> None:
+    with pytest.raises(ValueError, match="before the fields with a map"):
+        OneOf(serde_of("ward.Stay.Moved"), serde_of("ward.Stay.Left"))
