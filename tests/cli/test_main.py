@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -44,3 +45,9 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it() -> None:
     assert done.stderr.startswith("ottla: The Python package ")
     assert "make .venv/run" in done.stderr
     assert "Traceback" not in done.stderr
+
+
+def test_the_launcher_imports_nothing_from_the_current_folder(tmp_path: Path) -> None:
+    for name in ("http", "ottla"):
+        (tmp_path / f"{name}.py").write_text("raise SystemExit(3)")
+    assert subprocess.run([LAUNCHER, "--version"], cwd=tmp_path, capture_output=True).returncode == 0
