@@ -33,7 +33,7 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
     """Listen, and yield the listeners with their actual ports. Raises ConfigException."""
     async with AsyncExitStack() as stack:
         sockets = stack.enter_context(ExitStack())
-        sessions = None if service.login is None else Sessions(service.login)
+        sessions = Sessions(service.login) if service.login and service.limits_failed_logins else None
         if sessions is not None:
             stack.push_async_callback(sessions.aclose)
         listeners = []
@@ -125,7 +125,7 @@ class _Stages:
         return request.headers.get("Host") or self._listener.url.partition("://")[2]
 
     async def _user(self, request: web.BaseRequest) -> User:
-        if self._sessions is None:
+        if self._service.login is None:
             return ANYONE
         subject, tls = "", request.get_extra_info("ssl_object")
         if tls is not None and (certificate := tls.getpeercert(binary_form=True)):
@@ -133,6 +133,8 @@ class _Stages:
 
             subject = subject_of(certificate)
         credentials = read_credentials(request.headers.get("Authorization", ""), subject)
+        if self._sessions is None:
+            return await self._service.login.verify(credentials)
         return await self._sessions.user_of(credentials, request.remote or "")
 
     async def _body(self, request: web.BaseRequest) -> bytes:

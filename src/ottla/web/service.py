@@ -21,6 +21,8 @@ class Service:
     tls: TlsSettings | None = None
     """Required if a listener has the scheme `https`."""
     login: Login | None = None
+    limits_failed_logins: bool = True
+    """Without the limit nobody can lock a user out. That needs a cheap login whose secret can't be guessed."""
     is_behind_proxy: bool = False
     """Whether requests can have any `Host`, also at a listener on localhost."""
     host_names: Collection[str] = ()

@@ -8,6 +8,7 @@ import pytest
 from ottla.connect import ConfigException
 from ottla.connect.connectors.http.webhook import WebhookSource
 from ottla.testing import SourceDriver
+from ottla.web.users import Credentials
 from tests.connect.connectors.http.peers import keys, posting
 from tests.support.oracle.ports import free_ports
 
@@ -97,3 +98,17 @@ def test_the_right_login_is_accepted(port: int, named: dict[str, object], header
 def test_a_login_that_can_not_work_opens_no_port(port: int, named: dict[str, object], text: str) -> None:
     with pytest.raises(ConfigException, match=text), webhook(port, **named):
         pass
+
+
+@pytest.mark.parametrize(("password", "expected"), [("x" * 16, 400), ("x" * 15, 429)])
+def test_wrong_logins_keep_the_sender_out_only_if_its_password_could_be_guessed(
+    port: int, password: str, expected: int, caplog: pytest.LogCaptureFixture
+) -> None:
+    def status_of(given: str) -> int:
+        headers = {"Authorization": str(Credentials("a", given).authorization)}
+        with posting(port, b"no JSON", headers) as status:
+            return status()
+
+    with webhook(port, connection_user="a", connection_password=password):
+        assert [status_of(each) for each in [*"12345", password]] == [*[401] * 5, expected]
+    assert ("16 characters" in caplog.text) == (expected == 429)

@@ -29,6 +29,7 @@ from ottla.web.users import Credentials
 _WAITING_BYTES_MAX: Final = 2**25
 _RECORD_BYTES: Final = 4096
 """What a waiting record counts besides its part of the body."""
+_SECRET_LENGTH_MIN: Final = 16
 _BODY_S: Final = 60
 _LOG_INTERVAL_MS: Final = 10_000
 _log = logging.getLogger("ottla.connect")
@@ -107,6 +108,14 @@ class ListeningSource(Source, TlsServerKeys):
             each.value if each else "" for each in (self.connection_password, self.bearer_token)
         )
         has_login = password or token or self.hmac_secret or self.ssl_client_auth == "required"
+        is_guessable = 0 < len(password or token) < _SECRET_LENGTH_MIN
+        if is_guessable:
+            _log.warning(
+                "The password or token of the connector %s has fewer than %d characters. So failed logins are "
+                "limited, and a stranger behind the same proxy can keep the sender out.",
+                self.task.connector,
+                _SECRET_LENGTH_MIN,
+            )
         return Service(
             name=f"The connector {self.task.connector}",
             listeners=[Listener("https" if tls else "http", self.host, self.port)],
@@ -114,6 +123,7 @@ class ListeningSource(Source, TlsServerKeys):
             login=SenderLogin(Credentials(self.connection_user or "", password, token))
             if has_login
             else None,
+            limits_failed_logins=is_guessable,
             is_behind_proxy=self.behind_proxy,
             body_bytes_max=self.body_max_bytes,
             timeout_s=_BODY_S + self.response_timeout_ms / 1000,
