@@ -6,6 +6,7 @@ from collections.abc import Iterator
 import pytest
 
 from ottla.connect import ConnectError, DataError
+from ottla.connect.connectors.fhir.bundles import split
 from ottla.connect.connectors.fhir.sink import FhirSink
 from ottla.connect.connectors.fhir.updates import plan
 from ottla.testing import SinkDriver
@@ -105,3 +106,35 @@ def test_a_server_that_takes_no_json_makes_the_task_fail(server: SmallServer) ->
     answer_writes(server, Reply(415))
     with sink(server, errors_tolerance="all") as driver, pytest.raises(ConnectError, match="415"):
         driver.write(PATIENT)
+
+
+def entry(resource: dict[str, object], url: str, method: str = "POST", **more: str) -> dict[str, object]:
+    return {**more, "resource": resource, "request": {"method": method, "url": url}}
+
+
+def bundle(*entries: dict[str, object]) -> dict[str, object]:
+    return {"resourceType": "Bundle", "type": "transaction", "entry": list(entries)}
+
+
+@pytest.mark.parametrize(
+    ("url", "method"),
+    [("/Patient", "PUT"), ("http://a/Patient/", "PUT"), ("Patient/1", "PUT"), ("Patient/$validate", "POST")],
+)
+def test_a_create_becomes_an_update_however_its_address_is_written(url: str, method: str) -> None:
+    assert plan(bundle(entry(PATIENT, url)), [], "a").resource["entry"][0]["request"]["method"] == method
+
+
+@pytest.mark.parametrize("name", ["Patient/1", "http://a/Patient/1"])
+def test_a_reference_follows_a_created_resource_that_loses_its_id(name: str) -> None:
+    patient = entry({**PATIENT, "id": "1"}, "Patient", fullUrl="http://a/Patient/1")
+    result = entry({"resourceType": "Flag", "id": "2", "subject": {"reference": name}}, "Flag/2", "PUT")
+    first, second = plan(bundle(patient, result), [], "a").resource["entry"]
+    assert second["resource"]["subject"]["reference"] == first["fullUrl"]
+    assert first["fullUrl"].startswith("urn:uuid:")
+
+
+def test_an_attachment_of_a_split_bundle_still_leads_to_its_content() -> None:
+    document: dict[str, object] = {"resourceType": "Media", "content": {"url": "urn:uuid:1"}}
+    binary = entry({"resourceType": "Binary"}, "Binary", fullUrl="urn:uuid:1")
+    first, second = split(bundle(entry(document, "Media"), binary))
+    assert (second.resource or {})["content"] == {"url": first.reference}

@@ -47,7 +47,7 @@ def split(bundle: Resource) -> list[Part]:
     references: list[list[str]] = [[] for _ in parts]
     try:
         resolved = [
-            part._replace(resource=_resolve(part.resource, targets, found))
+            part._replace(resource=resolve(part.resource, targets, found))
             for part, found in zip(parts, references, strict=True)
         ]
     except RecursionError:
@@ -82,16 +82,18 @@ def _targets(entries: list[dict[str, Any]], parts: list[Part]) -> dict[str, str]
     return targets | {part.reference: part.reference for part in parts if part.reference}
 
 
-def _resolve(value: Any, targets: Mapping[str, str], found: list[str]) -> Any:
+def resolve(value: Any, targets: Mapping[str, str], found: list[str]) -> Any:
     """Return a copy with new references, and add these to `found`."""
     if isinstance(value, list):
-        return [_resolve(each, targets, found) for each in value]
+        return [resolve(each, targets, found) for each in value]
     if not isinstance(value, dict) or value.get("resourceType") == "Bundle":  # its references are its own
         return value
-    copy = {name: _resolve(each, targets, found) for name, each in value.items()}
-    if isinstance(reference := copy.get("reference"), str):
-        copy["reference"] = targets.get(reference, reference)
-        found.append(copy["reference"])
+    copy = {name: resolve(each, targets, found) for name, each in value.items()}
+    is_attachment = "resourceType" not in copy and str(copy.get("url")).startswith("urn:")
+    for name in ("reference", "url") if is_attachment else ("reference",):
+        if isinstance(reference := copy.get(name), str):
+            copy[name] = targets.get(reference, reference)
+            found.append(copy[name])
     return copy
 
 

@@ -1,10 +1,13 @@
 """Turns a resource into a request that has the same effect when it is repeated."""
 
+import re
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 from urllib.parse import quote
 from uuid import NAMESPACE_URL, uuid5
 
+from ottla.connect.api.errors import DataError
+from ottla.connect.connectors.fhir.bundles import resolve
 from ottla.connect.connectors.fhir.resources import (
     Resource,
     checked,
@@ -14,6 +17,7 @@ from ottla.connect.connectors.fhir.resources import (
     without_id,
 )
 
+_NO_CREATE = re.compile(r"[$?]|%24|_search")
 _SPECIAL = str.maketrans({each: f"\\{each}" for each in "\\|,$"})
 """In a search, a comma means `or`, and could match another patient."""
 
@@ -35,8 +39,12 @@ def plan(resource: Resource, systems: Sequence[str], origin: str) -> Update:
         origin: Identifies the record. It gives an id to a resource with no id and no such identifier.
     """
     if resource["resourceType"] == "Bundle" and resource.get("type") in ("transaction", "batch"):
-        entries = enumerate(objects(resource, "entry"))
-        changed = [_entry(each, systems, f"{origin}/{index}") for index, each in entries]
+        entries = objects(resource, "entry")
+        changed = [_entry(each, systems, f"{origin}/{index}") for index, each in enumerate(entries)]
+        try:
+            changed = resolve(changed, _new_names(entries, changed), [])
+        except RecursionError:
+            raise DataError("A resource is nested too deeply.") from None
         return Update("POST", "", {**resource, "entry": changed} if changed else resource)
     return _put(resource, systems, origin)
 
@@ -60,7 +68,26 @@ def _entry(entry: dict[str, Any], systems: Sequence[str], origin: str) -> dict[s
     if request.get("method") != "POST" or request.get("ifNoneExist") or "resource" not in entry:
         return entry
     resource = checked(without_id(child(entry, "resource")))
-    if request.get("url") != resource["resourceType"]:  # an operation
+    if _NO_CREATE.search(str(request.get("url"))):
         return entry
     update = _put(resource, systems, origin)
-    return {**entry, "resource": update.resource, "request": {"method": "PUT", "url": update.url}}
+    is_placeholder = str(entry.get("fullUrl")).startswith("urn:")  # an address would have the old id
+    return {
+        **entry,
+        "fullUrl": entry["fullUrl"] if is_placeholder else uuid5(NAMESPACE_URL, origin).urn,
+        "resource": update.resource,
+        "request": {"method": "PUT", "url": update.url},
+    }
+
+
+def _new_names(entries: list[dict[str, Any]], changed: list[dict[str, Any]]) -> dict[str, str]:
+    """Return the `fullUrl` for each old name of a replaced create. On the server, its id may be another's."""
+    names = {
+        name: new["fullUrl"]
+        for old, new in zip(entries, changed, strict=True)
+        if new is not old
+        for name in (old.get("fullUrl"), reference_to(child(old, "resource")))
+        if isinstance(name, str)
+    }
+    written = {str(child(each, "request").get("url")) for each in changed}
+    return {old: new for old, new in names.items() if old not in written}
