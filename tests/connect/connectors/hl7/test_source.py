@@ -162,3 +162,46 @@ def test_a_wrong_message_of_a_file_affects_only_itself(tmp_path: Path) -> None:
             admission(3),
         ]
         assert b"".join(each.value for each in source.wrong_records) == b"".join(wrong)
+
+
+def read_file(folder: Path, data: bytes, count: int) -> tuple[list[bytes], list[bytes]]:
+    """Return the messages of a file, and its wrong parts."""
+    (folder / "a").write_bytes(data)
+    config = {"folder": folder, "topic": "adt", "format": "hl7"}
+    with SourceDriver(FolderSource, {**config, "errors.tolerance": "all", "last.line.wait.ms": 0}) as source:
+        messages = [from_json(each.value).to_bytes() for each in source.read(count)]
+        return messages, [each.value for each in source.wrong_records]
+
+
+@pytest.mark.parametrize("line", [b"FHS: 140 bpm", b"BHS-negative", b"FTS: high risk", b"MSH, raised"])
+def test_a_line_of_a_report_that_begins_like_a_header_does_not_cut_its_message(
+    tmp_path: Path, line: bytes
+) -> None:
+    report = admission() + b"OBX|1|TX|||Findings\n%b|||F\r" % line
+    assert read_file(tmp_path, report + b"BTS|1\rFTS", 1) == ([report], [])
+
+
+def test_a_batch_can_have_other_delimiters(tmp_path: Path) -> None:
+    messages = [admission(number).replace(b"|", b"#") for number in (1, 2)]
+    assert read_file(tmp_path, b"BHS#^~\\&\r%bBTS#2" % b"".join(messages), 2) == (messages, [])
+
+
+def test_two_messages_without_a_line_end_between_them_do_not_become_one(tmp_path: Path) -> None:
+    joined = admission(1).rstrip() + admission(2)
+    assert read_file(tmp_path, joined + admission(3), 1) == ([admission(3)], [joined])
+
+
+def test_a_large_message_is_stored_like_a_small_one() -> None:
+    message = admission() + b"NK1|1|%b\r" % (b"a~" * 10_000)
+    with feed() as adt:
+        sender = adt.send(frame(message))
+        assert (from_json(adt.source.read(1)[0].value).to_bytes(), answer(sender)) == (message, "AA 1")
+
+
+@pytest.mark.parametrize(
+    ("name", "codec"),
+    [("~ISO IR87~ISO IR159", "iso2022_jp_1"), ("ISO IR159", "iso2022_jp_1"), ("ISO IR192", "utf-8")],
+)
+def test_a_name_is_read_in_all_character_sets_of_its_message(name: str, codec: str) -> None:
+    data = f"MSH|^~\\&{'|' * 16}{name}\rPID|||||鷗外\r".encode(codec)
+    assert Message.parse(data).get("PID-5") == "鷗外"

@@ -10,9 +10,12 @@ from ottla.connect.connectors.hl7.errors import Hl7Error
 from ottla.connect.connectors.hl7.message import Message
 
 _BOUNDARY: Final = re.compile(
-    rb"(?<=[\r\n\x0b\x1c])(?:\xef\xbb\xbf)?(?:(?:MSH|FHS|BHS|BTS|FTS)[^\w \r\n]|[BF]TS[\r\n])"
+    rb"(?<=[\r\n\x0b\x1c])(?:\xef\xbb\xbf)?"
+    rb"(?:(?:MSH|FHS|BHS)(?:\||([^\w\s])(?!\1)[^\w\s]{3})|[BF]TS(?:[|\r\n]|([^\w\s])\d{0,10}(?:\2|[\r\n])))"
 )
-_BOUNDARY_BYTES_MAX: Final = 8
+"""A header with its delimiters, or a trailer with its count. `FHS: 140 bpm` is a line of a report."""
+_BOUNDARY_BYTES_MAX: Final = 20
+_JOINED: Final = "A line has the beginning of another message. End each message with a carriage return."
 _ENVELOPE: Final = re.compile(rb"(?:\xef\xbb\xbf)?(?:(?:FHS|BHS|BTS|FTS)(?:[^\w \r\n][^\r\n]*)?)?")
 _BLANKS: Final = b"\r\n \t\0\x1a\x0b\x1c"
 _TOO_LONG: Final = "This is a part of a message that is longer than record.max.bytes."
@@ -27,11 +30,13 @@ class Hl7Reader:
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[Piece]:
         """Return the pieces from `position` on. The value of each is a `Message`."""
         data = os.pread(self._descriptor, self._bytes_max, position)
-        is_full, ends = len(data) == self._bytes_max, [each.start() for each in _BOUNDARY.finditer(data)]
+        is_full = len(data) == self._bytes_max
+        is_last = is_finished and not is_full
+        ends = [each.start() for each in _BOUNDARY.finditer(data + b"\r" * is_last)]
         if is_full and not ends:
             yield Piece(data[:-_BOUNDARY_BYTES_MAX], rejection=_TOO_LONG, is_in_line=True)
             return
-        if is_finished and not is_full and data:
+        if is_last and data:
             ends.append(len(data))
         for start, end in zip([0, *ends], ends, strict=False):
             piece = data[start:end]
@@ -44,6 +49,9 @@ class Hl7Reader:
         if not message or rest.strip(_BLANKS):
             message = data
         try:
-            return Piece(data, Message.parse(message.removesuffix(b"\x0b"), self._encoding))
+            parsed = Message.parse(message.removesuffix(b"\x0b"), self._encoding)
         except Hl7Error as error:
             return Piece(data, rejection=str(error))
+        if data.count(f"MSH{parsed.delimiters.characters}".encode()) > 1:
+            return Piece(data, rejection=_JOINED)
+        return Piece(data, parsed)

@@ -6,16 +6,21 @@ from typing import Final
 
 from ottla.connect.connectors.hl7.errors import TABLE_VALUE_NOT_FOUND, Hl7Error
 
-_WIDE: Final = {"BIG5": "big5", "GB18030": "gb18030", "GB180302000": "gb18030", "ISOIR87": "iso2022_jp"}
+_WIDE: Final = {
+    "BIG5": "big5",
+    "GB18030": "gb18030",
+    "GB180302000": "gb18030",
+    "ISOIR159": "iso2022_jp_1",  # includes the next one, so it comes first
+    "ISOIR87": "iso2022_jp",
+}
 """In these sets, the second byte of a character can look like a delimiter."""
 _CODECS: Final = {
     **{f"{iso}8859{part}": f"iso8859-{part}" for part in (*range(1, 10), 13, 15) for iso in ("", "ISO")},
     **{f"{name}{page}": f"cp{page}" for page in range(1250, 1259) for name in ("CP", "WINDOWS")},
-    **dict.fromkeys(("UNICODEUTF8", "UTF8", "UNICODE"), "utf-8"),
+    **dict.fromkeys(("UNICODEUTF8", "UTF8", "UNICODE", "ISOIR192"), "utf-8"),
     **_WIDE,
     "ISOIR100": "iso8859-1",
     "ISOIR14": "iso2022_jp",
-    "ISOIR159": "iso2022_jp_1",
     "KSX1001": "euc_kr",
 }
 _ASCII: Final = ("", "ASCII", "USASCII", "ISOIR6")
@@ -32,7 +37,7 @@ def declared_encoding(header: str) -> str | None:
     if not any(fields):
         return None
     names = [[_PUNCTUATION.sub("", name).upper() for name in _REPETITIONS.findall(each)] for each in fields]
-    if wide := [name for field in names for name in field if name in _WIDE]:
+    if wide := [name for name in _WIDE if any(name in field for field in names)]:
         return _WIDE[wide[0]]
     name = next((each for each in names[0] if each not in _ASCII), None)
     if name is not None and name not in _CODECS:

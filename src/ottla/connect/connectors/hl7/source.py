@@ -29,6 +29,8 @@ from ottla.web.tls import listener_context
 
 _STRING: Final = Schema(Type.STRING)
 _HANDSHAKE_S: Final = 10
+_LARGE_BYTES: Final = 2**14
+"""A larger message is parsed in a thread. With very many parts, it would keep the other senders waiting."""
 _LOG_INTERVAL_MS: Final = 10_000
 _log = logging.getLogger("ottla.connect")
 
@@ -71,6 +73,7 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
     async def open(self) -> None:
         self._repeats = Repeats(self.duplicates_window_ms, (offset for _, offset in self.task.offsets()))
         self._writing: dict[str, asyncio.Event] = {}
+        self._reading_large = asyncio.Lock()
         self._handlers: set[asyncio.Task[None]] = set()
         self._feeds: dict[Connection, None] = {}
         """The connections that wait after an accepted message, the oldest first."""
@@ -153,29 +156,36 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
         if frame.error is not None:
             return header_of(frame.data), frame.error
         try:
-            message = Message.parse(frame.data, self.encoding)
-            await self._write_once(message, digest_of(frame.data))
+            if len(frame.data) < _LARGE_BYTES:
+                message, record = self._read(frame.data)
+            else:
+                async with self._reading_large:  # one at a time, because its JSON can be 100 times as large
+                    message, record = await asyncio.to_thread(self._read, frame.data)
+            await self._write_once(record, digest_of(frame.data))
         except Hl7Error as error:
             return header_of(frame.data), error
         except DataError as error:
             return message, Hl7Error(str(error))
         return message, None
 
-    async def _write_once(self, message: Message, digest: str) -> None:
-        while digest in self._writing:  # the sender has timed out, and has connected again
-            await self._writing[digest].wait()
-        if self._repeats.is_repeat(digest, now_ms := wall_ms()):
-            return
-        partition, offset = position_of(digest, now_ms) if self.duplicates_window_ms else (None, None)
+    def _read(self, data: bytes) -> tuple[Message, SourceRecord]:
+        message = Message.parse(data, self.encoding)
         type_ = f"{message.get('MSH-9.1')}^{message.get('MSH-9.2')}".removesuffix("^")
-        record = SourceRecord(
+        return message, SourceRecord(
             topic=self.topic,
             key=self.key_of(message),
             value=to_json(message),
             headers=(Header("hl7.type", type_, _STRING),),
-            source_partition=partition,
-            source_offset=offset,
         )
+
+    async def _write_once(self, record: SourceRecord, digest: str) -> None:
+        while digest in self._writing:  # the sender has timed out, and has connected again
+            await self._writing[digest].wait()
+        if self._repeats.is_repeat(digest, now_ms := wall_ms()):
+            return
+        if self.duplicates_window_ms:
+            partition, offset = position_of(digest, now_ms)
+            record = record.replace(source_partition=partition, source_offset=offset)
         self._writing[digest] = asyncio.Event()
         try:
             await self.task.offer(record)
