@@ -111,8 +111,8 @@ class ListeningSource(Source, TlsServerKeys):
         is_guessable = 0 < len(password or token) < _SECRET_LENGTH_MIN
         if is_guessable:
             _log.warning(
-                "The password or token of the connector %s has fewer than %d characters. So failed logins are "
-                "limited, and a stranger behind the same proxy can keep the sender out.",
+                "The password or token of the connector %s has fewer than %d characters. Failed logins are "
+                "limited, so a stranger behind the same proxy can keep the sender out.",
                 self.task.connector,
                 _SECRET_LENGTH_MIN,
             )
