@@ -13,7 +13,7 @@ from ottla.testing import SinkDriver
 from tests.connect.connectors.fhir.small_server import SmallServer, transaction
 from tests.connect.connectors.http.peers import Reply, keys
 
-PATIENT = {"resourceType": "Patient"}
+PATIENT: dict[str, object] = {"resourceType": "Patient"}
 
 
 @pytest.fixture
