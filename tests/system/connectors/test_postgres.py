@@ -321,8 +321,8 @@ def test_a_table_that_is_created_again_returns_to_a_filtered_publication(
     monkeypatch.setattr(capturing, "_LISTING_INTERVAL_MS", 0, raising=False)
     database.execute(BEDS)
     with streaming(database, publication_autocreate_mode="filtered") as source:
-        database.execute(f"drop table beds; {BEDS}")
-        assert source.read() == []
+        database.execute(f"drop table beds; {BEDS}; insert into beds values (7, 0)")
+        assert summary(source.read(1)) == [("r", 7, 0)]
         assert "earlier changes are not captured: public.beds" in caplog.text
         database.execute("insert into beds values (1, 0)")
         assert summary(source.read(1)) == [("c", 1, 0)]
@@ -334,3 +334,28 @@ def test_the_log_names_a_table_whose_key_is_deferrable(
     database.execute("create table beds (id int primary key deferrable)")
     with streaming(database):
         assert "refuses updates and deletes" in caplog.text
+
+
+def test_the_snapshot_of_a_table_that_joins_resumes_and_leaves_the_others_alone(database: Database) -> None:
+    database.execute(f"create table a (id int primary key); {BEDS}")
+    with streaming(database, publication_autocreate_mode="filtered") as source:
+        source.restart()
+        database.execute("alter publication dbz_publication drop table a; insert into a values (1), (2)")
+        database.execute("insert into beds values (7, 0)")
+        assert summary(source.read(2)) == [("c", 7, 0), ("r", 1)]
+        source.restart()
+        database.execute("update beds set bpm = 1")
+        assert summary(source.read(2)) == [("u", 7, 1), ("r", 2)]
+        database.execute("insert into a values (3)")
+        assert summary(source.read(1)) == [("c", 3)]
+
+
+def test_a_user_needs_only_the_captured_columns_of_a_published_schema(database: Database) -> None:
+    database.execute(f"""
+        {BEDS}; insert into beds values (1, 60);
+        create publication dbz_publication for tables in schema public;
+        create user narrow replication password 'narrow'; grant select (id) on beds to narrow
+    """)
+    keys = {"database_user": "narrow", "database_password": "narrow", "column_exclude_list": ".*bpm"}
+    with capture(database, publication_autocreate_mode="filtered", **keys) as source:
+        assert summary(source.read(1)) == [("r", 1)]

@@ -260,3 +260,9 @@ def test_the_sink_waits_until_its_commits_are_durable(database: Database, given:
     with sink_of(database, topics="t") as sink:
         sink.write({"n": 1})
     assert database.execute("select mode from t") == [(used,)]
+
+
+@pytest.mark.parametrize("name", ["xmin", "__[POSTCOMPILE_x]"])
+def test_a_field_with_a_reserved_name_is_a_wrong_record(database: Database, name: str) -> None:
+    with sink_of(database, auto_create=True) as sink, pytest.raises(DataError, match="reserved"):
+        sink.write({name: 1})

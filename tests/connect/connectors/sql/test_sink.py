@@ -144,3 +144,13 @@ def test_rows_that_the_database_has_lost_with_their_offset_are_written_again(db:
         sink.restart()
         sink.write({"n": 4})
     assert db.execute("select n from t") == [(1,), (2,), (3,), (4,)]
+
+
+def test_no_row_goes_to_a_file_that_is_deleted(db: Sqlite) -> None:
+    db.execute("pragma journal_mode = wal")
+    with SinkDriver(SqlSink, db.config(auto_create=True)) as sink:
+        sink.write({"bed": 1})
+        for path in db.path.parent.glob("lab.db*"):
+            path.unlink()
+        sink.write({"bed": 2})
+    assert db.execute("select * from test") == [(2,)]

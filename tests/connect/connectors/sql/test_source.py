@@ -120,3 +120,36 @@ def test_a_table_that_was_found_and_is_dropped_does_not_stop_the_others(db: Sqli
         assert source.read() == []
         db.execute("drop table a", "insert into b values (1)")
         assert [each.value for each in source.read(1)] == [{"id": 1}]
+
+
+def test_a_file_that_is_replaced_is_opened_again(db: Sqlite) -> None:
+    new = Sqlite(db.path.with_name("new.db"))
+    db.execute(TABLE)
+    new.execute(TABLE, f"insert into results values (1, '{NOON}')")
+    with source_of(db, "incrementing") as source:
+        assert ids(source) == []
+        new.path.replace(db.path)
+        assert ids(source) == [1]
+
+
+def test_a_text_that_is_not_utf_8_affects_only_its_row(db: Sqlite) -> None:
+    db.execute("create table a (id integer primary key, note text)")
+    db.execute("insert into a values (1, cast(x'ff' as text)), (2, '')")
+    with source_of(db, "incrementing", errors_tolerance="all") as source:
+        assert (ids(source), len(source.wrong_records)) == ([2], 1)
+
+
+@pytest.mark.parametrize("value", ["'secret'", "1.5"])
+def test_an_id_that_is_no_integer_fails_the_task_without_its_value(db: Sqlite, value: str) -> None:
+    db.execute("create table a (id int primary key)", f"insert into a values ({value})")
+    with source_of(db, "incrementing") as source, pytest.raises(ConnectError, match="must be an integer"):
+        source.read()
+
+
+def test_the_log_says_once_that_ids_have_begun_again(db: Sqlite, caplog: pytest.LogCaptureFixture) -> None:
+    db.execute(TABLE, f"insert into results values (5, '{NOON}')")
+    with source_of(db, "incrementing") as source:
+        assert (ids(source), ids(source), caplog.text) == ([5], [], "")
+        db.execute("update results set id = 1")
+        assert ids(source) + ids(source) == []
+    assert caplog.text.count("below the offset") == 1

@@ -1,6 +1,7 @@
 """The offset of change capture."""
 
 import json
+from collections.abc import Sequence
 from typing import Any, NamedTuple, Self
 
 from ottla.connect.api.errors import ConnectError
@@ -18,6 +19,8 @@ class Progress(NamedTuple):
     """The snapshot has passed all tables with a lower oid. None: it is complete."""
     last_key: dict[str, str] | None = None
     """The last row that the snapshot has passed in that table."""
+    only: tuple[int, ...] = ()
+    """The oids of the tables that the snapshot is limited to, because they have joined the publication."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
@@ -25,15 +28,26 @@ class Progress(NamedTuple):
         numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
         try:
             last_key = json.loads(offset.get("_last_key", "null"))
+            only = tuple(map(int, str(offset.get("snapshot_only", "")).split()))
         except (TypeError, ValueError):
-            last_key = ""
+            last_key, only = "", ()
         if any(type(each) is not int or each < 0 for each in numbers) or not isinstance(
             last_key, dict | None
         ):
             raise ConnectError(
                 "An offset has the number position, which is an LSN. To start anew, delete it."
             )
-        return cls(offset["position"], offset.get("changes", 0), offset.get("snapshot_table"), last_key)
+        return cls(offset["position"], offset.get("changes", 0), offset.get("snapshot_table"), last_key, only)
+
+    def has_passed(self, oid: int) -> bool:
+        """Return whether the snapshot that is under way needs no row of a table."""
+        return oid < (self.table_oid or 0) or (bool(self.only) and oid not in self.only)
+
+    def with_tables(self, oids: Sequence[int]) -> Self:
+        """Return it with a snapshot of these tables. One that is under way does not turn back for them."""
+        if self.table_oid is None:
+            return self._replace(table_oid=0, only=tuple(oids)) if oids else self
+        return self._replace(only=(*self.only, *oids)) if self.only else self
 
     def offset(self) -> Position:
         offset: dict[str, Any] = {"position": self.position, "changes": self.changes}
@@ -41,6 +55,8 @@ class Progress(NamedTuple):
             offset["snapshot_table"] = self.table_oid
         if self.last_key is not None:
             offset["_last_key"] = json.dumps(self.last_key)
+        if self.only:
+            offset["snapshot_only"] = " ".join(map(str, self.only))
         return offset
 
 

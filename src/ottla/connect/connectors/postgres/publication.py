@@ -57,8 +57,12 @@ async def published_tables(session: Session, keys: CaptureKeys) -> list[Publishe
     return [Published(*row) for row in await session.query(_PUBLISHED, keys.publication_name)]
 
 
-async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset: bool) -> None:
-    """It must be older than the slot, because the server reads it as it was at the time of each change."""
+async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset: bool) -> list[int]:
+    """Return the oids of the tables that have joined it.
+
+    It must be older than the slot, because the server reads it as it was at the time of each change.
+    """
+    joined: list[int] = []
     name, mode = identifier(keys.publication_name), keys.publication_autocreate_mode
     found = await session.query(_HAS_ALL_TABLES, keys.publication_name)
     options = " WITH (publish_via_partition_root)" if keys.publish_via_partition_root else ""
@@ -76,7 +80,7 @@ async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset:
             raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
         if not found:
             await _define(session, keys, f"CREATE PUBLICATION {name} FOR TABLE {_listed(captured)}{options}")
-        await add_new_tables(session, keys, has_offset=has_offset)
+        joined = await add_new_tables(session, keys, has_offset=has_offset)
     published = await published_tables(session, keys)
     _warn(published, keys)
     await _warn_of_partitions(session, keys, published)
@@ -86,14 +90,16 @@ async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset:
         _log.warning(
             "These tables are not captured, because the publication %s lacks them: %s", name, ", ".join(names)
         )
+    return joined
 
 
-async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: bool) -> None:
-    """No table is taken out, because another connector may use the same publication."""
+async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: bool) -> list[int]:
+    """Return their oids. No table is taken out, because another connector may use the same publication."""
     name = keys.publication_name
     if await session.query(_HAS_ALL_TABLES, name) != [(False,)]:
-        return
-    members = set(await session.query(_MEMBERS, name))
+        return []
+    before = await published_tables(session, keys)
+    members = {*await session.query(_MEMBERS, name), *((each.schema, each.name) for each in before)}
     if new := [each for each in await _captured_tables(session, keys) if each not in members]:
         await _define(session, keys, f"ALTER PUBLICATION {identifier(name)} ADD TABLE {_listed(new)}")
         if has_offset:
@@ -102,6 +108,9 @@ async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: boo
                 name,
                 ", ".join(map(".".join, new)),
             )
+        known = {each.oid for each in before}
+        return [each.oid for each in await published_tables(session, keys) if each.oid not in known]
+    return []
 
 
 async def _captured_tables(session: Session, keys: CaptureKeys) -> list[tuple[str, str]]:

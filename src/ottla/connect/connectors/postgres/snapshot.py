@@ -40,6 +40,10 @@ class _Part(NamedTuple):
     is_undivided: bool
 
 
+def _rows_of(table: Published) -> str:
+    return ("" if table.is_partitioned else "ONLY ") + identifier(table.schema, table.name)
+
+
 class Snapshot:
     """The tables as they were at one position. Its session is in a transaction that sees them so."""
 
@@ -55,11 +59,10 @@ class Snapshot:
         tables = [
             each
             for each in await published_tables(self._session, keys)
-            if each.oid >= (progress.table_oid or 0) and keys.captures_table(each.schema, each.name)
+            if not progress.has_passed(each.oid) and keys.captures_table(each.schema, each.name)
         ]
-        if tables:
-            names = ", ".join(identifier(each.schema, each.name) for each in tables)
-            await self._session.query(f"LOCK TABLE {names} IN ACCESS SHARE MODE")
+        for published in tables:  # LOCK TABLE would refuse a user who may read only some columns
+            await self._session.query(f"SELECT FROM {_rows_of(published)} LIMIT 0")
         for published in tables:
             part = await self._part(catalog, published)
             if await self._session.query(f"SELECT 1 {part.rows} LIMIT 1"):
@@ -67,9 +70,9 @@ class Snapshot:
 
     async def has_passed(self, table: Table, row: Row | None) -> bool:
         """Return whether an earlier snapshot has read this row, or would have if it had existed."""
-        oid, (_, _, table_oid, last_key) = table.relation.oid, self._progress
-        if oid != table_oid or last_key is None:
-            return oid < (table_oid or 0)
+        oid, last_key = table.relation.oid, self._progress.last_key
+        if oid != self._progress.table_oid or last_key is None:
+            return self._progress.has_passed(oid)
         texts = dict(zip((each.name for each in table.relation.columns), row or (), strict=False))
         if not self._casts or not all(isinstance(texts.get(name), str) for name in last_key):
             return True  # a truncation, or the table has changed: rather repeat than lose
@@ -97,12 +100,12 @@ class Snapshot:
 
     def _after(self, table: Table, row: Row) -> Progress:
         key = {table.relation.columns[at].name: row[at] for at in table.identity}
-        return Progress(self.position, 0, table.relation.oid, key or None)
+        return Progress(self.position, 0, table.relation.oid, key or None, self._progress.only)
 
     def _end_of(self, part: _Part, marker: str) -> tuple[str, Progress]:
         if part is self._parts[-1]:
             return "last", Progress(self.position)
-        progress = Progress(self.position, 0, part.table.relation.oid + 1)
+        progress = Progress(self.position, 0, part.table.relation.oid + 1, None, self._progress.only)
         return (marker if marker == "first" else "last_in_data_collection"), progress
 
     async def _rows(self, part: _Part) -> AsyncIterator[tuple[list[Row], bool]]:
@@ -138,9 +141,7 @@ class Snapshot:
             casts = {each[0]: f"::{each[3]}" + (f" COLLATE {each[4]}" if each[4] else "") for each in found}
             self._casts = {each: casts[each] for each in key}
             conditions.append(f"({', '.join(map(identifier, key))}) > {self._key(last_key)}")
-        rows = (
-            f"FROM {'' if published.is_partitioned else 'ONLY '}{name} WHERE ({') AND ('.join(conditions)})"
-        )
+        rows = f"FROM {_rows_of(published)} WHERE ({') AND ('.join(conditions)})"
         return _Part(table, rows, is_undivided=not key and size <= _UNDIVIDED_BYTES_MAX)
 
     def _key(self, texts: dict[str, str]) -> str:

@@ -50,20 +50,24 @@ class PostgresSource(Source, CaptureKeys):
 
     async def poll(self) -> list[SourceRecord]:
         """After an error, all begins again at the offset of the last record."""
-        batches, self._batches = self._batches or self._capture(), None
-        records = await anext(batches)
-        self._batches = batches
-        return records
+        while True:
+            batches, self._batches = self._batches or self._capture(), None
+            if (records := await anext(batches, None)) is not None:
+                self._batches = batches
+                return records
 
     async def close(self) -> None:
         if self._batches is not None:
             await self._batches.aclose()
 
     async def _capture(self) -> _Batches:
+        """It ends when new tables need a snapshot."""
         async with aclosing(await Session.connect(self.libpq_options())) as session:
             progress = await self._stored_progress(session)
             has_offset = self.task.offset(self._events.partition) is not None
-            await ensure_publication(session, self, has_offset=has_offset)
+            joined = await ensure_publication(session, self, has_offset=has_offset)
+            if progress is not None:
+                progress = await self._with_tables(progress, joined)
             if progress is None or progress.table_oid is not None:
                 reader = session if progress or self.snapshot_mode == "initial" else None
                 position = await create_slot(self, is_temporary=progress is not None, reader=reader)
@@ -74,21 +78,31 @@ class PostgresSource(Source, CaptureKeys):
                 progress = Progress(position)
                 await self.task.advance(self._events.partition, progress.offset())
         listed_ms, is_filtered = wall_ms(), self.publication_autocreate_mode == "filtered"
-        async with aclosing(Stream(self.task, self, self._events, progress).batches()) as batches:
+        stream = Stream(self.task, self, self._events, progress)
+        async with aclosing(stream.batches()) as batches:
             async for batch in batches:
                 yield batch
                 if is_filtered and abs(wall_ms() - listed_ms) >= _LISTING_INTERVAL_MS:
-                    await self._add_new_tables()
-                    listed_ms = wall_ms()
+                    joined, listed_ms = await self._add_new_tables(), wall_ms()
+                    if (await self._with_tables(stream.progress, joined)).table_oid is not None:
+                        return
 
-    async def _add_new_tables(self) -> None:
+    async def _with_tables(self, progress: Progress, joined: list[int]) -> Progress:
+        """Note in the offset that tables need a snapshot, because the slot lacks their earlier changes."""
+        planned = progress.with_tables(joined) if self.snapshot_mode == "initial" else progress
+        if planned != progress:
+            await self.task.advance(self._events.partition, planned.offset())
+        return planned
+
+    async def _add_new_tables(self) -> list[int]:
         """A table that is dropped and created again has left the publication. The others need not wait."""
         try:
             async with aclosing(await Session.connect(self.libpq_options())) as session:
                 await session.query("SET lock_timeout = '1s'")
-                await add_new_tables(session, self, has_offset=True)
+                return await add_new_tables(session, self, has_offset=True)
         except ConnectError as error:
             _log.warning("New tables may be missing in the publication %s: %s", self.publication_name, error)
+            return []
 
     async def _stored_progress(self, session: Session) -> Progress | None:
         """Return None at the first start."""

@@ -56,7 +56,7 @@ class Stream:
     ) -> None:
         self._task, self._keys, self._events, self._snapshot = task, keys, events, snapshot
         self._catalog = Catalog(keys)
-        self._start = self._progress = start
+        self._start = self.progress = start
         self._tables: dict[int, Table | None] = {}
         self._transaction: Begin | None = None
         self._origin: Origin | None = None
@@ -136,8 +136,8 @@ class Stream:
     def _pass(self, position: int) -> None:
         if self._snapshot is not None and position >= self._snapshot.position:
             self._is_at_end, position = True, self._snapshot.position
-        if position > self._progress.position:
-            self._progress = self._progress._replace(position=position, changes=0)
+        if position > self.progress.position:
+            self.progress = self.progress._replace(position=position, changes=0)
 
     async def _on_change(self, change: Change, lsn: int) -> list[SourceRecord]:
         assert self._transaction is not None, "a change is a part of a transaction"
@@ -145,22 +145,22 @@ class Stream:
         self._changes += 1
         if (commit_lsn, self._changes) <= self._start[:2]:
             return []
-        self._progress = Progress(commit_lsn, self._changes, *self._start[2:])
+        self.progress = Progress(commit_lsn, self._changes, *self._start[2:])
         if (table := self._tables[change.oid]) is None:
             return []
         change = completed(change)
         place = Place(lsn, xid, committed_us, self._previous_commit_lsn, self._origin)
         if self._snapshot is None:
-            return self._events.of(table, change, place, self._progress.offset())
+            return self._events.of(table, change, place, self.progress.offset())
         ops = "cu" if change.new and await self._snapshot.has_passed(table, change.new) else ""
         # Without transactions, Kafka may have more rows than the offset says. Their deletes must not be lost.
         if not self._task.is_exactly_once or await self._snapshot.has_passed(table, change.old):
             ops += "dt"
-        return self._events.of(table, change, place, self._progress.offset(), ops)
+        return self._events.of(table, change, place, self.progress.offset(), ops)
 
     async def _with_progress(self, records: list[SourceRecord], now_ms: int) -> list[SourceRecord]:
         """Move the offset also while the tables are quiet, so that the slot does not keep the log."""
-        offset, partition = self._progress.offset(), self._events.partition
+        offset, partition = self.progress.offset(), self._events.partition
         if records:
             records[-1] = records[-1].replace(source_offset=offset)
         if 0 < self._keys.heartbeat_interval_ms <= abs(now_ms - self._heartbeat_ms):
@@ -182,7 +182,7 @@ class Stream:
             await self._session.aclose()
 
     def _send_status(self, confirmed_lsn: int, *, wants_reply: bool = False) -> None:
-        now_us, received_lsn = (wall_ms() - _EPOCH_MS) * 1000, self._progress.position
+        now_us, received_lsn = (wall_ms() - _EPOCH_MS) * 1000, self.progress.position
         self._session.send(
             _STATUS.pack(b"r", received_lsn, confirmed_lsn, confirmed_lsn, now_us, wants_reply)
         )

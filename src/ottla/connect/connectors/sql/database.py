@@ -78,11 +78,18 @@ class Database:
         self.dialect, self._is_source = address.dialect, is_source
         self._engine = _engine(address, is_source)
         self._connection: sa.Connection | None = None
+        self._file = Path(address.database).absolute() if self.dialect == "sqlite" else None
+        self._inode: int | None = None
 
     @contextmanager
     def transaction(self) -> Iterator[sa.Connection]:
         """Commit at the end of the block. Raises Retry, DataError or ConnectError for its errors."""
+        if self._file is not None and (inode := _inode(self._file)) != self._inode:
+            self._inode = inode
+            self.close()  # SQLite would go on with a file that is deleted or replaced
         connection = self._connection = self._connection or self._connect()
+        if self._file is not None and self._inode is None:
+            self._inode = _inode(self._file)
         try:
             with connection.begin():
                 yield connection
@@ -139,7 +146,23 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
 def _open_sqlite(path: Path, is_source: bool) -> sqlite3.Connection:
     connection = sqlite3.connect(f"{path.as_uri()}?mode={'rw' if is_source else 'rwc'}", uri=True)
     connection.setlimit(sqlite3.SQLITE_LIMIT_ATTACHED, 0)  # a statement must not reach other files
+    connection.text_factory = _text_or_bytes
     return connection
+
+
+def _text_or_bytes(data: bytes) -> str | bytes:
+    """SQLite stores texts that are not UTF-8. Only their records are wrong, and not the query."""
+    try:
+        return data.decode()
+    except UnicodeDecodeError:
+        return data
+
+
+def _inode(path: Path) -> int | None:
+    try:
+        return path.stat().st_ino
+    except OSError:
+        return None
 
 
 def _mysql_arguments(address: Address, is_source: bool) -> dict[str, Any]:

@@ -1,6 +1,7 @@
 """The order in which the source reads rows, and its offsets."""
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Any
 
@@ -65,7 +66,7 @@ class Order:
 
     def offset(self, values: Sequence[Any]) -> Position:
         """Return the offset for the values of `terms` in a row."""
-        offset = {"incrementing": int(values[-1])} if self.id_name and values[-1] is not None else {}
+        offset = {"incrementing": self._id(values[-1])} if self.id_name and values[-1] is not None else {}
         if self.timestamp_names:
             moment = datetime.fromisoformat(values[0]) if self._is_text else values[0]
             offset |= _offset_of(moment.astimezone(UTC) if moment.tzinfo else moment)
@@ -73,6 +74,12 @@ class Order:
 
     def offset_at(self, moment: datetime, zone: tzinfo) -> Position:
         return _offset_of(moment.astimezone(UTC if self._has_zone else zone))
+
+    def _id(self, value: Any) -> int:
+        with suppress(ValueError, ArithmeticError):
+            if value == int(value):
+                return int(value)
+        raise ConnectError(f"Each {self.id_name} must be an integer. Check incrementing.column.name.")
 
     def _parameter(self, moment: datetime) -> sa.BindParameter[Any]:
         moment = moment.replace(tzinfo=UTC if self._has_zone else None)

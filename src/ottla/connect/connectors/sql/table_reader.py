@@ -4,6 +4,7 @@ import logging
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -52,6 +53,7 @@ class TableReader:
         self.due_s = 0.0
         self.barrier: Barrier | None = None
         self._warned_s = 0.0
+        self._reported_id: int | None = None
         self._order: Order | None = None
         self._topic = keys.topic_prefix + ("" if table is None else table.name)
         self._from: Any
@@ -122,9 +124,24 @@ class TableReader:
             delay_ms = 0
         position = connection.scalar(self._select(sa.func.max(order.terms[0])).where(*conditions))
         if position is None:
+            self._warn_of_lower_ids(connection, order, offset)
             return None
         self._warned_s = now_s + delay_ms / 1000
         return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
+
+    def _warn_of_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
+        """It is no error, because the newest rows may just be deleted. A query may leave out what is read."""
+        last_id: Any = offset.get("incrementing")
+        if self._table is None or order.timestamp_names or last_id in (None, self._reported_id):
+            return
+        highest = connection.scalar(self._select(sa.func.max(order.terms[0])))
+        if isinstance(highest, int | Decimal) and highest < last_id:
+            self._reported_id = last_id
+            _log.warning(
+                "All ids of %s are below the offset. If they have begun again, new rows are missed: stop the "
+                "connector, and delete the offset of that table.",
+                self.name,
+            )
 
     def _check_timestamps(self, connection: sa.Connection, order: Order) -> None:
         unreadable = order.unreadable()

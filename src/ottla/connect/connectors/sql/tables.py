@@ -18,6 +18,8 @@ from ottla.connect.converters.values.wrong_value import WrongValue
 _NAME_BYTES_MAX: Final = 63
 """PostgreSQL cuts longer names silently."""
 _COLUMNS_MAX: Final = 1000
+_SYSTEM_COLUMNS: Final = ("tableoid", "xmin", "cmin", "xmax", "cmax", "ctid")
+_MARKER_OF_SQLALCHEMY: Final = "__[POSTCOMPILE_"
 _TYPE_IDS: Final = sa.text(
     "SELECT attname, atttypid, atttypmod FROM pg_attribute WHERE attrelid = to_regclass(:name) AND attnum > 0"
 )
@@ -171,6 +173,9 @@ class Tables:
             change.schemas.get(name), change.values[name], self._database.dialect, is_key=is_key
         )
         name = name.lower() if self._folds_names else name
+        is_system = self._database.dialect == "postgresql" and name in _SYSTEM_COLUMNS
+        if is_system or _MARKER_OF_SQLALCHEMY in name:
+            raise DataError("The name of a field is reserved by the database or its driver. Rename it.")
         return sa.Column(name, sql_type, primary_key=is_key, autoincrement=False, quote=True)
 
     def _execute(self, table: sa.Table, is_new: bool) -> None:
