@@ -11,6 +11,7 @@ from confluent_kafka.schema_registry import SchemaRegistryClient, header_schema_
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 
+from ottla.cli.commands import schemas
 from ottla.client import Topic
 from ottla.client.blocking import Producer
 from ottla.client.schemas import Avro, JsonSchema, OneOf, RegistryError, SchemaRegistry
@@ -18,6 +19,7 @@ from ottla.streams import App, TopologyTestDriver
 from ottla.testing import Kafka
 from tests.client.schema_registry import subjects
 from tests.schemas.test_avro import record
+from tests.support.http_calls import call
 
 VITAL = json.dumps(record("ward.Vital", pulse="int"))
 MOVED = json.dumps(record("ward.Moved", bed="string"))
@@ -122,3 +124,26 @@ def test_the_next_address_is_used_if_one_is_away_and_no_password_is_shown(url: s
     Topic("t", value=JsonSchema(SchemaRegistry(f"http://127.0.0.1:9,{url}"), Vital)).register_blocking()
     with pytest.raises(RegistryError, match=r"^The schema registry http://127\.0\.0\.1:9 can't"):
         SchemaRegistry("http://ana:tiger@127.0.0.1:9", timeout_ms=0).find_blocking(1)
+
+
+def test_a_serde_refuses_a_subject_that_has_another_id_for_its_schema(url: str) -> None:
+    with_owner = {"schema": VITAL, "metadata": {"properties": {"owner": "ward"}}}
+    for subject in ("owned-value", "app-top-changelog-value", "app-top-repartition-value"):
+        call(f"{url}/subjects/{subject}/versions", "POST", with_owner)
+    serde = Avro(SchemaRegistry(url), VITAL, Vital)
+    for name in ("first", "second", "app-top-changelog", "app-top-repartition"):
+        Topic(name, value=serde).register_blocking()
+    with pytest.raises(
+        RegistryError, match=r"id 1 in owned-value.*2 of first-value. Create a serde for each"
+    ):
+        Topic("owned", value=serde).register_blocking()
+
+
+def test_options_of_the_command_can_come_before_its_name(
+    url: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    Topic("t", value=Avro(SchemaRegistry(url), VITAL, Vital)).register_blocking()
+    assert schemas.run(["--url", url, "show", "t-value"]) == 0
+    assert '"pulse"' in capsys.readouterr().out
+    assert schemas.run(["--json", "--url", url]) == 0
+    assert json.loads(capsys.readouterr().out)[0]["subject"] == "t-value"

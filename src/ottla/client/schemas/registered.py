@@ -1,7 +1,7 @@
 """What all serdes with registered schemas share."""
 
 from abc import ABC, abstractmethod
-from typing import Any, Generic, Literal, TypeVar, get_args
+from typing import Any, Final, Generic, Literal, TypeVar, get_args
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.schema_ids import id_prefix, split_id
@@ -12,6 +12,8 @@ from ottla.client.serde import RegistryError
 T = TypeVar("T")
 SubjectStrategy = Literal["topic", "record", "topic_record"]
 """The subject is `TOPIC-value`, the full name of the record, or `TOPIC-` and that name."""
+_OF_STREAMS: Final = ("-changelog", "-repartition", "-registration-topic", "-registration-topic-vh")
+"""The ends of the topics for which Streams reuses a serde. Only the application reads them, with any id."""
 
 
 def subject_for(strategy: SubjectStrategy, topic_subject: str, name: str | None) -> str:
@@ -38,6 +40,8 @@ class RegisteredSerde(ABC, Generic[T]):
         subject_for(subject_strategy, "", name)
         self.registry, self.schema, self.name = registry, schema, name
         self.subject_strategy, self.id_in_header = subject_strategy, id_in_header
+        self._id: int | None = None
+        self._first_subject = ""
         self._prefix: bytes | None = None
 
     def subject(self, topic_subject: str) -> str:
@@ -48,11 +52,11 @@ class RegisteredSerde(ABC, Generic[T]):
 
         Raises RegistryError.
         """
-        self._use_id(await self.registry.register(self.subject(subject), self.schema))
+        self._use_id(await self.registry.register(self.subject(subject), self.schema), subject)
 
     def register_blocking(self, subject: str) -> None:
         """Like `register`, but block the thread until the registry responds."""
-        self._use_id(self.registry.register_blocking(self.subject(subject), self.schema))
+        self._use_id(self.registry.register_blocking(self.subject(subject), self.schema), subject)
 
     def needs_look_up(self, data: bytes) -> bool:
         """Return whether the schema that `data` was written with is not loaded yet."""
@@ -95,12 +99,19 @@ class RegisteredSerde(ABC, Generic[T]):
         """Return whether a serde with another name would take the records of this one for its own."""
         return False
 
-    def _use_id(self, id_: SchemaId) -> None:
-        if self._prefix is None:  # a schema has the same id in all subjects
+    def _use_id(self, id_: SchemaId, subject: str) -> None:
+        """A serde writes one id. A schema has another one in a subject with other metadata or rules."""
+        if self._id is None:
             if self.id_in_header and id_.guid is None:
                 raise RegistryError("`id_in_header` needs a registry that gives its schemas GUIDs.")
             self._prefix = (
                 id_prefix(id_.guid if self.id_in_header and id_.guid else id_.number) + self._place()
+            )
+            self._id, self._first_subject = id_.number, self.subject(subject)
+        elif id_.number != self._id and not subject.rpartition("-")[0].endswith(_OF_STREAMS):
+            raise RegistryError(
+                f"The schema has the id {id_.number} in {self.subject(subject)}, but its serde writes the id "
+                f"{self._id} of {self._first_subject}. Create a serde for each topic."
             )
 
     def _place(self) -> bytes:

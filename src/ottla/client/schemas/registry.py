@@ -9,6 +9,7 @@ from ottla.client.schemas.mock_client import MockClient
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import Found, Login, RestClient
 from ottla.client.schemas.schema import Schema, SchemaId
+from ottla.client.schemas.tokens import configured_token
 from ottla.client.serde import RegistryError
 from ottla.net.tls.settings import CLIENT_KEYS, TlsSettings
 from ottla.schemas import schema as stored
@@ -77,7 +78,7 @@ class SchemaRegistry:
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         """Return a client for the keys of Confluent's serializers, such as `schema.registry.url`.
 
-        The others are `basic.auth.user.info`, `bearer.auth.token`, `auto.register.schemas`,
+        The others are `basic.auth.user.info`, `bearer.auth.*`, `auto.register.schemas`,
         `normalize.schemas` and `schema.registry.ssl.*`. Raises ValueError.
         """
         keys = {key.removeprefix("schema.registry."): text.strip() for key, text in properties.items()}
@@ -92,7 +93,7 @@ class SchemaRegistry:
             if keys.get(key, "true").lower() not in ("true", "false"):
                 raise ValueError(f"{key} must be true or false.")
             arguments |= {name: keys[key].lower() == "true"} if key in keys else {}
-        return cls(keys["url"], token=keys.get("bearer.auth.token") or None, **arguments)
+        return cls(keys["url"], token=configured_token(keys), **arguments)
 
     def __contains__(self, schema_id: int | str) -> bool:
         """Return whether a schema is loaded, so that `find` needs no request."""

@@ -9,7 +9,7 @@ from functools import cached_property
 from http import HTTPStatus
 from http.client import HTTPException
 from typing import Any, Final, NamedTuple
-from urllib.error import HTTPError
+from urllib.error import HTTPError, URLError
 from urllib.parse import quote, unquote, urlsplit
 from urllib.request import HTTPRedirectHandler, HTTPSHandler, OpenerDirector, Request, build_opener
 
@@ -23,6 +23,8 @@ from ottla.schemas.schema import Reference, Schema
 _TYPE: Final = "application/vnd.schemaregistry.v1+json"
 _PAUSES_S: Final = (0, 0.05, 0.2)
 """Before each round of attempts at all addresses."""
+_BUSY_PAUSE_S: Final = 1
+"""Before further rounds, while the registry has too many requests, such as the logins of many new clients."""
 _BYTES_MAX: Final = 2**28
 _TEXT_MAX: Final = 5_000
 
@@ -49,9 +51,20 @@ class Login(NamedTuple):
         """Raises RegistryError."""
         try:
             token = self.token() if callable(self.token) else self.token
-        except Exception as error:
-            raise RegistryError(f"The function for the token has raised {type(error).__name__}.") from error
-        if token is not None:
+        except URLError as error:
+            text = f"The identity provider gave no token for the schema registry: {error}"
+            is_temporary = not isinstance(error, HTTPError) or _is_temporary(error.code)
+            raise RegistryError(text, is_temporary=is_temporary) from error
+        except Exception as error:  # its text could have a secret
+            text = f"The function for the token has raised {type(error).__name__}."
+            raise RegistryError(
+                text, is_temporary=isinstance(error, ConnectionError | TimeoutError)
+            ) from error
+        if self.token is not None:
+            if not isinstance(token, str):
+                raise RegistryError(
+                    f"A token must be text, not {type(token).__name__}. Its function can't be `async`."
+                )
             return {"Authorization": f"Bearer {''.join(token.split())}"}
         pair = b64encode(f"{self.username}:{self.password or ''}".encode()).decode()
         return {} if self.username is None else {"Authorization": f"Basic {pair}"}
@@ -105,8 +118,9 @@ class RestClient:
     def call(self, method: str, path: str, type_: Any = Any, body: object = None) -> Any:
         """Return the response as a `type_`. The request may be repeated, also at another address."""
         ends_s = time.monotonic() + self._timeout_s  # noqa: TID251  # blocking code is not simulated
-        for pause_s in _PAUSES_S:
-            time.sleep(pause_s)
+        pauses_s = list[float](_PAUSES_S)
+        while pauses_s:
+            time.sleep(pauses_s.pop(0))
             for url in self._urls:
                 try:
                     return self._call_at(url, method, path, type_, body)
@@ -117,6 +131,8 @@ class RestClient:
                     self._urls = [*(each for each in self._urls if each != url), url]
             if time.monotonic() > ends_s:  # noqa: TID251
                 break
+            if not pauses_s and failure.error_code == HTTPStatus.TOO_MANY_REQUESTS:
+                pauses_s.append(_BUSY_PAUSE_S)
         raise failure
 
     def _call_at(self, url: str, method: str, path: str, type_: Any, body: object) -> Any:
@@ -129,7 +145,7 @@ class RestClient:
             is_temporary = not isinstance(reason, ValueError)  # such as a certificate that is not trusted
             text = f"The schema registry {url} can't be reached: {reason}"
             raise RegistryError(text, is_temporary=is_temporary) from error
-        is_temporary = status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in (408, 429)
+        is_temporary = _is_temporary(status)
         with suppress(MsgspecError):  # a proxy can respond with a web page
             if status == HTTPStatus.OK:
                 return json.decode(response, type=type_)
@@ -155,6 +171,10 @@ class RestClient:
 
             context = client_context(self._tls)
         return build_opener(_NoRedirects, HTTPSHandler(context=context))
+
+
+def _is_temporary(status: int) -> bool:
+    return status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in (408, 429)
 
 
 def subject_path(subject: str, resource: str = "subjects") -> str:

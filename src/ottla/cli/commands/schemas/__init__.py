@@ -18,12 +18,14 @@ from ottla.web.tls import tls_settings
 
 _TIMEOUT_S = 30
 _PROBLEMS = 3
+_URL = "http://localhost:8081"
+_DEFAULTS = {"work": commands.list_subjects, "url": _URL, "user": None, "command_config": None, "json": False}
+"""Not in the parsers: a default of a command would replace an option that comes before its name."""
 
 
 def run(arguments: list[str]) -> int:
     """Return 0, 1 after an error, or 3 if a schema is not compatible."""
-    is_named = bool(arguments) and (not arguments[0].startswith("-") or arguments[0] in ("-h", "--help"))
-    options = _parser().parse_args(arguments if is_named else ["list", *arguments])
+    options = _parser().parse_args(arguments, argparse.Namespace(**_DEFAULTS))
     try:
         output = options.work(_client(options), options)
     except (RegistryError, ConfigException, ValueError) as error:
@@ -36,19 +38,21 @@ def run(arguments: list[str]) -> int:
 
 
 def _parser() -> argparse.ArgumentParser:
+    shared = argparse.ArgumentParser(add_help=False, argument_default=argparse.SUPPRESS)
+    shared.add_argument("--url", help=f"the registry ({_URL})")
+    shared.add_argument("--user", metavar="NAME", help="the password is asked for, or is in OTTLA_PASSWORD")
+    shared.add_argument("--command-config", metavar="FILE", help="a Kafka client's login and certificates")
+    shared.add_argument("--json", action="store_true", help="print JSON")
     parser = argparse.ArgumentParser(
+        parents=[shared],
         prog=ottla_command("schemas"),
         description="Work with the schemas of a registry. The exit code is 3 if a schema is not compatible.",
     )
-    names = parser.add_subparsers(required=True, metavar="COMMAND")
+    names = parser.add_subparsers(metavar="COMMAND")
 
     def add(name: str, work: object, text: str) -> argparse.ArgumentParser:
-        one = names.add_parser(name, help=text, description=f"{text[0].upper()}{text[1:]}.")
+        one = names.add_parser(name, parents=[shared], help=text, description=f"{text[0].upper()}{text[1:]}.")
         one.set_defaults(work=work)
-        one.add_argument("--url", default="http://localhost:8081", help="the registry (%(default)s)")
-        one.add_argument("--user", metavar="NAME", help="the password is asked for, or is in OTTLA_PASSWORD")
-        one.add_argument("--command-config", metavar="FILE", help="a Kafka client's login and certificates")
-        one.add_argument("--json", action="store_true", help="print JSON")
         if name not in ("list", "check"):
             one.add_argument("subject", metavar="SUBJECT")
         return one

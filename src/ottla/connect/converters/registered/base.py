@@ -78,6 +78,16 @@ class RegisteredConverter(Converter):
     """`NAME:PASSWORD` for the registry."""
     bearer_auth_token: Secret | None = None
     """A token for the registry."""
+    bearer_auth_credentials_source: Literal["STATIC_TOKEN", "OAUTHBEARER"] | None = None
+    """With `OAUTHBEARER`, tokens come from an identity provider, and are renewed before they expire."""
+    bearer_auth_issuer_endpoint_url: str | None = None
+    """Where the identity provider gives tokens."""
+    bearer_auth_client_id: str | None = None
+    """The converter's name at the identity provider."""
+    bearer_auth_client_secret: Secret | None = None
+    """Its secret."""
+    bearer_auth_scope: str | None = None
+    """The scope to ask for."""
     schema_registry_ssl_truststore_location: Path | None = None
     """The certificates to trust, as PEM, PKCS12 or JKS. Default: those of the system."""
     schema_registry_ssl_truststore_password: Secret | None = None
@@ -100,7 +110,8 @@ class RegisteredConverter(Converter):
             self._registry = SchemaRegistry.from_properties(texts)
             self._look_ups = SchemaRegistry.from_properties(texts | {"auto.register.schemas": "false"})
         except ValueError as error:
-            raise ConfigException(f"schema.registry.url: {error}") from None
+            key = "" if "bearer.auth." in str(error) else "schema.registry.url: "
+            raise ConfigException(f"{key}{error}") from None
         strategy = (
             self.key_subject_name_strategy
             if self.converter_type == "key"

@@ -1,0 +1,36 @@
+"""The bearer token that the keys `bearer.auth.*` of Confluent's serializers describe."""
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from ottla.protocol.config_exception import ConfigException
+
+_SOURCE: Final = "bearer.auth.credentials.source"
+_ENDPOINT: Final = "bearer.auth.issuer.endpoint.url"
+
+
+def configured_token(keys: Mapping[str, str]) -> str | Callable[[], str] | None:
+    """Return a fixed token, or a function that gets one from an identity provider. Raises ValueError."""
+    source = keys.get(_SOURCE)
+    if not source:
+        return keys.get("bearer.auth.token") or None
+    if source == "STATIC_TOKEN":
+        return _required(keys, "bearer.auth.token")
+    if source != "OAUTHBEARER":
+        raise ValueError(f"{_SOURCE} must be STATIC_TOKEN or OAUTHBEARER.")
+    from ottla.net.access_token_source import AccessTokenSource  # imports cryptography
+    from ottla.net.provider_endpoint import configured_endpoint
+
+    trust = {key: text for key, text in keys.items() if key.startswith("ssl.truststore.")}
+    try:
+        endpoint = configured_endpoint(_ENDPOINT, _required(keys, _ENDPOINT), trust)
+    except ConfigException as error:
+        raise ValueError(str(error)) from None
+    id_, secret = (_required(keys, f"bearer.auth.client.{each}") for each in ("id", "secret"))
+    return AccessTokenSource(endpoint, id_, secret, keys.get("bearer.auth.scope"))
+
+
+def _required(keys: Mapping[str, str], key: str) -> str:
+    if not keys.get(key):
+        raise ValueError(f"{key} is missing, which {keys[_SOURCE]} needs.")
+    return keys[key]
