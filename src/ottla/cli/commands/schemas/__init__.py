@@ -30,6 +30,7 @@ def run(arguments: list[str]) -> int:
         output = options.work(_client(options), options)
     except (RegistryError, ConfigException, ValueError) as error:
         is_away = isinstance(error, RegistryError) and error.is_temporary and error.error_code is None
+        is_away = is_away and str(error).startswith("The schema registry")  # not its identity provider
         advice = f"\nTo start a registry: {ottla_command('registry')}\nTo name another, use --url." * is_away
         sys.stderr.write(f"ottla schemas: {_printable(str(error))}{advice}\n")
         return 1
