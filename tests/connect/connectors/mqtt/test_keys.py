@@ -29,6 +29,11 @@ def test_a_wrong_uri_is_refused_and_not_quoted(uri: str) -> None:
         ("mqtt.topics", "ward/7,ward/+", "each message twice"),
         ("mqtt.password", "secret", "needs mqtt.username"),
         ("mqtt.ssl.trust.store.path", "/ca.pem", "need ssl://"),
+        ("kafka.topic", "k" * 250, "1 to 249"),
+        ("kafka.topic", "..", "1 to 249"),
+        ("mqtt.routes", "a -> .", "1 to 249"),
+        ("mqtt.username", "ana\tb", "control characters"),
+        pytest.param("mqtt.password", "p" * 65_536, "at most 65535 bytes", id="long password"),
     ],
 )
 def test_a_value_that_would_not_apply_is_refused(key: str, value: str, reason: str) -> None:

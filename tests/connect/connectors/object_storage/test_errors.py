@@ -21,3 +21,10 @@ def test_an_error_has_only_its_cause_and_is_retried_if_it_may_pass(text: str, ki
     assert type(error) is kind
     assert cause in str(error)
     assert "private" not in str(error)
+
+
+@pytest.mark.parametrize(
+    "text", ["a: File name too long (os error 36)", "status code: 400: <Code>KeyTooLongError</Code>"]
+)
+def test_a_path_that_is_too_long_is_not_blamed_on_permissions(text: str) -> None:
+    assert "shorter topics.dir" in str(translated(GenericError(text), "copy"))

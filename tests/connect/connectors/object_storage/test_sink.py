@@ -206,3 +206,23 @@ def test_a_value_that_would_not_apply_is_refused(keys: dict[str, str], reason: s
     with pytest.raises(ConfigException, match=reason) as caught:
         S3SinkConnector.configured({"s3.bucket.name": "archive"} | keys)
     assert "private" not in str(caught.value)
+
+
+def test_the_longest_topics_have_objects_of_their_own(tmp_path: Path) -> None:
+    topics = ["t" * 248 + each for each in "ab"]
+    for topic in topics:
+        with new_sink(tmp_path, {"topics": topic, "name": "архив" * 9, "flush.size": 1}) as sink:
+            sink.write(topic)
+    paths = sorted(tmp_path.rglob("*+0+0000000000.json"))
+    assert [(path.parts[-3], json.loads(path.read_bytes())) for path in paths] == [(t, t) for t in topics]
+    assert len(list(tmp_path.rglob("*.commit"))) == len(topics)
+
+
+def test_a_folder_with_a_name_that_no_disk_takes_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(ConfigException, match="1 to 255"):
+        S3SinkConnector.configured({"store.folder": str(tmp_path), "topics.dir": "d" * 256})
+
+
+def test_milliseconds_in_a_text_are_not_taken_for_a_date_of_the_year_1712(tmp_path: Path) -> None:
+    with new_sink(tmp_path, BY_FIELD) as sink, pytest.raises(ConnectError, match="ISO 8601"):
+        sink.write({"t": "1712011200000"})

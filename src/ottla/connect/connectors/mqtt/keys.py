@@ -5,7 +5,7 @@ from typing import Final, Literal, NamedTuple
 from urllib.parse import urlsplit
 
 from ottla.connect import ConfigException, Secret, setting
-from ottla.connect.connectors.mqtt.topics import check_text
+from ottla.connect.connectors.mqtt.topics import TEXT_BYTES_MAX, check_text
 from ottla.connect.connectors.tls_keys import TlsClientKeys
 
 _USES_TLS: Final = {"tcp": False, "mqtt": False, "ssl": True, "mqtts": True}
@@ -40,12 +40,17 @@ def parse_server(uri: str) -> Server:
     )
 
 
+def _check_user(name: str) -> None:
+    if name:
+        check_text(name)
+
+
 class MqttKeys(TlsClientKeys):
     """How a connector reaches its server."""
 
     mqtt_server_uri: list[str] = setting(importance="HIGH")
     """`tcp://HOST:PORT`, or `ssl://HOST:PORT` for TLS. Several servers of one cluster are tried in turn."""
-    mqtt_username: str = ""
+    mqtt_username: str = setting(default="", check=_check_user)
     """The user of the login."""
     mqtt_password: Secret | None = None
     """The password of the login."""
@@ -69,7 +74,12 @@ class MqttKeys(TlsClientKeys):
         has_stores = self.ssl_truststore_location or self.ssl_keystore_location
         if has_stores and not all(each.uses_tls for each in self.servers):
             raise ConfigException(f"The keys mqtt.ssl.* need ssl:// in {_URI_KEY}.", key=_URI_KEY)
-        if self.mqtt_password and self.mqtt_password.value and not self.mqtt_username:
+        password = self.mqtt_password.value if self.mqtt_password else ""
+        if len(password.encode()) > TEXT_BYTES_MAX:
+            raise ConfigException(
+                f"mqtt.password can have at most {TEXT_BYTES_MAX} bytes.", key="mqtt.password"
+            )
+        if password and not self.mqtt_username:
             raise ConfigException("mqtt.password needs mqtt.username.", key="mqtt.username")
 
     def client_id(self, connector: str, task: int) -> str:

@@ -11,7 +11,8 @@ _NONCHARACTERS: Final = "".join(chr(plane << 16 | low) for plane in range(17) fo
 _FORBIDDEN: Final = re.compile(f"[\0-\x1f\x7f-\x9f\ud800-\udfff\ufdd0-\ufdef{_NONCHARACTERS}]")
 """Servers may close the connection because of these characters (MQTT 5, section 1.5.4)."""
 _NOT_FOR_KAFKA: Final = re.compile(r"[^a-zA-Z0-9._-]")
-_BYTES_MAX: Final = 65_535
+_KAFKA_TOPIC: Final = re.compile(r"(?!\.\.?$)[a-zA-Z0-9._-]{1,249}")
+TEXT_BYTES_MAX: Final = 65_535
 _LEVELS_MAX: Final = 200
 """The limit of Mosquitto."""
 
@@ -20,8 +21,8 @@ def check_text(text: str) -> None:
     """Raise ValueError unless MQTT can carry a text. The error does not quote it."""
     if _FORBIDDEN.search(text):
         raise ValueError("It must not contain control characters")
-    if not 0 < len(text.encode()) <= _BYTES_MAX or text.count("/") >= _LEVELS_MAX:
-        raise ValueError(f"It must have 1 to {_BYTES_MAX} bytes, and at most {_LEVELS_MAX} levels")
+    if not 0 < len(text.encode()) <= TEXT_BYTES_MAX or text.count("/") >= _LEVELS_MAX:
+        raise ValueError(f"It must have 1 to {TEXT_BYTES_MAX} bytes, and at most {_LEVELS_MAX} levels")
 
 
 def check_name(name: str) -> None:
@@ -59,8 +60,10 @@ def overlap(first: str, second: str) -> bool:
 
 
 def check_kafka_topic(name: str) -> None:
-    if not name or _NOT_FOR_KAFKA.search(name):
-        raise ValueError("The name of a Kafka topic consists of a-z, A-Z, 0-9, '.', '_' and '-'")
+    if not _KAFKA_TOPIC.fullmatch(name):
+        raise ValueError(
+            "The name of a Kafka topic consists of 1 to 249 of a-z, A-Z, 0-9 and ._- and is not . or .."
+        )
 
 
 class Template:

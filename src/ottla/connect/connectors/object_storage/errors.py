@@ -14,8 +14,9 @@ _CAUSES: Final = (
     re.compile(r"\b(InvalidDnsNameError|ConnectionRefused|ConnectionReset|TimedOut|dns error)\b"),
 )
 _FINAL: Final = re.compile(r"status code: (?:3\d\d|40[0-5]|501)|without LOCATION|InvalidDnsNameError")
-_FINAL_IN_FOLDER: Final = re.compile(r"\(os error (?:13|17|20|30|36)\)")
-"""No permission, a file in the place of a folder, a read-only disk, or a name that is too long."""
+_FINAL_IN_FOLDER: Final = re.compile(r"\(os error (?:13|17|20|30)\)")
+"""No permission, a file in the place of a folder, or a read-only disk."""
+_TOO_LONG: Final = re.compile(r"\(os error 36\)|<Code>KeyTooLong")
 _PASSING: Final = ("RequestTimeout", "ExpiredToken", "IncompleteBody")
 """Codes of the status 400 after which another attempt can succeed."""
 _ADVICE: Final = "Check the bucket or folder, store.url, the region, the keys and their permissions."
@@ -30,6 +31,8 @@ def translated(error: Exception, action: str) -> ConnectError:
             "the name in store.url."
         )
     cause = next((found[1] for each in _CAUSES if (found := each.search(text))), type(error).__name__)
+    if _TOO_LONG.search(text):
+        return ConnectError(f"A path is too long for the store: {cause}. Choose a shorter topics.dir.")
     is_denied = isinstance(error, PermissionDeniedError | UnauthenticatedError | PermissionError)
     if (is_denied or _FINAL.search(text) or _FINAL_IN_FOLDER.search(text)) and cause not in _PASSING:
         return ConnectError(f"The store refuses to {action} objects: {cause}. {_ADVICE}")

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
+from hashlib import sha256
 from itertools import groupby
 from operator import attrgetter
 from typing import Final
@@ -16,11 +17,13 @@ from ottla.connect import DataError, Retry, Sink, SinkRecord
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, finish_all
 from ottla.connect.connectors.object_storage.keys import StorageKeys
 from ottla.connect.connectors.object_storage.partition_writer import Limits, PartitionWriter, Run
-from ottla.connect.connectors.object_storage.time_folders import time_in_field
+from ottla.connect.connectors.object_storage.time_folders import NAME_LENGTH_MAX, time_in_field
 
 _COMMITS: Final = "_commits+"
 """No topic has this name, and query engines skip folders that begin with an underscore."""
 _TOPIC: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._-]{1,249}")
+_TOPIC_IN_NAME_MAX: Final = 200
+"""It leaves room for the partition, the offset and the extension in the name of an object."""
 _KIND: Final = attrgetter("original_topic", "original_partition", "topic", "value_schema")
 
 
@@ -70,9 +73,13 @@ class S3SinkConnector(StorageKeys, Sink):
         await finish_all(each.upload(is_flush=False) for each in self._writers.values() if each.is_due)
 
     def _new_writer(self, partition: TopicPartition) -> PartitionWriter:
-        name = f"{partition.topic}+{partition.partition}"
+        topic, number = partition.topic, partition.partition
         connector = quote(self.task.connector, safe="").replace("%", "+").replace("~", "+7E")
-        log = CommitLog(self._store, f"{self._root}{_COMMITS}/connector={connector}/{name}")
+        folders = [
+            _shortened(each, NAME_LENGTH_MAX) for each in (f"connector={connector}", f"{topic}+{number}")
+        ]
+        log = CommitLog(self._store, self._root + "/".join([_COMMITS, *folders]))
+        name = f"{_shortened(topic, _TOPIC_IN_NAME_MAX)}+{number}"
         span_ms = self.rotate_interval_ms if self.rotate_interval_ms > 0 else None
         return PartitionWriter(name, log, self._format, Limits(self.flush_size, span_ms))
 
@@ -108,6 +115,14 @@ class S3SinkConnector(StorageKeys, Sink):
             return [(f"partition={partition}", len(times_ms))]
         folders = {each: self._time_folders.folder(each) for each in set(times_ms)}
         return [(name, len(list(group))) for name, group in groupby(times_ms, folders.__getitem__)]
+
+
+def _shortened(name: str, length_max: int) -> str:
+    """Replace the end of a name that is too long with a hash, so that it still differs from others."""
+    if len(name) <= length_max:
+        return name
+    end = f"-{sha256(name.encode()).hexdigest()[:16]}"
+    return name[: length_max - len(end)] + end
 
 
 @lru_cache(4_096)

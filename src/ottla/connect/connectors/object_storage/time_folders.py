@@ -9,7 +9,11 @@ from ottla.connect import DataError
 
 _TOKEN: Final = re.compile(r"'([^']*)'|([A-Za-z])\2*|.", re.DOTALL)
 _UNITS: Final = {"Y": "year", "y": "year", "M": "month", "d": "day", "H": "hour", "m": "minute"}
-_FOLDER: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._=+: -]+")
+NAME_LENGTH_MAX: Final = 255
+"""The limit of disks, and of MinIO, for each part of a path."""
+_FOLDER: Final = re.compile(rf"(?!\.\.?$)[A-Za-z0-9._=+: -]{{1,{NAME_LENGTH_MAX}}}")
+_NUMBER: Final = re.compile(r"\d{9}")
+"""`fromisoformat` takes any character for the `T`, so it would read 1712011200000 as a day in 1712."""
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MS: Final = timedelta(milliseconds=1)
 _CACHED_FOLDERS_MAX: Final = 1_024
@@ -18,7 +22,9 @@ _CACHED_FOLDERS_MAX: Final = 1_024
 def check_path(path: str) -> None:
     """Raise ValueError unless a path stays below its beginning, and means the same in all stores."""
     if not all(map(_FOLDER.fullmatch, path.split("/"))):
-        raise ValueError("Each folder needs a name of letters, digits and ._=+:- that is not . or ..")
+        raise ValueError(
+            f"Each folder needs a name of 1 to {NAME_LENGTH_MAX} letters, digits and ._=+:-, not . or .."
+        )
 
 
 def format_time(pattern: str, time: datetime) -> str:
@@ -64,9 +70,11 @@ def time_in_field(value: Any, field: str) -> int:
             value = value[name]
         if isinstance(value, int) and not isinstance(value, bool):
             return value
+        if isinstance(value, str) and _NUMBER.match(value):
+            raise ValueError
         time = datetime.fromisoformat(value.isoformat() if isinstance(value, date) else value)
         return (time.replace(tzinfo=time.tzinfo or UTC) - _EPOCH) // _MS
     except (KeyError, TypeError, ValueError):
         raise DataError(
-            f"The field {field} must have milliseconds since 1970, or a time in ISO 8601."
+            f"The field {field} must have an integer with milliseconds since 1970, or a time in ISO 8601."
         ) from None
