@@ -120,3 +120,39 @@ def test_a_value_that_is_no_name_of_a_topic_stays_out_of_the_error(kind: type[Ev
         pytest.raises(ConnectError, match=r"^(?!.*Jane).*invalid name"),
     ):
         source.read(1)
+
+
+@pytest.mark.parametrize("payload", ["null", "NaN", "1e3", "true", '"a"', '{"n": Infinity}'])
+def test_a_payload_that_is_no_object_or_array_stays_a_text(payload: str) -> None:
+    routed = EventRouter(table_expand_json_payload=True).apply(
+        event("c", after=OUTBOX | {"payload": payload})
+    )
+    assert routed is not None
+    assert routed.value == payload
+
+
+@pytest.mark.parametrize(
+    ("keys", "column"),
+    [
+        ({"add.fields": "table", "add.fields.prefix": ""}, "table"),
+        ({"delete.tombstone.handling.mode": "rewrite"}, "__deleted"),
+    ],
+)
+def test_an_added_field_never_replaces_a_column(keys: dict[str, str], column: str) -> None:
+    with pytest.raises(DataError, match=f"already has a field {column}"):
+        ExtractNewRecordState.configured(keys).apply(event("c", after={column: 7}))
+
+
+@pytest.mark.parametrize("partition", ["Jane", 1.5, True, -1])
+def test_a_partition_that_is_no_number_is_a_wrong_record(partition: object) -> None:
+    router = EventRouter(table_fields_additional_placement=["part:partition"])
+    with pytest.raises(DataError, match="column part "):
+        router.apply(event("c", after=OUTBOX | {"part": partition}))
+
+
+@pytest.mark.parametrize(("value", "partition"), [(2, 2), ("2", 2), (None, None)])
+def test_a_column_chooses_the_partition(value: object, partition: int | None) -> None:
+    router = EventRouter(table_fields_additional_placement=["part:partition"])
+    routed = router.apply(event("c", after=OUTBOX | {"part": value}))
+    assert routed is not None
+    assert routed.partition == partition

@@ -2,6 +2,7 @@
 
 import json
 import logging
+import re
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Any, Final, Literal
@@ -83,7 +84,7 @@ class EventRouter(Transformation):
         headers = [
             Header(name, *row[column]) for column, place, name in self._placements if place == "header"
         ]
-        partitions = [row[column][0] for column, place, _ in self._placements if place == "partition"]
+        partitions = [_partition(row, column) for column, place, _ in self._placements if place == "partition"]
         routed = record.replace(
             topic=str(route),
             key=key,
@@ -141,11 +142,20 @@ class _Row:
         return self._values[column], self._schemas.get(column)
 
 
+def _partition(row: _Row, column: str) -> int | None:
+    value, _ = row[column]
+    if value is not None and not re.fullmatch(r"[0-9]{1,9}", str(value)):
+        raise DataError(f"The column {column} has no number of a partition.")
+    return None if value is None else int(value)
+
+
 def _expanded(text: str, schema: Schema | None) -> tuple[Any, Schema | None]:
-    """JSON that no schema can describe has none. A text that is no JSON stays as it is."""
+    """JSON that no schema can describe has none. Other texts stay, so that `null` is no tombstone."""
     try:
-        value = json.loads(text, parse_float=_fraction)
+        value = json.loads(text, parse_float=_fraction, parse_constant=int)  # int refuses NaN and Infinity
     except (ValueError, ArithmeticError, RecursionError):
+        return text, schema
+    if not isinstance(value, dict | list):
         return text, schema
     try:
         return value, _inferred([value], "payload")

@@ -107,10 +107,11 @@ class ExtractNewRecordState(ReadsFields):
             return record.replace(value=None, value_schema=kept)
         if schema is not None:
             row = self.fields_of(schema.fields["after"], row, "extracting the row")
-        if self._deletes == "rewrite":
-            row = row | {"__deleted": "true" if is_delete else "false"}
-        row = row | {each.name: each.value(event) for each in self._fields}
-        return record.replace(value=row, value_schema=schema and self._schemas.get(schema))
+        fields = {"__deleted": "true" if is_delete else "false"} if self._deletes == "rewrite" else {}
+        fields |= {each.name: each.value(event) for each in self._fields}
+        if taken := fields.keys() & row.keys():
+            raise DataError(f"The row already has a field {min(taken)}. Rename it or the field that is added.")
+        return record.replace(value=row | fields, value_schema=schema and self._schemas.get(schema))
 
     def _topic(self, record: Record, row: dict[str, Any]) -> str:
         if not self.route_by_field:

@@ -32,6 +32,8 @@ _DATA_AT: Final = 25
 _STATUS: Final = Struct(">cQQQq?")
 _EPOCH_MS: Final = 946_684_800_000
 _WAIT_S: Final = 0.2
+_TIMEOUT: Final = "SELECT setting::int / 1000.0::float8 FROM pg_settings WHERE name = 'wal_sender_timeout'"
+"""Within this time even a busy server responds, because it would otherwise end the connection itself."""
 _UNREAD_MS_MAX: Final = 30_000
 """A server can't shut down while it has changes for a connection that is alive, but not read."""
 
@@ -63,6 +65,7 @@ class Stream:
         self._previous_commit_lsn: int | None = None
         self._changes = self._advanced_ms = self._heartbeat_ms = 0
         self._is_at_end = False
+        self._silent_s = self._timeout_s = 0.0
         self._unread_since_ms: int | None = None
         self._catalog_session: Session | None = None
 
@@ -71,6 +74,7 @@ class Stream:
         async with aclosing(
             await Session.connect(keys.libpq_options(), is_replication=True)
         ) as self._session:
+            ((self._timeout_s,),) = await self._session.query(_TIMEOUT)
             await self._session.start_copy(
                 f"START_REPLICATION SLOT {identifier(keys.slot_name)} "
                 f"LOGICAL {lsn_text(self._start.position)} "
@@ -91,6 +95,8 @@ class Stream:
         messages = await self._session.read(self._keys.max_batch_size, _WAIT_S)
         if not self._session.is_copying:
             raise Retry("PostgreSQL has ended the replication.")
+        self._silent_s = 0 if messages else self._silent_s + _WAIT_S
+        self._check_silence()
         now_ms, records = wall_ms(), list[SourceRecord]()
         self._events.now_us = now_ms * 1000
         for data in messages:
@@ -108,6 +114,16 @@ class Stream:
         if not messages and self._snapshot is not None:
             self._send_status(0, wants_reply=True)  # the response says whether the end is reached
         return await self._with_progress(records, now_ms)
+
+    def _check_silence(self) -> None:
+        """TCP does not notice a server or proxy that hangs. Only the time of waiting for it counts."""
+        if 0 < self._timeout_s < self._silent_s:
+            raise Retry(f"PostgreSQL has sent nothing for {self._timeout_s:g} s, its wal_sender_timeout.")
+        if 0 < self._timeout_s / 4 < self._silent_s:
+            self._send_status(self._stored_lsn(), wants_reply=True)
+
+    def _stored_lsn(self) -> int:
+        return int((self._task.stored_offset(self._events.partition) or {}).get("position", 0))
 
     def _on_keepalive(self, sent_lsn: int, *, wants_reply: bool) -> None:
         if self._transaction is None:
@@ -176,8 +192,7 @@ class Stream:
         """This also keeps the connection open while Kafka is slow, and closes it if Kafka stays away."""
         with suppress(Retry):  # the next read fails too
             while self._unread_since_ms is None or wall_ms() - self._unread_since_ms <= _UNREAD_MS_MAX:
-                stored = self._task.stored_offset(self._events.partition) or {}
-                self._send_status(stored.get("position", 0))
+                self._send_status(self._stored_lsn())
                 await asyncio.sleep(self._keys.status_update_interval_ms / 1000)
             await self._session.aclose()
 
