@@ -366,13 +366,19 @@ def test_a_user_needs_only_the_captured_columns_of_a_published_schema(database: 
 def test_a_server_that_is_connected_but_silent_is_left(database: Database, postgres: Postgres) -> None:
     database.execute(f"{BEDS}; alter database {database.name} set wal_sender_timeout = '1s'")
     sender = "select active_pid from pg_replication_slots where slot_name = %s and active"
-    logins, other = "select sessions from pg_stat_database where datname = %s", Database(postgres.port, "postgres")
+    logins, other = (
+        "select sessions from pg_stat_database where datname = %s",
+        Database(postgres.port, "postgres"),
+    )
     with streaming(database) as source:
-        ((pid,),) = wait_until(lambda: source.read() == [] and other.execute(sender, database.name))
+        wait_until(lambda: source.read() == [] and other.execute(sender, database.name))
+        ((pid,),) = other.execute(sender, database.name)
         ((before,),) = other.execute(logins, database.name)
         os.kill(pid, signal.SIGSTOP)
         try:
-            wait_until(lambda: source.read() == [] and other.execute(logins, database.name)[0][0] > before + 5)
+            wait_until(
+                lambda: source.read() == [] and other.execute(logins, database.name)[0][0] > before + 5
+            )
         finally:
             os.kill(pid, signal.SIGCONT)
         database.execute("insert into beds values (1, 60)")

@@ -1,5 +1,7 @@
 """The SQL connectors with PostgreSQL, without a worker."""
 
+import os
+import signal
 from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any
@@ -266,3 +268,20 @@ def test_the_sink_waits_until_its_commits_are_durable(database: Database, given:
 def test_a_field_with_a_reserved_name_is_a_wrong_record(database: Database, name: str) -> None:
     with sink_of(database, auto_create=True) as sink, pytest.raises(DataError, match="reserved"):
         sink.write({name: 1})
+
+
+def test_a_server_that_hangs_is_left_after_the_socket_timeout(database: Database) -> None:
+    database.execute(f"{RESULTS}; {OLD}")
+    url = f"{database.jdbc_keys()['connection.url']}?socketTimeout=1"
+    ours = (
+        "select pid from pg_stat_activity where application_name = 'ottla' and datname = current_database()"
+    )
+    with source_of(database, connection_url=url) as source:
+        assert ids(source, 1) == [1]
+        pid = database.execute(ours)[-1][0]
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            database.execute(OLD)
+            assert ids(source, 1) == [2]
+        finally:
+            os.kill(pid, signal.SIGCONT)

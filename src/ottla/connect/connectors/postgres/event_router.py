@@ -84,7 +84,9 @@ class EventRouter(Transformation):
         headers = [
             Header(name, *row[column]) for column, place, name in self._placements if place == "header"
         ]
-        partitions = [_partition(row, column) for column, place, _ in self._placements if place == "partition"]
+        partitions = [
+            _partition(row, column) for column, place, _ in self._placements if place == "partition"
+        ]
         routed = record.replace(
             topic=str(route),
             key=key,

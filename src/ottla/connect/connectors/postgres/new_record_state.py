@@ -110,7 +110,9 @@ class ExtractNewRecordState(ReadsFields):
         fields = {"__deleted": "true" if is_delete else "false"} if self._deletes == "rewrite" else {}
         fields |= {each.name: each.value(event) for each in self._fields}
         if taken := fields.keys() & row.keys():
-            raise DataError(f"The row already has a field {min(taken)}. Rename it or the field that is added.")
+            raise DataError(
+                f"The row already has a field {min(taken)}. Rename it or the field that is added."
+            )
         return record.replace(value=row | fields, value_schema=schema and self._schemas.get(schema))
 
     def _topic(self, record: Record, row: dict[str, Any]) -> str:

@@ -137,7 +137,10 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
         extra = "mysql" if address.dialect == "mysql" else "postgres"
         raise ConnectError(f"The package {error.name} is missing. Run: {install_command(extra)}") from None
     arguments = connection_options(address.options)
+    timeout_s = int(arguments.pop("socket_timeout", 0))
     engine = sa.create_engine(url, connect_args=arguments, use_native_hstore=False, **options)
+    if timeout_s:
+        sa.event.listen(engine, "do_connect", lambda *each: postgres_session.connect(timeout_s, each[-1]))
     prepare = postgres_session.prepare_source if is_source else postgres_session.prepare_sink
     sa.event.listen(engine, "connect", lambda connection, _: prepare(connection))
     return engine

@@ -98,6 +98,10 @@ def _with_postgres_option(options: dict[str, str], name: str, value: str) -> dic
         return options | {"options": f"{options.get('options', '')} -c search_path={value}"}
     if lower == "options":
         return options | {"options": f"{options.get('options', '')} {value}"}
+    if lower == "sockettimeout":
+        if not re.fullmatch(r"[0-9]{1,9}", value):
+            raise ValueError("socketTimeout must be a number of seconds")
+        return options | {"socket_timeout": value}
     if lower in _LIBPQ_OPTIONS:
         value = _SERVER_TYPES.get(value, value) if lower == "targetservertype" else value
         return options | {_LIBPQ_OPTIONS[lower]: value}
