@@ -217,10 +217,8 @@ def framed_by_confluent(like: bytes, indexes: list[int], message: Any) -> bytes:
 
 
 @few_examples
-@given(TEXTS, st.lists(st.integers(0, 300), min_size=1, max_size=3))
-def test_protobuf_has_confluents_bytes_and_is_read_with_any_message_index(
-    text: str, other: list[int]
-) -> None:
+@given(TEXTS)
+def test_protobuf_has_confluents_bytes_and_refuses_another_message_of_its_file(text: str) -> None:
     for message, indexes in (
         (DoubleValue(value=len(text)), [0]),
         (StringValue(value=text), [7]),
@@ -230,7 +228,8 @@ def test_protobuf_has_confluents_bytes_and_is_read_with_any_message_index(
         ours = serde.serialize(message)
         assert ours == framed_by_confluent(ours, indexes, message)
         assert serde.deserialize(ours) == message
-        assert serde.deserialize(framed_by_confluent(ours, other, message)) == message
+        with pytest.raises(ValueError, match="it is not a"):
+            serde.deserialize(framed_by_confluent(ours, [1], message))
 
 
 @pytest.mark.parametrize("indexes", [b"", b"\x04\x02", b"\x01", b"\xff\xff"])
