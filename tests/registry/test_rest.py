@@ -203,3 +203,7 @@ def test_a_metaschema_needs_no_reference_and_restricts_values(url: str, uri: str
     assert "id" in add("s", {"$ref": uri, "description": "a form"})
     assert "id" in add("s", {})
     assert "KEYWORD_CHANGED" in add("s", {"$ref": uri, "description": "again"})["message"]
+
+
+def test_a_token_with_hundreds_of_groups_fits_into_a_request(url: str) -> None:
+    assert call(f"{url}/subjects", headers={"Authorization": f"Bearer {'x' * 30_000}"}).status == 200

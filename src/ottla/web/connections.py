@@ -30,6 +30,8 @@ class BoundedServer(web.Server):
             logger=_SILENT,
             auto_decompress=False,
             max_line_size=line_bytes_max,
+            max_field_size=2**15,  # a token can list hundreds of groups
+            max_headers=64,
         )
         self._respond, self._idle_s = respond, idle_s
         self._transports: dict[object, asyncio.Transport] = {}
