@@ -22,7 +22,7 @@ class Service:
     """Required if a listener has the scheme `https`."""
     login: Login | None = None
     limits_failed_logins: bool = True
-    """Without the limit nobody can lock a user out. That needs a cheap login and a long secret."""
+    """Wrong logins can then lock a user out. Turn it off only for a cheap login with a long secret."""
     is_behind_proxy: bool = False
     """Whether requests can have any `Host`, also at a listener on localhost."""
     host_names: Collection[str] = ()
