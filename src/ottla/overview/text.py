@@ -1,0 +1,25 @@
+"""English sentences that keep their parts, so that the console can translate them."""
+
+from collections.abc import Mapping
+from typing import Self
+
+
+class Text(str):
+    """A string that remembers its template, such as `Text("Broker {id} is down.", id=3)`.
+
+    A template can have a singular and a plural: `Text("{n} topic|{n} topics", n=2)`.
+    """
+
+    template: str
+    arguments: Mapping[str, object]
+
+    def __new__(cls, template: str, /, **arguments: object) -> Self:
+        text = super().__new__(cls, fill(template, arguments))
+        text.template, text.arguments = template, arguments
+        return text
+
+
+def fill(template: str, arguments: Mapping[str, object]) -> str:
+    """Choose the singular if the argument `n` is 1, and insert the arguments."""
+    singular, _, plural = template.partition("|")
+    return (plural if plural and arguments["n"] != 1 else singular).format_map(arguments)
