@@ -6,7 +6,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from itertools import count as numbers
 
-from tests.connect.connectors.hl7.samples import ack, admission, control_id, frame, receiver
+from tests.connect.connectors.hl7.samples import ack, control_id, frame, receiver
+from tests.schemas.hl7_samples import admission
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 from tests.system.connectors.hapi import Hapi, hapi

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ottla.connect.connectors.hl7.message import Message
+from ottla.schemas.hl7.message import Message
 from tests.support.paths import ROOT
 
 

@@ -11,13 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from ottla.connect.connectors.hl7.json_form import from_json
-from ottla.connect.connectors.hl7.message import Message
 from ottla.connect.connectors.hl7.sink import MllpSink
 from ottla.connect.connectors.hl7.source import MllpSource
+from ottla.schemas.hl7.json_form import from_json
+from ottla.schemas.hl7.message import Message
 from ottla.testing import SinkDriver, SourceDriver
-from tests.connect.connectors.hl7.samples import ODD, admission, frame, read_frame
+from tests.connect.connectors.hl7.samples import frame, read_frame
 from tests.docs.page import blocks
+from tests.schemas.hl7_samples import ODD, admission
 from tests.support.certificates import create_certificates
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT

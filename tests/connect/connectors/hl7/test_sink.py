@@ -6,7 +6,8 @@ import pytest
 
 from ottla.connect.connectors.hl7.sink import MllpSink
 from ottla.testing import SinkDriver
-from tests.connect.connectors.hl7.samples import ack, admission, control_id, frame, receiver
+from tests.connect.connectors.hl7.samples import ack, control_id, frame, receiver
+from tests.schemas.hl7_samples import admission
 
 CONFIG = {"host": "127.0.0.1", "value.converter": "Hl7Converter", "errors.tolerance": "all"}
 

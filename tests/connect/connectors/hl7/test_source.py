@@ -10,11 +10,12 @@ import pytest
 
 from ottla.connect import ConfigException
 from ottla.connect.connectors.folder.source import FolderSource
-from ottla.connect.connectors.hl7.json_form import from_json
-from ottla.connect.connectors.hl7.message import Message
 from ottla.connect.connectors.hl7.source import MllpSource
+from ottla.schemas.hl7.json_form import from_json
+from ottla.schemas.hl7.message import Message
 from ottla.testing import SourceDriver, check_source
-from tests.connect.connectors.hl7.samples import admission, frame, read_frame
+from tests.connect.connectors.hl7.samples import frame, read_frame
+from tests.schemas.hl7_samples import admission
 from tests.support.oracle.ports import free_ports
 
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from ottla.connect.connectors.folder.reader import Piece
-from ottla.connect.connectors.hl7.errors import Hl7Error
-from ottla.connect.connectors.hl7.message import Message
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.message import Message
 
 _BOUNDARY: Final = re.compile(
     rb"(?<=[\r\n\x0b\x1c])(?:\xef\xbb\xbf)?"

@@ -20,10 +20,10 @@ from ottla.connect.connectors.folder.formats import SKIP, Csv, JsonLines, Lines
 from ottla.connect.connectors.folder.hl7_reader import Hl7Reader
 from ottla.connect.connectors.folder.reader import Reader
 from ottla.connect.connectors.folder.tracker import TrackedFile, Tracker, is_unchanged
-from ottla.connect.connectors.hl7.json_form import to_json
-from ottla.connect.connectors.hl7.message import Message
 from ottla.connect.connectors.hl7.patient_key import PatientKey
 from ottla.protocol.config_exception import ConfigException
+from ottla.schemas.hl7.json_form import to_json
+from ottla.schemas.hl7.message import Message
 
 
 def _check_encoding(name: str) -> None:

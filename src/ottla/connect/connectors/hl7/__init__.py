@@ -1,1 +1,1 @@
-"""HL7 v2: a parser, its JSON, and connectors for MLLP."""
+"""The connectors for HL7 v2 over MLLP."""

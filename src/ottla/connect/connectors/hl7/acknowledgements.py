@@ -3,9 +3,9 @@
 import re
 from typing import Final, Literal, NamedTuple
 
-from ottla.connect.connectors.hl7.delimiters import STANDARD
-from ottla.connect.connectors.hl7.errors import Hl7Error
-from ottla.connect.connectors.hl7.message import Message, Segment
+from ottla.schemas.hl7.delimiters import STANDARD
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.message import Message, Segment
 
 Mode = Literal["requested", "both", "original"]
 CODES: Final = ("AA", "AE", "AR", "CA", "CE", "CR")

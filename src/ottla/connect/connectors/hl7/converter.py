@@ -6,9 +6,10 @@ from ottla import __version__
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.schema import Schema
 from ottla.connect.api.settings import setting
-from ottla.connect.connectors.hl7.charsets import check_encoding
-from ottla.connect.connectors.hl7.json_form import as_message, to_json
-from ottla.connect.connectors.hl7.message import Message
+from ottla.connect.connectors.hl7.data_errors import as_data_error
+from ottla.schemas.hl7.charsets import check_encoding
+from ottla.schemas.hl7.json_form import as_message, to_json
+from ottla.schemas.hl7.message import Message
 
 
 class Hl7Converter(Converter):
@@ -21,7 +22,9 @@ class Hl7Converter(Converter):
     """The encoding of messages whose MSH-18 is empty or `ASCII`. With `utf-8`, other bytes are Latin-1."""
 
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
-        return None if value is None else as_message(value).to_bytes()
+        with as_data_error():
+            return None if value is None else as_message(value).to_bytes()
 
     def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
-        return None, None if data is None else to_json(Message.parse(data, self.encoding))
+        with as_data_error():
+            return None, None if data is None else to_json(Message.parse(data, self.encoding))

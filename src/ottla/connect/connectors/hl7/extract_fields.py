@@ -5,8 +5,9 @@ from ottla.connect.api.records import Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.settings import setting
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.connectors.hl7.json_form import as_message
-from ottla.connect.connectors.hl7.message import parse_path
+from ottla.connect.connectors.hl7.data_errors import as_data_error
+from ottla.schemas.hl7.json_form import as_message
+from ottla.schemas.hl7.message import parse_path
 
 
 def _paths(entries: list[str]) -> dict[str, str]:
@@ -37,7 +38,8 @@ class ExtractHl7Fields(Transformation):
     def apply(self, record: Record) -> Record:
         if record.value is None:
             return record
-        get = as_message(record.value).get
+        with as_data_error():
+            get = as_message(record.value).get
         row = {
             name: None if (text := get(path)) in ("", '""') else text for name, path in self._paths.items()
         }

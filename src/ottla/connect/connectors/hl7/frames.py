@@ -3,7 +3,7 @@
 import re
 from typing import Final, NamedTuple
 
-from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, VALUE_TOO_LONG, Hl7Error
+from ottla.schemas.hl7.errors import SEGMENT_SEQUENCE_ERROR, VALUE_TOO_LONG, Hl7Error
 
 _START: Final = b"\x0b"
 _MARK: Final = re.compile(b"\x0b(?=MSH)|\x1c[\r\n]")

@@ -1,7 +1,7 @@
 """The key of a message, which keeps the messages of one patient in order."""
 
 from ottla.connect.api.settings import Configurable, setting
-from ottla.connect.connectors.hl7.message import Message, parse_path
+from ottla.schemas.hl7.message import Message, parse_path
 
 _NO_VALUE = ("", '""')
 

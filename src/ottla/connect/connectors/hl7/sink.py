@@ -13,13 +13,14 @@ from ottla.connect.api.records import SinkRecord
 from ottla.connect.api.settings import not_empty, setting
 from ottla.connect.connectors.hl7.acknowledgements import Acknowledgement, codes_for, read_acknowledgement
 from ottla.connect.connectors.hl7.connection import Connection
-from ottla.connect.connectors.hl7.errors import Hl7Error
+from ottla.connect.connectors.hl7.data_errors import as_data_error
 from ottla.connect.connectors.hl7.frames import FrameDecoder, framed
-from ottla.connect.connectors.hl7.json_form import as_message
-from ottla.connect.connectors.hl7.message import Message, Segment
 from ottla.connect.connectors.outcomes import Outcomes
 from ottla.connect.connectors.tls_keys import TlsClientKeys
 from ottla.protocol.config_exception import ConfigException
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.json_form import as_message
+from ottla.schemas.hl7.message import Message, Segment
 
 _ANSWER_BYTES_MAX: Final = 2**20
 _IDS_PER_CONNECTION_MAX: Final = 100_000
@@ -75,7 +76,8 @@ class MllpSink(Sink, TlsClientKeys):
         for record in self._outcomes.pending(records):
             try:
                 if record.value is not None:
-                    await self._deliver(self._prepare(as_message(record.value)))
+                    with as_data_error():
+                        await self._deliver(self._prepare(as_message(record.value)))
             except DataError as error:
                 self._outcomes.add(record, error)
                 raise

@@ -15,15 +15,15 @@ from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.settings import not_empty, setting
 from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, codes_for, header_of
-from ottla.connect.connectors.hl7.charsets import check_encoding
 from ottla.connect.connectors.hl7.connection import Connection
-from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
-from ottla.connect.connectors.hl7.json_form import to_json
-from ottla.connect.connectors.hl7.message import Message
 from ottla.connect.connectors.hl7.patient_key import PatientKey
 from ottla.connect.connectors.hl7.repeats import Repeats, digest_of, is_offset, position_of
 from ottla.connect.connectors.tls_keys import TlsServerKeys
+from ottla.schemas.hl7.charsets import check_encoding
+from ottla.schemas.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
+from ottla.schemas.hl7.json_form import to_json
+from ottla.schemas.hl7.message import Message
 from ottla.web.listeners import Listener, bind
 from ottla.web.tls import listener_context
 

@@ -4,7 +4,7 @@ import codecs
 import re
 from typing import Final
 
-from ottla.connect.connectors.hl7.errors import TABLE_VALUE_NOT_FOUND, Hl7Error
+from ottla.schemas.hl7.errors import TABLE_VALUE_NOT_FOUND, Hl7Error
 
 _WIDE: Final = {
     "BIG5": "big5",

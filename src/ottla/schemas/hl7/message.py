@@ -6,10 +6,10 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Final, NamedTuple, Self
 
-from ottla.connect.connectors.hl7.charsets import declared_encoding, decode
-from ottla.connect.connectors.hl7.delimiters import Delimiters, delimiters_of
-from ottla.connect.connectors.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
-from ottla.connect.connectors.hl7.names import SEGMENT_NAMES
+from ottla.schemas.hl7.charsets import declared_encoding, decode
+from ottla.schemas.hl7.delimiters import Delimiters, delimiters_of
+from ottla.schemas.hl7.errors import SEGMENT_SEQUENCE_ERROR, Hl7Error
+from ottla.schemas.hl7.names import SEGMENT_NAMES
 
 BLANKS: Final = "\r\n \t\0\x1a"
 _HEADER: Final = re.compile(rb"(\xef\xbb\xbf)?([\r\n \t]*)(MSH[!-~][^\r\n]*)")

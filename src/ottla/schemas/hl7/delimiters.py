@@ -4,7 +4,7 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from ottla.connect.connectors.hl7.errors import Hl7Error
+from ottla.schemas.hl7.errors import Hl7Error
 
 _CONTROLS: Final = "\r\x0b\x1c"
 """They would end a segment or a frame."""

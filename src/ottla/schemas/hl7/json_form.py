@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.connect.connectors.hl7.charsets import check_encoding, declared_encoding
-from ottla.connect.connectors.hl7.delimiters import STANDARD, Delimiters, delimiters_of
-from ottla.connect.connectors.hl7.errors import Hl7Error
-from ottla.connect.connectors.hl7.message import BLANKS, Message, Segment
-from ottla.connect.connectors.hl7.names import NO_NAMES, SEGMENT_NAMES, Name, Names
+from ottla.schemas.hl7.charsets import check_encoding, declared_encoding
+from ottla.schemas.hl7.delimiters import STANDARD, Delimiters, delimiters_of
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.message import BLANKS, Message, Segment
+from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES, Name, Names
 
 _UNNAMED: Final = Name("")
 _GAPS_MAX: Final = 2**22

@@ -2,15 +2,13 @@
 
 from typing import Final
 
-from ottla.connect.api.errors import DataError
-
 SEGMENT_SEQUENCE_ERROR: Final = 100
 DATA_TYPE_ERROR: Final = 102
 TABLE_VALUE_NOT_FOUND: Final = 103
 VALUE_TOO_LONG: Final = 104
 
 
-class Hl7Error(DataError):
+class Hl7Error(Exception):
     """A message is wrong. The text has no part of it, and `code` is from HL7's table 0357."""
 
     def __init__(self, text: str, code: int = DATA_TYPE_ERROR) -> None:

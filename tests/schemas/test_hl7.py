@@ -1,0 +1,105 @@
+"""The parser and the JSON of messages."""
+
+import json
+from typing import Any
+
+import pytest
+from hypothesis import given, settings
+
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.json_form import from_json, to_json
+from ottla.schemas.hl7.message import Message
+from tests.schemas.hl7_samples import ANY_BYTES, ODD, admission
+
+
+def through_json(data: bytes) -> bytes:
+    return from_json(json.loads(json.dumps(to_json(Message.parse(data))))).to_bytes()
+
+
+@pytest.mark.parametrize("data", ODD)
+def test_a_message_is_written_back_byte_for_byte(data: bytes) -> None:
+    assert Message.parse(data).to_bytes() == through_json(data) == data
+
+
+def test_the_json_has_names_and_a_list_for_each_field_that_may_repeat() -> None:
+    pid = to_json(Message.parse(admission()))["segments"][2]
+    assert pid["names"] == [{"family": "Doe", "given": "Jane"}]
+    assert pid["ids"][0] == {"id": "77", "authority": "STATE", "type": "SS"}
+    assert pid["born"] == "19800203"
+
+
+@pytest.mark.parametrize(
+    ("written", "meant"),
+    [
+        (r"a\F\\S\\T\\R\\E\b", "a|^&~\\b"),
+        (r"a\.br\b", "a\nb"),
+        (r"\XC3BC\ \H\a", r"ü \H\a"),
+        ("C:\\x", "C:\\x"),
+    ],
+)
+def test_escapes_are_resolved(written: str, meant: str) -> None:
+    assert Message.parse(admission(name=written)).get("PID-5") == meant
+
+
+def test_a_changed_value_replaces_its_old_spelling_and_can_not_add_a_segment() -> None:
+    value = to_json(Message.parse(admission(name=r"\X41\nn")))
+    value["segments"][2]["names"][0]["family"] = "a|b\rZZZ|c"
+    message = Message.parse(from_json(value).to_bytes())
+    assert (message.get("PID-5"), len(message.segments)) == ("a|b\rZZZ|c", 4)
+
+
+@pytest.mark.parametrize(("charset", "encoding"), [("", "utf-8"), ("", "latin-1"), ("8859/2", "iso8859-2")])
+def test_the_character_set_is_that_of_msh_18_or_is_recognized(charset: str, encoding: str) -> None:
+    data = admission(name="Müller", charset=charset).decode().encode(encoding)
+    assert Message.parse(data).get("PID-5") == "Müller"
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        b"private",
+        b"MSH|private",
+        admission(charset="private"),
+        admission(charset="UNICODE UTF-8") + b"NTE|private\xff",
+        admission(name="a\rprivate"),
+        admission() * 2,
+    ],
+)
+def test_the_error_for_a_wrong_message_does_not_quote_it(data: bytes) -> None:
+    with pytest.raises(Hl7Error) as caught:
+        Message.parse(data)
+    assert "private" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    "segment",
+    [
+        7,
+        {},
+        {"segment": "a\r"},
+        {"segment": "MSH"},
+        {"segment": "PID", "x": ""},
+        {"segment": "PID", "9" * 12: ""},
+    ],
+)
+def test_wrong_json_is_refused(segment: Any) -> None:
+    with pytest.raises(Hl7Error):
+        from_json({"segments": [{"segment": "MSH"}, segment]})
+
+
+@pytest.mark.parametrize(
+    ("end", "text"), [("\r", "Result:\nNEG"), ("\r\n", "a\nMRI\nb"), ("\n", "a\nMRI\nb")]
+)
+def test_a_line_of_a_text_that_looks_like_a_name_begins_no_segment(end: str, text: str) -> None:
+    message = Message.from_text(f"MSH|^~\\&{end}OBX|1|TX|||{text}|mg{end}ROL|1{end}")
+    assert [message.get(each) for each in ("OBX-5", "OBX-6", "ROL-1")] == [text, "mg", "1"]
+
+
+@given(ANY_BYTES)
+@settings(max_examples=100)
+def test_any_bytes_are_refused_or_written_back(data: bytes) -> None:
+    try:
+        message = Message.parse(data)
+    except Hl7Error:
+        return
+    assert message.to_bytes() == through_json(data) == data
