@@ -1,0 +1,103 @@
+"""Writes metrics in Prometheus' text format, version 0.0.4.
+
+    lag = gauge("kafka_consumergroup_lag", "Records not read yet.", [({"topic": "vitals"}, 3)])
+    body = "".join(lines([lag]))
+
+Families and their samples may be generators. `lines` reads them as it goes, so a caller can pause between
+any two lines.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from math import inf
+from typing import Final, Literal, NamedTuple
+
+CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
+
+Labels = Mapping[str, str | int]
+Samples = Iterable[tuple[Labels, float]]
+
+
+class Histogram(NamedTuple):
+    """Observations, counted by size."""
+
+    bounds: Sequence[float]
+    """The upper bounds of the buckets, ascending, without infinity."""
+    counts: Sequence[int]
+    """The observations in each bucket alone. Items beyond `bounds` are above the last bound."""
+    total: float
+    """The sum of all observations."""
+
+
+class Family(NamedTuple):
+    """All samples with one name. A response may have each name only once."""
+
+    name: str
+    kind: Literal["counter", "gauge", "histogram"]
+    help: str
+    samples: Iterable[tuple[Labels, float | Histogram]]
+
+
+def counter(name: str, help_text: str, samples: float | Samples) -> Family:
+    """Return a family of values that only grow. `samples` may be one number, which has no labels."""
+    return Family(name, "counter", help_text, _with_labels(samples))
+
+
+def gauge(name: str, help_text: str, samples: float | Samples) -> Family:
+    """Return a family of current values. `samples` may be one number, which has no labels."""
+    return Family(name, "gauge", help_text, _with_labels(samples))
+
+
+def histogram(name: str, help_text: str, samples: Iterable[tuple[Labels, Histogram]]) -> Family:
+    """Return a family of histograms."""
+    return Family(name, "histogram", help_text, samples)
+
+
+def lines(families: Iterable[Family]) -> Iterator[str]:
+    """Yield the text of `families` line by line, each with its line break."""
+    for name, kind, help_text, samples in families:
+        yield f"# HELP {name} {_escape_help(help_text)}\n"
+        yield f"# TYPE {name} {kind}\n"
+        for labels, value in samples:
+            if isinstance(value, Histogram):
+                yield from _histogram_lines(name, labels, value)
+            else:
+                yield _line(name, labels, value)
+
+
+def _with_labels(samples: float | Samples) -> Samples:
+    return [({}, samples)] if isinstance(samples, int | float) else samples
+
+
+def _histogram_lines(name: str, labels: Labels, value: Histogram) -> Iterator[str]:
+    counts, below = list(value.counts), 0  # a copy, because they may grow between two lines
+    for bound, count in zip(value.bounds, counts, strict=False):
+        below += count
+        yield _line(f"{name}_bucket", {**labels, "le": _number(bound)}, below)
+    yield _line(f"{name}_bucket", {**labels, "le": "+Inf"}, sum(counts))
+    yield _line(f"{name}_sum", labels, value.total)
+    yield _line(f"{name}_count", labels, sum(counts))
+
+
+def _line(name: str, labels: Labels, value: float) -> str:
+    if not labels:
+        return f"{name} {_number(value)}\n"
+    pairs = ",".join([f'{key}="{_escape_label(str(text))}"' for key, text in labels.items()])
+    return f"{name}{{{pairs}}} {_number(value)}\n"
+
+
+def _number(value: float) -> str:
+    if isinstance(value, int):
+        return str(int(value))  # True is 1
+    if -inf < value < inf:
+        return repr(value)
+    return "+Inf" if value > 0 else "-Inf" if value < 0 else "NaN"
+
+
+def _escape_help(text: str) -> str:
+    return text.replace("\\", "\\\\").replace("\n", "\\n")
+
+
+def _escape_label(text: str) -> str:
+    if not text.isascii():
+        text = text.encode(errors="replace").decode()  # one lone surrogate would fail the whole response
+    return _escape_help(text).replace('"', '\\"')
