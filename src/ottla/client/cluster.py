@@ -169,6 +169,12 @@ class Cluster:
         """Called when the coordinator has moved or is unreachable. The next call finds it again."""
         self._coordinators.pop(coordinator, None)
 
+    def disconnect_from(self, node: NodeAddress) -> None:
+        """Close all connections to a node that does not respond, so that calls to any node avoid it."""
+        for channel in self._channels.values():
+            if (channel.host, channel.port) == (node.host, node.port):
+                channel.abort()
+
     def check_open(self) -> None:
         """Raise RuntimeError after `close`."""
         if self.is_closed:

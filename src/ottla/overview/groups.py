@@ -1,31 +1,25 @@
 """Finds out which partitions the members of groups read, and how far behind they are."""
 
 import asyncio
-from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from collections.abc import Mapping
+from typing import Final, NamedTuple
 
 from ottla.client.cluster import Cluster
-from ottla.client.core.admin.committed_offsets import fetch_offsets
-from ottla.client.core.admin.groups import GroupListing, GroupType, NotAConsumerGroup
+from ottla.client.core.admin.groups import GroupListing
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.record_times import record_time
-from ottla.client.core.admin.share_groups import describe_share_group, fetch_share_offsets
-from ottla.client.core.admin.streams_groups import describe_streams_group
-from ottla.client.core.cluster_view import NO_LEADER
-from ottla.client.groups import all_groups, described_group
-from ottla.client.offsets import find_offsets
+from ottla.client.core.cluster_view import ClusterView
 from ottla.client.ports import wall_ms
+from ottla.overview.brokers import FAILURES, Brokers, call_once, known_offsets, probe_brokers
 from ottla.overview.findings import NotFound, Suggestion
-from ottla.protocol.errors import ErrorCode, KafkaError
+from ottla.overview.group_coordinator import CoordinatedGroup, Member, Position, groups_of
+from ottla.overview.text import Text
+from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 
-
-class Reader(NamedTuple):
-    """A member that reads a partition."""
-
-    member_id: str
-    client_id: str
-    host: str
+OFFSETS_TOPIC: Final = "__consumer_offsets"
+_DELAYS_S: Final = 0.5
+"""Time for reading the timestamps of the records that wait. Those of the largest lags are read first."""
 
 
 class Progress(NamedTuple):
@@ -35,38 +29,37 @@ class Progress(NamedTuple):
     end: int | None
     lag: int | None
     """Number of records that are not processed yet."""
-    readers: tuple[Reader, ...]
+    readers: tuple[Member, ...]
     behind_ms: int | None = None
     """The age of the first record that is not processed yet."""
 
 
-class Membership(NamedTuple):
-    """The members of a group, and the readers of each partition."""
-
-    members: tuple[str, ...]
-    readers: Mapping[TopicPartition, tuple[Reader, ...]]
-
-
-class Position(NamedTuple):
-    """Offset of the first unprocessed record. `lag` is None if it follows from the end of the log."""
-
-    offset: int
-    lag: int | None = None
-
-
 class GroupProgress(NamedTuple):
-    """A group. `members` is None if it has no partitions, like that of Connect workers."""
+    """A group. `members` has their ids. It is None after an error, and for groups such as Connect's."""
 
     listing: GroupListing
     members: tuple[str, ...] | None
     partitions: Mapping[TopicPartition, Progress]
     unowned: int = 0
     """Number of partitions that no member reads, although members read other partitions of their topic."""
+    member_details: tuple[Member, ...] = ()
+    coordinator: int = -1
+    error: str | None = None
+    """Why the members or the offsets are unknown."""
 
     @property
     def lag(self) -> int | None:
         known = [each.lag for each in self.partitions.values() if each.lag is not None]
         return sum(known) if known else None
+
+    @property
+    def behind_ms(self) -> int | None:
+        known = [each.behind_ms for each in self.partitions.values() if each.behind_ms is not None]
+        return max(known, default=None)
+
+    @property
+    def topics(self) -> list[str]:
+        return sorted({name.topic for name in self.partitions})
 
 
 class GroupsState(NamedTuple):
@@ -75,129 +68,153 @@ class GroupsState(NamedTuple):
     groups: list[GroupProgress]
     is_one: bool
     now_ms: int
+    gap: Text | None = None
+    """Why groups may be missing in the list."""
+    brokers: Brokers = Brokers(frozenset(), frozenset())
 
 
 async def fetch_groups(cluster: Cluster, name: str | None) -> GroupsState:
-    """Get the state of all groups, or of one. Raises ApiError, CallTimedOut, NotFound."""
-    listed = sorted(await all_groups(cluster))
-    wanted = [each for each in listed if name in (None, each.id)]
-    if name is not None and not wanted:
-        raise NotFound(f"There is no group {name}.", Suggestion("To list all:", ("groups", cluster.address)))
-    groups = [await _fetch_group(cluster, each) for each in wanted]
+    """Get the state of all groups, or of one. Raises ApiError, CallTimedOut, NotFound.
+
+    The number of requests depends on the number of brokers, and hardly on that of groups.
+    """
+    brokers = await probe_brokers(cluster)
+    nodes = sorted(brokers.responding)
+    answers = await asyncio.gather(*(_groups_or_none(cluster, node, name) for node in nodes))
+    failed = brokers.silent | {node for node, answer in zip(nodes, answers, strict=True) if answer is None}
+    by_id = {each.listing.id: each for answer in answers for each in answer or ()}
+    found = [by_id[id_] for id_ in sorted(by_id)]
+    view = await cluster.refresh({OFFSETS_TOPIC}.union(*map(_topics, found)))
+    gap = _gap(view, failed)
+    if name is not None and not found:
+        raise _not_found(name, gap, cluster.address)
+    groups = await _with_offsets(cluster, brokers, found)
     now_ms = wall_ms()
     if name is not None:
-        groups = [await _with_delays(cluster, each, now_ms) for each in groups]
-    return GroupsState(groups, name is not None, now_ms)
+        groups = [await with_delays(cluster, brokers, each, now_ms) for each in groups]
+    return GroupsState(groups, name is not None, now_ms, gap, brokers)
 
 
-async def _fetch_group(cluster: Cluster, listing: GroupListing) -> GroupProgress:
-    fetch_members = {GroupType.STREAMS: _streams_members, GroupType.SHARE: _share_members}
+async def _groups_or_none(cluster: Cluster, node: int, name: str | None) -> list[CoordinatedGroup] | None:
     try:
-        members, readers = await fetch_members.get(listing.type, _consumers)(cluster, listing.id)
-    except NotAConsumerGroup:
-        return GroupProgress(listing, None, {})
-    positions = await _positions(cluster, listing)
-    view = await cluster.refresh({name.topic for name in (*positions, *readers)})
-    read = {
-        TopicPartition(topic, number)
-        for topic in {name.topic for name in readers}
-        for number in view.partitions_of(topic)
+        return await groups_of(cluster, node, name)
+    except FAILURES:
+        return None
+
+
+def _topics(group: CoordinatedGroup) -> set[str]:
+    members = group.members or ()
+    named = {topic for each in members for topic in each.topics}
+    return named | {
+        name.topic for names in (group.positions, *(m.assignment for m in members)) for name in names
     }
-    unowned = read - readers.keys()
-    names = positions.keys() | readers.keys() | unowned
-    ends = await _offsets(cluster, names, LATEST)
-    starts = await _offsets(cluster, unowned - positions.keys(), EARLIEST)
+
+
+def _gap(view: ClusterView, failed: frozenset[int]) -> Text | None:
+    if failed:
+        return Text(
+            "Broker {ids} does not list its groups now.|Brokers {ids} do not list their groups now.",
+            ids=", ".join(map(str, sorted(failed))),
+            n=len(failed),
+        )
+    shards = [TopicPartition(OFFSETS_TOPIC, number) for number in view.partitions_of(OFFSETS_TOPIC)]
+    if any(view.leader(each) not in view.nodes for each in shards):
+        return Text("Some groups have no coordinator: partitions of __consumer_offsets are offline.")
+    return None
+
+
+def _not_found(name: str, gap: Text | None, bootstrap: str) -> NotFound:
+    if gap is not None:
+        return NotFound(
+            Text("The group {name} was not found. {gap}", name=name, gap=gap),
+            Suggestion(Text("To see what is wrong:"), ("cluster", bootstrap)),
+        )
+    return NotFound(
+        Text("There is no group {name}.", name=name), Suggestion(Text("To list all:"), ("groups", bootstrap))
+    )
+
+
+async def _with_offsets(
+    cluster: Cluster, brokers: Brokers, groups: list[CoordinatedGroup]
+) -> list[GroupProgress]:
+    readers = [_readers(cluster.view, group) for group in groups]
+    names: set[TopicPartition] = set()
+    untouched: set[TopicPartition] = set()
+    for group, its in zip(groups, readers, strict=True):
+        names.update(group.positions, its)
+        untouched.update(name for name, owners in its.items() if not owners and name not in group.positions)
+    ends = await known_offsets(cluster, brokers, names, LATEST)
+    starts = await known_offsets(cluster, brokers, untouched, EARLIEST)
+    return [_group(group, its, starts, ends) for group, its in zip(groups, readers, strict=True)]
+
+
+def _readers(view: ClusterView, group: CoordinatedGroup) -> dict[TopicPartition, tuple[Member, ...]]:
+    """Return the readers of all partitions of the topics that members read. Share groups have several."""
+    readers: dict[TopicPartition, tuple[Member, ...]] = {}
+    for member in group.members or ():
+        for name in member.assignment:
+            readers[name] = (*readers.get(name, ()), member)
+    for topic in {name.topic for name in readers}:
+        for number in view.partitions_of(topic):
+            readers.setdefault(TopicPartition(topic, number), ())
+    return readers
+
+
+def _group(
+    group: CoordinatedGroup,
+    readers: Mapping[TopicPartition, tuple[Member, ...]],
+    starts: Mapping[TopicPartition, int],
+    ends: Mapping[TopicPartition, int],
+) -> GroupProgress:
     partitions = {
-        name: _progress(positions.get(name), ends.get(name), readers.get(name, ())) for name in sorted(names)
+        name: _progress(group.positions.get(name), starts.get(name), ends.get(name), readers.get(name, ()))
+        for name in sorted(group.positions.keys() | readers.keys())
     }
-    for name in starts.keys() & ends.keys():
-        partitions[name] = partitions[name]._replace(lag=ends[name] - starts[name])
-    return GroupProgress(listing, members, partitions, len(unowned))
+    return GroupProgress(
+        group.listing,
+        members=None if group.members is None else tuple(each.member_id for each in group.members),
+        partitions=partitions,
+        unowned=sum(not each for each in readers.values()),
+        member_details=group.members or (),
+        coordinator=group.coordinator,
+        error=None if group.error is None else str(group.error),
+    )
 
 
-def _progress(position: Position | None, end: int | None, readers: tuple[Reader, ...]) -> Progress:
+def _progress(
+    position: Position | None, start: int | None, end: int | None, readers: tuple[Member, ...]
+) -> Progress:
     if position is None:
-        return Progress(None, end, None, readers)
+        return Progress(None, end, None if readers or start is None or end is None else end - start, readers)
     lag = position.lag
     if lag is None and end is not None:
         lag = max(0, end - position.offset)
     return Progress(position.offset, end, lag, readers)
 
 
-async def _positions(cluster: Cluster, listing: GroupListing) -> dict[TopicPartition, Position]:
-    if listing.type is GroupType.SHARE:
-        started = await cluster.call(fetch_share_offsets(listing.id))
-        return {
-            name: Position(each.start_offset, each.lag) for name, each in started.items() if each is not None
-        }
-    committed = await cluster.call(fetch_offsets(listing.id, None))
-    return {name: Position(each.offset) for name, each in committed.items()}
-
-
-async def _consumers(cluster: Cluster, group: str) -> Membership:
-    members = (await described_group(cluster, group)).members
-    readers = {
-        name: (Reader(each.id, each.client_id, each.host),) for each in members for name in each.assignment
-    }
-    return Membership(tuple(each.id for each in members), readers)
-
-
-async def _share_members(cluster: Cluster, group: str) -> Membership:
-    """Several members can read a partition."""
-    members = (await cluster.call(describe_share_group(group))).members
-    readers = dict[TopicPartition, tuple[Reader, ...]]()
-    for member in members:
-        for name in member.assignment:
-            readers[name] = (*readers.get(name, ()), Reader(member.id, member.client_id, member.host))
-    return Membership(tuple(each.id for each in members), readers)
-
-
-async def _streams_members(cluster: Cluster, group: str) -> Membership:
-    """A member reads the source topics of its active tasks."""
-    described = await cluster.call(describe_streams_group(group))
-    sources = {each.id: [*each.source_topics, *each.repartition_topics] for each in described.subtopologies}
-    readers = {
-        TopicPartition(topic, number): (Reader(member.id, member.client_id, member.host),)
-        for member in described.members
-        for subtopology, numbers in member.tasks.active.items()
-        for topic in sources.get(subtopology, ())
-        for number in numbers
-    }
-    return Membership(tuple(each.id for each in described.members), readers)
-
-
-async def _offsets(
-    cluster: Cluster, partitions: Iterable[TopicPartition], timestamp: int
-) -> dict[TopicPartition, int]:
-    led = {partition: timestamp for partition in partitions if cluster.view.leader(partition) != NO_LEADER}
-    found = (await find_offsets(cluster, led)).results if led else {}
-    return {
-        topic_partition: each.offset
-        for topic_partition, each in found.items()
-        if each.error is ErrorCode.NONE
-    }
-
-
-async def _with_delays(cluster: Cluster, group: GroupProgress, now_ms: int) -> GroupProgress:
-    """Add how long the first record of each partition has waited."""
-    delays = await asyncio.gather(
-        *(_delay_ms(cluster, name, each, now_ms) for name, each in group.partitions.items())
-    )
-    partitions = {
-        name: each._replace(behind_ms=delay_ms)
-        for (name, each), delay_ms in zip(group.partitions.items(), delays, strict=True)
-    }
+async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, now_ms: int) -> GroupProgress:
+    """Add how long the first record of each partition has waited, as far as half a second allows."""
+    partitions, loop = dict(group.partitions), asyncio.get_running_loop()
+    deadline_s = loop.time() + _DELAYS_S
+    for name, each in sorted(partitions.items(), key=lambda pair: -(pair[1].lag or 0)):
+        if each.lag == 0:
+            partitions[name] = each._replace(behind_ms=0)
+        elif each.lag and each.end is not None and loop.time() < deadline_s:
+            first = each.end - each.lag  # in a share group, earlier records than this can be open
+            written_ms = await time_of_record(cluster, brokers, name, first)
+            if written_ms is not None:
+                partitions[name] = each._replace(behind_ms=max(0, now_ms - written_ms))
     return group._replace(partitions=partitions)
 
 
-async def _delay_ms(
-    cluster: Cluster, partition: TopicPartition, progress: Progress, now_ms: int
+async def time_of_record(
+    cluster: Cluster, brokers: Brokers, partition: TopicPartition, offset: int
 ) -> int | None:
-    if not progress.lag or progress.end is None:
-        return progress.lag
-    first = progress.end - progress.lag  # in a share group, earlier records than this can be open
+    """Return the timestamp of the first record at or after `offset`, or None if it can't be read."""
+    leader = cluster.view.leader(partition)
+    if leader not in brokers.responding:
+        return None
     try:
-        written_ms = await cluster.call(record_time(cluster.view.leader(partition), partition, first))
+        return await call_once(cluster, record_time(leader, partition, offset))
     except KafkaError:  # such as OFFSET_OUT_OF_RANGE, or a topic that the user may not read
         return None
-    return None if written_ms is None else max(0, now_ms - written_ms)

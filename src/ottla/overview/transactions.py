@@ -10,6 +10,7 @@ from ottla.client.offsets import find_offsets
 from ottla.client.ports import wall_ms
 from ottla.client.transactions import all_transactions, producers_of
 from ottla.overview.findings import Finding, Severity, Suggestion
+from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
@@ -86,8 +87,8 @@ def findings(state: TransactionsState) -> list[Finding]:
         *("transactions", "--bootstrap-server", state.address, "abort", "--topic", topic),
         *("--partition", str(partition), "--start-offset", str(start_offset)),
     )
-    what = "No coordinator knows the transactions without an id, so nothing will end them."
-    return [Finding(Severity.BAD, what, Suggestion("To abort one:", command))]
+    what = Text("No coordinator knows the transactions without an id, so nothing will end them.")
+    return [Finding(Severity.BAD, what, Suggestion(Text("To abort one:"), command))]
 
 
 async def _hanging(

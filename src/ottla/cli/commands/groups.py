@@ -28,6 +28,8 @@ def run(arguments: list[str]) -> int:
 
 
 def screen(state: GroupsState, paint: Paint) -> list[str]:
+    if not state.is_one and state.gap is not None:
+        return [*(_all(state.groups, paint) if state.groups else ()), paint(state.gap, Colour.YELLOW)]
     if not state.groups:
         return ["There are no groups yet. A group is created when a consumer with a group.id subscribes."]
     return _one(state.groups[0], state.now_ms, paint) if state.is_one else _all(state.groups, paint)
@@ -42,7 +44,7 @@ def _all(groups: list[GroupProgress], paint: Paint) -> list[str]:
             "?" if each.members is None else len(each.members),
             len(each.partitions),
             number_text(each.lag),
-            ", ".join(sorted({topic_partition.topic for topic_partition in each.partitions})),
+            ", ".join(each.topics),
         )
         for each in groups
     ]
@@ -69,6 +71,8 @@ def _one(group: GroupProgress, now_ms: int, paint: Paint) -> list[str]:
         at = datetime.fromtimestamp(last.since_ms // 1000, UTC).astimezone()
         ago = duration_text(max(0, now_ms - last.since_ms))
         head.append(f"Last rebalance: {at:%Y-%m-%d %H:%M:%S}, {ago} ago. Reason: {last.reason}")
+    if group.error is not None:
+        head.append(paint(f"The coordinator did not describe the group: {group.error}", Colour.RED))
     titles = ("TOPIC", "PARTITION", "CURRENT OFFSET", "END OFFSET", "LAG", "BEHIND", "CLIENT ID", "HOST")
     return [*head, *(["", *table(titles, rows)] if rows else [])]
 

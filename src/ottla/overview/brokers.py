@@ -1,0 +1,100 @@
+"""Calls that give up soon, so that a broker that is down or frozen delays no answer about the others."""
+
+import asyncio
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple, TypeVar
+
+from ottla.client.attempt import CallTimedOut
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.offsets import list_offsets
+from ottla.client.core.call import ANYONE, Call, Node, RetriableError, Target
+from ottla.client.core.cluster_view import NodeAddress, metadata_request
+from ottla.net.channel import Disconnected
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+Result = TypeVar("Result")
+FAILURES: Final = (ApiError, CallTimedOut, UnsupportedVersion)
+"""What `call_once` raises."""
+_PROBE_S: Final = 2.0
+_ANSWER_S: Final = 5.0
+
+
+class Brokers(NamedTuple):
+    """The ids of the brokers that the metadata lists. Fenced brokers are not among them."""
+
+    responding: frozenset[int]
+    silent: frozenset[int]
+
+
+async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _ANSWER_S) -> Result:
+    """Make a call without retries. Raises ApiError, CallTimedOut, UnsupportedVersion.
+
+    A timeout closes the connection, so that later calls to any broker do not choose the frozen one.
+    """
+    try:
+        async with asyncio.timeout(timeout_s):
+            channel = await cluster.channel(call.to)
+        version = call.version_max and min(call.version_max, channel.connection.version_of(call.request))
+        return call.read(await channel.request(call.request, version=version, timeout_s=timeout_s))
+    except (Disconnected, TimeoutError) as error:
+        raise CallTimedOut(f"The broker did not answer. Call: {call.name}") from error
+    except RetriableError as error:
+        raise ApiError(error.code, error.message) from None
+
+
+async def probe_brokers(cluster: Cluster) -> Brokers:
+    """Find out which brokers respond, and update the nodes of the view. Raises CallTimedOut if none does."""
+    # The connection to a bootstrap address may lead to a frozen broker too.
+    probed, _ = await asyncio.gather(
+        _probe(cluster, list(cluster.view.nodes.values())), _responds(cluster, ANYONE)
+    )
+    if not any(probed.values()):
+        probed = {}
+    await cluster.refresh([])
+    probed |= await _probe(cluster, [node for node in cluster.view.nodes.values() if node.id not in probed])
+    responding = frozenset(node for node in cluster.view.nodes if probed.get(node))
+    return Brokers(responding, frozenset(cluster.view.nodes.keys() - responding))
+
+
+async def _probe(cluster: Cluster, nodes: Sequence[NodeAddress]) -> dict[int, bool]:
+    answers = await asyncio.gather(*(_responds(cluster, Node(node.id)) for node in nodes))
+    for node, responds in zip(nodes, answers, strict=True):
+        if not responds:
+            cluster.disconnect_from(node)
+    return {node.id: responds for node, responds in zip(nodes, answers, strict=True)}
+
+
+async def _responds(cluster: Cluster, target: Target) -> bool:
+    try:
+        return await call_once(
+            cluster, Call("metadata", target, metadata_request([]), lambda _: True), _PROBE_S
+        )
+    except CallTimedOut:
+        return False
+
+
+async def known_offsets(
+    cluster: Cluster,
+    brokers: Brokers,
+    partitions: Iterable[TopicPartition],
+    timestamp: int,
+    *,
+    read_committed: bool = False,
+) -> dict[TopicPartition, int]:
+    """Find offsets with one request to each leader in the view. Partitions without an answer are left out."""
+    led: dict[int, dict[TopicPartition, int]] = {}
+    for partition in partitions:
+        if (leader := cluster.view.leader(partition)) in brokers.responding:
+            led.setdefault(leader, {})[partition] = timestamp
+
+    async def of_leader(leader: int, wanted: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
+        try:
+            found = await call_once(cluster, list_offsets(leader, wanted, read_committed=read_committed))
+        except FAILURES:
+            return {}
+        return {name: each.offset for name, each in found.items() if each.error is ErrorCode.NONE}
+
+    answers = await asyncio.gather(*(of_leader(*each) for each in led.items()))
+    return {name: offset for answer in answers for name, offset in answer.items()}
