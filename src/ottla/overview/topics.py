@@ -1,16 +1,17 @@
 """The state of topics: records, sizes and problems."""
 
+import asyncio
 import difflib
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from ottla.client.cluster import Cluster
-from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.topics import DescribedPartition, list_topics
-from ottla.client.offsets import find_offsets
 from ottla.client.topic_descriptions import described_topics
+from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
+from ottla.overview.disks import Disk, fetch_disks
 from ottla.overview.findings import NotFound, Suggestion
-from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 
@@ -48,6 +49,7 @@ class TopicsState(NamedTuple):
 
 async def fetch_topics(cluster: Cluster, name: str | None) -> TopicsState:
     """Get the state of all topics, or of one. Raises ApiError, CallTimedOut, NotFound."""
+    brokers = await probe_brokers(cluster)
     names = sorted(topic.name for topic in await cluster.call(list_topics()))
     if name is not None and name not in names:
         raise _not_found(name, names, cluster.address)
@@ -55,12 +57,29 @@ async def fetch_topics(cluster: Cluster, name: str | None) -> TopicsState:
     partitions = {
         TopicPartition(topic.name, each.partition): each for topic in described for each in topic.partitions
     }
-    starts, ends = [await _offsets(cluster, partitions, time) for time in (EARLIEST, LATEST)]
-    sizes = await _sizes(cluster, partitions)
-    found: dict[str, list[PartitionState]] = {each: [] for each in names if name in (None, each)}
+    disks = await fetch_disks(cluster, brokers.responding)
+    return TopicsState(
+        cluster.address, await by_topic(cluster, brokers, partitions, disks), is_one=name is not None
+    )
+
+
+async def by_topic(
+    cluster: Cluster,
+    brokers: Brokers,
+    partitions: Mapping[TopicPartition, DescribedPartition],
+    disks: Iterable[Disk],
+) -> dict[str, list[PartitionState]]:
+    """Add offsets and sizes to partitions, and sort them."""
+    await cluster.refresh({name.topic for name in partitions})
+    starts, ends = await asyncio.gather(
+        *(known_offsets(cluster, brokers, partitions, time) for time in (EARLIEST, LATEST))
+    )
+    sizes = {(disk.broker, name): size for disk in disks for name, size in disk.sizes.items()}
+    found: dict[str, list[PartitionState]] = {}
     for at, each in sorted(partitions.items()):
-        found[at.topic].append(PartitionState(at, each, starts.get(at), ends.get(at), sizes.get(at)))
-    return TopicsState(cluster.address, found, is_one=name is not None)
+        size = None if each.leader is None else sizes.get((each.leader, at))
+        found.setdefault(at.topic, []).append(PartitionState(at, each, starts.get(at), ends.get(at), size))
+    return found
 
 
 def create_command(bootstrap: str, name: str) -> tuple[str, ...]:
@@ -75,28 +94,3 @@ def _not_found(name: str, names: list[str], bootstrap: str) -> NotFound:
         Suggestion(f"Did you mean {near[0]}?") if near else Suggestion("To list all:", ("topics", bootstrap)),
         Suggestion("To create it:", create_command(bootstrap, name)),
     )
-
-
-async def _offsets(
-    cluster: Cluster, partitions: dict[TopicPartition, DescribedPartition], time: int
-) -> dict[TopicPartition, int]:
-    led = {name: time for name, each in partitions.items() if each.leader is not None}
-    found = (await find_offsets(cluster, led)).results if led else {}
-    return {name: each.offset for name, each in found.items() if each.error is ErrorCode.NONE}
-
-
-async def _sizes(
-    cluster: Cluster, partitions: dict[TopicPartition, DescribedPartition]
-) -> dict[TopicPartition, int]:
-    led: dict[int, list[TopicPartition]] = {}
-    for name, each in partitions.items():
-        if each.leader is not None:
-            led.setdefault(each.leader, []).append(name)
-    described = await cluster.call_all(describe_log_dirs(*each) for each in led.items())
-    return {
-        name: replica.size
-        for directories in described
-        for directory in directories
-        for name, replica in directory.replicas.items()
-        if not replica.is_future
-    }

@@ -12,7 +12,8 @@ from ottla.net.client_settings import ClientSettings
 from ottla.net.config_providers import resolve_variables
 from ottla.protocol.config_exception import ConfigException, invalid
 from ottla.schemas.subjects.config import LEVELS
-from ottla.web.listeners import Listener, parse_listener
+from ottla.web.config_values import choice, flag, listeners, names
+from ottla.web.listeners import Listener
 
 DEFAULTS: Final = {
     "listeners": "http://localhost:8081",
@@ -56,19 +57,19 @@ class RegistryConfig:
         for key in keys.keys() - DEFAULTS.keys() - {_OF_CLIENTS + each for each in client}:
             if not key.startswith(("ssl.", "config.providers")):
                 _log.warning("The registry does not use the key %s.", key)
-        servers = [each.rpartition("://")[2] for each in _list(client.pop("bootstrap.servers"))]
+        servers = [each.rpartition("://")[2] for each in names(client.pop("bootstrap.servers"))]
         return cls(
             properties=keys,
-            listeners=_listeners(keys["listeners"]),
+            listeners=listeners(keys["listeners"]),
             client={"bootstrap_servers": servers, "properties": client},
             topic=keys["kafkastore.topic"],
             replication_factor=_positive(keys, "kafkastore.topic.replication.factor"),
             timeout_ms=_positive(keys, "kafkastore.timeout.ms"),
-            level=_choice(keys, "schema.compatibility.level", LEVELS),
-            has_mutable_modes=_choice(keys, "mode.mutability", ("TRUE", "FALSE")) == "TRUE",
-            allowed_origins=_list(keys["access.control.allow.origin"]),
+            level=choice(keys, "schema.compatibility.level", LEVELS),
+            has_mutable_modes=flag(keys, "mode.mutability"),
+            allowed_origins=names(keys["access.control.allow.origin"]),
             password_file=Path(text) if (text := keys["rest.password.file"]) else None,
-            is_behind_proxy=_choice(keys, "rest.behind.proxy", ("TRUE", "FALSE")) == "TRUE",
+            is_behind_proxy=flag(keys, "rest.behind.proxy"),
         )
 
     def client_settings(self) -> ClientSettings:
@@ -79,24 +80,7 @@ class RegistryConfig:
             raise ConfigException(str(error)) from None
 
 
-def _listeners(text: str) -> list[Listener]:
-    try:
-        return [parse_listener(each) for each in text.split(",")]
-    except ValueError as error:
-        raise invalid("listeners", text, str(error)) from None
-
-
-def _list(text: str) -> list[str]:
-    return [each.strip() for each in text.split(",") if each.strip()]
-
-
 def _positive(keys: Mapping[str, str], key: str) -> int:
     if not (keys[key].isascii() and keys[key].isdecimal() and 0 < int(keys[key][:11]) < 2**31):
         raise invalid(key, keys[key], "Value must be a number of at least 1")
     return int(keys[key])
-
-
-def _choice(keys: Mapping[str, str], key: str, choices: tuple[str, ...]) -> str:
-    if keys[key].upper() not in choices:
-        raise invalid(key, keys[key], f"String must be one of: {', '.join(choices).lower()}")
-    return keys[key].upper()

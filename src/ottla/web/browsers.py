@@ -21,7 +21,7 @@ def check_host(host: str, names: Collection[str]) -> None:
         if name != "localhost" and name not in names:
             _parse_address(name)
     except ValueError:
-        text = "This service is only for its own machine. Use localhost in the address."
+        text = "This service does not know the host name of the request. Use localhost or an IP address."
         raise HttpError(HTTPStatus.FORBIDDEN, text) from None
 
 

@@ -66,8 +66,10 @@ class ClusterLogin:
 class _ClusterUser(User):
     """Keeps its permissions as long as its session lasts, and no connection."""
 
+    settings: ClientSettings
+
     def __init__(self, settings: ClientSettings) -> None:
-        self._settings = settings
+        self.settings = settings
         self._permissions: dict[str | None, frozenset[Operation]] = {}
 
     async def require(self, operation: Operation, topic: str | None) -> None:
@@ -84,7 +86,7 @@ class _ClusterUser(User):
     async def load(self, topics: Collection[str | None]) -> bool:
         """Ask for unknown permissions. Returns False if the cluster refuses the login. Raises HttpError."""
         if missing := [each for each in topics if each not in self._permissions]:
-            cluster = Cluster(self._settings.addresses, self._settings, lambda _: None)
+            cluster = Cluster(self.settings.addresses, self.settings, lambda _: None)
             try:
                 if None in missing:
                     self._permissions[None] = await cluster.call(cluster_permissions())

@@ -1,15 +1,19 @@
 """Requests and responses, as handlers see them."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any, Final, NamedTuple
 
 from ottla.web.errors import HttpError
-from ottla.web.users import User
+from ottla.web.users import ANYONE, Credentials, User
 
 JSON: Final = "application/json"
+
+
+async def _anyone(_: Credentials) -> User:
+    return ANYONE
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -28,6 +32,12 @@ class Request:
     headers: Mapping[str, str]
     body: bytes
     user: User
+    credentials: Credentials = Credentials()  # noqa: RUF009  # it is frozen
+    """The proof of `user`. Empty if the route or the service has no login."""
+    address: str = ""
+    """The IP address of the client."""
+    log_in: Callable[[Credentials], Awaitable[User]] = _anyone
+    """Verifies the credentials of a login form. Raises HttpError."""
 
     def parameter(self, name: str, default: str = "") -> str:
         return next((value for each, value in self.parameters if each == name), default)

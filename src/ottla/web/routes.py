@@ -20,6 +20,8 @@ class Route(NamedTuple):
     handler: Handler
     is_public: bool = False
     """Whether it needs no login."""
+    body_bytes_max: int | None = None
+    """Replaces the limit of the service."""
 
 
 def find_route(routes: Sequence[Route], method: str, raw_path: str) -> tuple[Route, dict[str, str]]:

@@ -22,7 +22,7 @@ from ottla.web.messages import Request, Response, error_response
 from ottla.web.routes import Route, find_route
 from ottla.web.service import Service
 from ottla.web.sessions import Sessions
-from ottla.web.users import ANYONE, User, read_credentials
+from ottla.web.users import ANYONE, Credentials, User, read_credentials
 
 _HANDSHAKE_S = 10
 _log = logging.getLogger("ottla.web")
@@ -77,9 +77,11 @@ class _Stages:
                 is_preflight = request.method == "OPTIONS" and "Origin" in request.headers
                 response = Response(HTTPStatus.NO_CONTENT) if is_preflight else await self._handle(request)
         except HttpError as error:
-            response = error_response(error)
+            response = self._refusal(request, error)
         except TimeoutError:
-            response = error_response(HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, "Request timed out"))
+            response = self._refusal(
+                request, HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, "Request timed out")
+            )
         except Exception as error:  # noqa: BLE001  # it costs only this request
             # The text of the error could quote a password or a record.
             frames = "".join(format_tb(error.__traceback__))
@@ -87,13 +89,17 @@ class _Stages:
             text = (
                 f"The request has failed with {type(error).__name__}. The log of the service has the place."
             )
-            response = error_response(HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, text))
+            response = self._refusal(request, HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, text))
         headers |= {**response.headers, **({"Content-Type": response.content_type} if response.body else {})}
         return web.Response(status=response.status, body=response.body or None, headers=headers)
 
+    def _refusal(self, request: web.BaseRequest, error: HttpError) -> Response:
+        page = self._service.error_page
+        return error_response(error) if page is None else page(error, request.headers, request.raw_path)
+
     def _check_browser(self, request: web.BaseRequest) -> dict[str, str]:
         service, host = self._service, self._host(request)
-        if self._listener.is_local and not service.is_behind_proxy:
+        if (self._listener.is_local or service.checks_every_host) and not service.is_behind_proxy:
             browsers.check_host(host, service.host_names)
         browsers.check_initiator(request.headers)
         headers = browsers.check_origin(request.headers.get("Origin"), host, service.allowed_origins)
@@ -107,7 +113,10 @@ class _Stages:
             raise HttpError(HTTPStatus.NOT_FOUND)
         raw_path = raw_path.removeprefix(base_path)
         route, parts = find_route(self._routes, request.method, raw_path)
-        user = ANYONE if route.is_public else await self._user(request)
+        credentials = Credentials() if route.is_public else self._credentials(request)
+        log_in = partial(self._user, request.remote or "")
+        user = ANYONE if route.is_public else await log_in(credentials)
+        bytes_max = route.body_bytes_max or self._service.body_bytes_max
         return await route.handler(
             Request(
                 method=route.method,
@@ -116,29 +125,38 @@ class _Stages:
                 parts=parts,
                 parameters=list(request.query.items()),
                 headers=request.headers,
-                body=b"" if route.method == "GET" else await self._body(request),
+                body=b"" if route.method == "GET" else await self._body(request, bytes_max),
                 user=user,
+                credentials=credentials,
+                address=request.remote or "",
+                log_in=log_in,
             )
         )
 
     def _host(self, request: web.BaseRequest) -> str:
         return request.headers.get("Host") or self._listener.url.partition("://")[2]
 
-    async def _user(self, request: web.BaseRequest) -> User:
+    def _credentials(self, request: web.BaseRequest) -> Credentials:
         if self._service.login is None:
-            return ANYONE
+            return Credentials()
+        if (of_cookie := self._service.cookie_credentials) and (found := of_cookie(request.headers)):
+            return found
         subject, tls = "", request.get_extra_info("ssl_object")
         if tls is not None and (certificate := tls.getpeercert(binary_form=True)):
             from ottla.net.tls.distinguished_name import subject_of
 
             subject = subject_of(certificate)
-        credentials = read_credentials(request.headers.get("Authorization", ""), subject)
+        return read_credentials(request.headers.get("Authorization", ""), subject)
+
+    async def _user(self, address: str, credentials: Credentials) -> User:
+        if self._service.login is None:
+            return ANYONE
         if self._sessions is None:
             return await self._service.login.verify(credentials)
-        return await self._sessions.user_of(credentials, request.remote or "")
+        return await self._sessions.user_of(credentials, address)
 
-    async def _body(self, request: web.BaseRequest) -> bytes:
-        bytes_max, body = self._service.body_bytes_max, bytearray()
+    async def _body(self, request: web.BaseRequest, bytes_max: int) -> bytes:
+        body = bytearray()
         if request.headers.get("Expect", "").lower() == "100-continue":
             await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
         try:

@@ -1,12 +1,14 @@
 """The settings of an HTTP service."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from socket import socket
 
 from ottla.net.tls.settings import TlsSettings
+from ottla.web.errors import HttpError
 from ottla.web.listeners import Listener
-from ottla.web.users import Login
+from ottla.web.messages import Response
+from ottla.web.users import Credentials, Login
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -21,12 +23,18 @@ class Service:
     tls: TlsSettings | None = None
     """Required if a listener has the scheme `https`."""
     login: Login | None = None
+    cookie_credentials: Callable[[Mapping[str, str]], Credentials | None] | None = None
+    """Finds the credentials of a browser in the headers of its request."""
+    error_page: Callable[[HttpError, Mapping[str, str], str], Response] | None = None
+    """Makes the response to a refused request, from its headers and its path with query. Default: JSON."""
     limits_failed_logins: bool = True
     """Wrong logins can then lock a user out. Turn it off only for a cheap login with a long secret."""
     is_behind_proxy: bool = False
     """Whether requests can have any `Host`, also at a listener on localhost."""
     host_names: Collection[str] = ()
     """Other names than `localhost` under which clients reach a listener on localhost."""
+    checks_every_host: bool = False
+    """Whether listeners for other machines also accept only addresses and `host_names` as `Host`."""
     allowed_origins: Collection[str] = ()
     """Sites whose pages may call the service, such as `https://portal.example`."""
     allowed_methods: Collection[str] = ("GET", "HEAD", "POST")

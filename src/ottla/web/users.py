@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final, Protocol
 
+from ottla.net.client_settings import ClientSettings
 from ottla.protocol.authorization import Operation
 from ottla.web.errors import HttpError
 
@@ -46,6 +47,9 @@ def read_credentials(authorization: str, subject: str) -> Credentials:
 
 class User:
     """A user who may do everything, because the service can't ask the cluster for permissions."""
+
+    settings: ClientSettings | None = None
+    """Those of a Kafka client that logs in as this user."""
 
     async def require(self, operation: Operation, topic: str | None) -> None:
         """Raise HttpError unless Kafka allows this user an operation on a topic. None means the cluster."""

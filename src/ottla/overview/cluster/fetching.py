@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
@@ -10,13 +11,13 @@ from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
 from ottla.client.core.admin.reassignments import list_reassignments
-from ottla.client.core.admin.topics import DescribedPartition, list_topics
+from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, list_topics
 from ottla.client.ports import wall_ms
 from ottla.client.topic_descriptions import described_topics
 from ottla.overview.cluster.lost_quorum import nodes_without_quorum
 from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode, UnknownTopicOrPartition
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.describe_quorum_response import ReplicaState
 
@@ -26,6 +27,9 @@ _QUORUM_TIMEOUT_MS = 4_000
 """Long enough for an election, which takes a second or two."""
 _SILENT_CONTROLLER_MS = 3_000
 """A controller that has not fetched for this long counts as down. Each fetches twice a second."""
+_ATTEMPTS = 3
+_HIDDEN_QUORUM = DescribedQuorum(-1, -1, -1, (), (), {})
+"""For a user who may not describe the cluster. The state then has only brokers."""
 Partitions = Mapping[TopicPartition, DescribedPartition]
 
 
@@ -36,16 +40,17 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
         quorum = await cluster.call(describe_quorum(), _QUORUM_TIMEOUT_MS)
     except CallTimedOut:
         nodes = await nodes_without_quorum(cluster, described.nodes)
+    except AuthorizationFailed:
+        nodes = _nodes(described, _HIDDEN_QUORUM, wall_ms())
     else:
         nodes = _nodes(described, quorum, wall_ms())
     has_quorum = any(node.leads_quorum for node in nodes)
     down = {node.id for node in nodes if not node.alive}
-    names = [topic.name for topic in await cluster.call(list_topics())]
     partitions = {
         TopicPartition(topic.name, each.partition): each._replace(
             leader=None if each.leader in down else each.leader
         )
-        for topic in await described_topics(cluster, names)
+        for topic in await all_topics(cluster)
         for each in topic.partitions
     }
     moving = await cluster.call(list_reassignments(None)) if has_quorum else {}
@@ -65,6 +70,18 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
         frozenset(moving),
         await _min_isr(cluster, lacking),
     )
+
+
+async def all_topics(cluster: Cluster) -> list[DescribedTopic]:
+    """Describe the topics that the user may see. Starts again if one is deleted meanwhile."""
+    for _ in range(_ATTEMPTS):
+        with suppress(UnknownTopicOrPartition):
+            return await _listed_topics(cluster)
+    return await _listed_topics(cluster)
+
+
+async def _listed_topics(cluster: Cluster) -> list[DescribedTopic]:
+    return await described_topics(cluster, [topic.name for topic in await cluster.call(list_topics())])
 
 
 def _nodes(described: DescribedCluster, quorum: DescribedQuorum, now_ms: int) -> list[NodeState]:
@@ -127,9 +144,12 @@ async def _ends(cluster: Cluster, broker: int, partitions: Partitions) -> dict[T
 async def _min_isr(cluster: Cluster, topics: Sequence[str]) -> dict[str, int]:
     if not topics:
         return {}
-    found = await cluster.call(
-        describe_configs([ConfigResource(ConfigResourceType.TOPIC, topic) for topic in topics])
-    )
+    try:
+        found = await cluster.call(
+            describe_configs([ConfigResource(ConfigResourceType.TOPIC, topic) for topic in topics])
+        )
+    except (AuthorizationFailed, UnknownTopicOrPartition):
+        return {}
     return {
         resource.name: int(entry.value or 1)
         for resource, entries in found.items()

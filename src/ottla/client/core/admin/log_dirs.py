@@ -31,6 +31,9 @@ class LogDir(NamedTuple):
     path: str
     error: ApiError | None
     replicas: dict[TopicPartition, ReplicaInfo]
+    total_bytes: int | None = None
+    """The size of its volume (KIP-827)."""
+    usable_bytes: int | None = None
 
 
 def describe_log_dirs(broker: int, partitions: Iterable[TopicPartition] | None = None) -> Call[list[LogDir]]:
@@ -57,6 +60,8 @@ def _described(response: DescribeLogDirsResponse) -> list[LogDir]:
                 for topic in each.topics
                 for one in topic.partitions
             },
+            None if each.total_bytes < 0 else each.total_bytes,
+            None if each.usable_bytes < 0 else each.usable_bytes,
         )
         for each in response.results
     ]

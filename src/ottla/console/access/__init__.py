@@ -1,0 +1,1 @@
+"""Who uses the console, and the trail of what they have read and changed."""

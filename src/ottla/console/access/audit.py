@@ -1,0 +1,90 @@
+"""The audit trail: one line of JSON for each login, each read of records and each change."""
+
+import json
+import logging
+import os
+import sys
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager, suppress
+from datetime import UTC, datetime
+from typing import Final
+
+import jwt
+
+from ottla.client import Admin, Producer
+from ottla.client.ports import wall_ms
+from ottla.console.config import ConsoleConfig
+from ottla.overview.text import Text
+from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.errors import AuthorizationFailed, KafkaError
+from ottla.web.errors import unavailable
+from ottla.web.users import Credentials
+
+_TIMEOUT_MS: Final = 10_000
+_log = logging.getLogger("ottla.console")
+
+
+class AuditTrail:
+    """Entries go to `audit.file` and `audit.topic`. If there is neither, they go to standard output."""
+
+    def __init__(self, config: ConsoleConfig, producer: Producer | None) -> None:
+        self._config, self._producer = config, producer
+
+    async def write(self, user: str, address: str, action: str, details: Mapping[str, object]) -> None:
+        """Return when the entry is stored. Raises HttpError, so that nothing happens without its entry."""
+        time = datetime.fromtimestamp(wall_ms() / 1000, UTC).isoformat(timespec="milliseconds")
+        line = json.dumps(
+            {"time": time, "user": user, "address": address, "action": action, **details}, default=str
+        )
+        try:
+            if self._producer is not None:
+                await self._producer.send(
+                    self._config.audit_topic, line.encode(), key=user.encode(errors="replace")
+                )
+            if self._config.audit_file is not None:
+                _append(self._config, f"{line}\n")
+            elif self._producer is None:
+                sys.stdout.write(f"{line}\n")
+                sys.stdout.flush()
+        except (OSError, KafkaError) as error:
+            _log.error("The audit trail can't be written: %s", error)
+            raise unavailable(
+                Text("The audit trail can't be written, so this is refused. See the console's log.")
+            ) from None
+
+
+@asynccontextmanager
+async def open_audit_trail(config: ConsoleConfig) -> AsyncIterator[AuditTrail]:
+    """Raises ConfigException and KafkaError."""
+    try:
+        _append(config, "")
+    except OSError as error:
+        raise ConfigException(f"audit.file {config.audit_file} can't be written: {error.strerror}.") from None
+    if not config.audit_topic:
+        yield AuditTrail(config, None)
+        return
+    async with Admin(**config.client) as admin:
+        with suppress(AuthorizationFailed):  # it may exist already
+            await admin.create_topic(config.audit_topic, 1, configs={"retention.ms": -1}, exist_ok=True)
+    limits = {
+        "delivery_timeout_ms": _TIMEOUT_MS,
+        "max_block_ms": _TIMEOUT_MS,
+        "request_timeout_ms": _TIMEOUT_MS // 2,
+    }
+    async with Producer(**{**config.client, **limits}) as producer:
+        yield AuditTrail(config, producer)
+
+
+def user_name(credentials: Credentials) -> str:
+    """Return the name for the trail. The brokers have verified a token, so its claims need no check here."""
+    if credentials.token:
+        with suppress(jwt.PyJWTError, KeyError):
+            return str(jwt.decode(credentials.token, options={"verify_signature": False})["sub"])
+    return credentials.name or credentials.subject
+
+
+def _append(config: ConsoleConfig, text: str) -> None:
+    """Open the file each time, so that it can be rotated."""
+    if config.audit_file is not None:
+        with open(config.audit_file, "a", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+            file.write(text)

@@ -1,0 +1,38 @@
+"""The logins of browsers. A cookie has only a random ticket, and the credentials stay in this process."""
+
+import secrets
+from collections.abc import Mapping
+from typing import Final
+
+from ottla.client.ports import wall_ms
+from ottla.console.access.cookies import read_cookie
+from ottla.web.users import Credentials
+
+_LIFETIME_MS: Final = 8 * 3_600_000
+_TICKETS_PER_USER_MAX: Final = 20
+
+
+class Tickets:
+    """Credentials that were right when their user logged in. Each request verifies them again."""
+
+    def __init__(self) -> None:
+        self.cookie_name = f"login-{secrets.token_hex(4)}"
+        """Browsers share cookies between ports, so each console has its own name."""
+        self._issued: dict[str, tuple[Credentials, int]] = {}
+
+    def issue(self, credentials: Credentials) -> str:
+        now_ms, ticket = wall_ms(), secrets.token_urlsafe(32)
+        own = [each for each, (holder, _) in self._issued.items() if holder == credentials]
+        replaced = own[: 1 - _TICKETS_PER_USER_MAX]
+        self._issued = {
+            each: entry for each, entry in self._issued.items() if entry[1] > now_ms and each not in replaced
+        }
+        self._issued[ticket] = credentials, now_ms + _LIFETIME_MS
+        return ticket
+
+    def credentials(self, headers: Mapping[str, str]) -> Credentials | None:
+        credentials, ends_ms = self._issued.get(read_cookie(headers, self.cookie_name), (None, 0))
+        return credentials if ends_ms > wall_ms() else None
+
+    def revoke(self, headers: Mapping[str, str]) -> None:
+        self._issued.pop(read_cookie(headers, self.cookie_name), None)

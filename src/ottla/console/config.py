@@ -1,0 +1,95 @@
+"""The configuration of a console."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final, Self
+
+from ottla.client import Admin
+from ottla.client.properties import client_properties
+from ottla.net.client_settings import ClientSettings
+from ottla.net.config_providers import resolve_variables
+from ottla.protocol.config_exception import ConfigException, invalid
+from ottla.web.config_values import flag, listeners, names
+from ottla.web.listeners import Listener
+
+DEFAULTS: Final = {
+    "listeners": "http://localhost:8080",
+    "base.path": "",
+    "host.names": "",
+    "kafka.bootstrap.servers": "localhost:9092",
+    "read.only": "false",
+    "audit.file": "",
+    "audit.topic": "",
+    "connect.url": "",
+    "schema.registry.url": "",
+    "access.control.allow.origin": "",
+    "rest.password.file": "",
+    "rest.behind.proxy": "false",
+}
+_OF_CLIENTS: Final = "kafka."
+_PREFIXES: Final = (
+    *("ssl.", "config.providers", "mask."),
+    *(
+        f"{service}.{keys}"
+        for service in ("connect", "schema.registry")
+        for keys in ("ssl.", "basic.auth.user.info")
+    ),
+)
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
+class ConsoleConfig:
+    """docs/console.md describes the keys."""
+
+    properties: Mapping[str, str]
+    listeners: list[Listener]
+    base_path: str
+    host_names: list[str]
+    client: Mapping[str, Any]
+    """The arguments of the console's own Kafka clients."""
+    is_read_only: bool
+    audit_file: Path | None
+    audit_topic: str
+    allowed_origins: list[str]
+    password_file: Path | None
+    is_behind_proxy: bool
+
+    @classmethod
+    def of(cls, given: Mapping[str, str]) -> Self:
+        """Raises ConfigException, also for an unknown key: a misspelt one could leave data unprotected."""
+        keys = DEFAULTS | {key: text.strip() for key, text in resolve_variables(given).items()}
+        prefixed = {key.removeprefix(_OF_CLIENTS): keys[key] for key in keys if key.startswith(_OF_CLIENTS)}
+        for key in keys.keys() - DEFAULTS.keys():
+            if not key.startswith((_OF_CLIENTS, *_PREFIXES)):
+                raise ConfigException(
+                    f"The console has no key {key}. Keys of Kafka's clients begin with `kafka.`."
+                )
+        if not re.fullmatch(r"(/[\w~-][\w.~-]*)*", base_path := keys["base.path"].rstrip("/"), re.ASCII):
+            raise invalid("base.path", base_path, "A base path has the form /console")
+        for key in ("connect.url", "schema.registry.url"):
+            if not all(re.fullmatch(r"https?://[^@\s]+", url) for url in names(keys[key])):
+                raise ConfigException(f"{key} must have the form http://HOST:PORT, without a login.")
+        client = client_properties(prefixed)
+        servers = [each.rpartition("://")[2] for each in names(client.pop("bootstrap.servers"))]
+        return cls(
+            properties=keys,
+            listeners=listeners(keys["listeners"]),
+            base_path=base_path,
+            host_names=names(keys["host.names"].lower()),
+            client={"bootstrap_servers": servers, "properties": client},
+            is_read_only=flag(keys, "read.only"),
+            audit_file=Path(text) if (text := keys["audit.file"]) else None,
+            audit_topic=keys["audit.topic"],
+            allowed_origins=names(keys["access.control.allow.origin"]),
+            password_file=Path(text) if (text := keys["rest.password.file"]) else None,
+            is_behind_proxy=flag(keys, "rest.behind.proxy"),
+        )
+
+    def client_settings(self) -> ClientSettings:
+        """Raises ConfigException."""
+        try:
+            return Admin(**self.client).cluster.settings
+        except (ValueError, TypeError) as error:
+            raise ConfigException(str(error)) from None

@@ -1,0 +1,29 @@
+"""The first page: problems, charts, nodes and disks."""
+
+from heapq import nlargest
+from typing import Final
+
+from ottla.console.visit import Page, Visit
+from ottla.web.messages import Response
+
+_TOP: Final = 6
+
+
+async def show_overview(visit: Visit) -> Response:
+    snapshot, history = await visit.watcher.snapshot(), visit.watcher.history
+    topics = [name for name in snapshot.topics if not name.startswith("_")]
+    return visit.render(
+        "overview.html",
+        snapshot=snapshot,
+        history=history,
+        topic_count=len(topics),
+        busiest=nlargest(
+            _TOP,
+            topics,
+            key=lambda name: (history.latest("rate", name) or 0, history.latest("size", name) or 0),
+        ),
+        furthest=nlargest(_TOP, snapshot.groups.values(), key=lambda group: group.lag or 0),
+    )
+
+
+PAGES: Final = [Page("GET", "/", show_overview)]

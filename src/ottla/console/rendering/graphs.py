@@ -1,0 +1,131 @@
+"""Lays out a directed graph from left to right, after Sugiyama. The macro `graph` draws it."""
+
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
+from statistics import fmean
+from typing import Final, NamedTuple
+
+BOX_WIDTH: Final = 176
+BOX_HEIGHT: Final = 46
+_COLUMN_GAP: Final = 44
+_ROW_GAP: Final = 14
+_LANE_HEIGHT: Final = 2
+"""Of an arrow that passes a column."""
+_SWEEPS: Final = 6
+
+
+class Box(NamedTuple):
+    """A node. `kind` is its CSS class, such as `topic`, and `detail` its second line."""
+
+    kind: str
+    label: str
+    detail: str = ""
+    link: str = ""
+
+
+class Arrow(NamedTuple):
+    """An edge between the keys of two boxes. An active one is drawn as flowing."""
+
+    source: Hashable
+    target: Hashable
+    is_active: bool = False
+
+
+class Drawing(NamedTuple):
+    """Coordinates are pixels."""
+
+    width: int
+    height: int
+    boxes: list[tuple[Box, float, float]]
+    """With the upper left corner."""
+    paths: list[tuple[str, bool, Box, Box]]
+    """The SVG path of each arrow, whether it is active, its source and its target."""
+
+
+def lay_out(boxes: Mapping[Hashable, Box], arrows: Sequence[Arrow]) -> Drawing:
+    """Put each box to the right of its sources. In a cycle, one arrow leads back."""
+    columns = _assign_columns(boxes, arrows)
+    chains = [list(_chain(arrow, columns)) for arrow in arrows]
+    links = [pair for chain in chains for pair in pairwise(chain)]
+    layers = _order(columns, links)
+    heights = {key: BOX_HEIGHT if key in boxes else _LANE_HEIGHT for key in columns}
+    totals = [sum(heights[key] + _ROW_GAP for key in layer) for layer in layers]
+    height, middles = max(totals, default=0), {}
+    for layer, total in zip(layers, totals, strict=True):
+        y = (height - total + _ROW_GAP) / 2
+        for key in layer:
+            middles[key] = y + heights[key] / 2
+            y += heights[key] + _ROW_GAP
+    places = {key: (1 + column * (BOX_WIDTH + _COLUMN_GAP), middles[key]) for key, column in columns.items()}
+    return Drawing(
+        width=max(0, len(layers) * (BOX_WIDTH + _COLUMN_GAP) - _COLUMN_GAP + 2),
+        height=height,
+        boxes=[(box, places[key][0], places[key][1] - BOX_HEIGHT / 2) for key, box in boxes.items()],
+        paths=[
+            (_path([places[key] for key in chain]), arrow.is_active, boxes[arrow.source], boxes[arrow.target])
+            for arrow, chain in zip(arrows, chains, strict=True)
+        ],
+    )
+
+
+def _assign_columns(keys: Iterable[Hashable], arrows: Sequence[Arrow]) -> dict[Hashable, int]:
+    """Place boxes whose sources are all placed. In a cycle, take the one with most placed sources."""
+    sources: dict[Hashable, set[Hashable]] = {key: set() for key in keys}
+    for arrow in arrows:
+        sources[arrow.target].add(arrow.source)
+    columns: dict[Hashable, int] = {}
+    while waiting := [key for key in sources if key not in columns]:
+        ready = [key for key in waiting if sources[key] <= columns.keys()]
+        for key in ready or [max(waiting, key=lambda each: len(sources[each] & columns.keys()))]:
+            columns[key] = 1 + max((columns[each] for each in sources[key] if each in columns), default=-1)
+    for key in [key for key in sources if not sources[key]]:  # a box without sources goes next to its targets
+        columns[key] = min((columns[each.target] for each in arrows if each.source == key), default=1) - 1
+    return columns
+
+
+def _chain(arrow: Arrow, columns: dict[Hashable, int]) -> Iterator[Hashable]:
+    """Yield the source, a lane in each column in between, and the target. Adds the lanes to `columns`."""
+    first, last = columns[arrow.source], columns[arrow.target]
+    yield arrow.source
+    for column in range(first + 1, last) if first < last else range(first - 1, last, -1):
+        lane = (Arrow, arrow.source, first < last, column)  # arrows of one source share their lanes
+        columns[lane] = column
+        yield lane
+    yield arrow.target
+
+
+def _order(
+    columns: Mapping[Hashable, int], links: Sequence[tuple[Hashable, Hashable]]
+) -> list[list[Hashable]]:
+    """Sort each column by the mean row of the neighbours, left and right in turn: arrows cross less."""
+    layers: list[list[Hashable]] = [[] for _ in range(1 + max(columns.values(), default=-1))]
+    neighbours: dict[Hashable, list[Hashable]] = {key: [] for key in columns}
+    for key, column in columns.items():
+        layers[column].append(key)
+    for one, other in links:
+        neighbours[one].append(other)
+        neighbours[other].append(one)
+    rows = {key: (row + 0.5) / len(layer) for layer in layers for row, key in enumerate(layer)}
+    for step in (-1, 1) * (_SWEEPS // 2):
+        for layer in layers[::step]:
+            beside = {
+                key: [rows[each] for each in neighbours[key] if columns[each] == columns[key] - step]
+                for key in layer
+            }
+            layer.sort(key={key: fmean(beside[key] or [rows[key]]) for key in layer}.__getitem__)
+            rows |= {key: (row + 0.5) / len(layer) for row, key in enumerate(layer)}
+    return layers
+
+
+def _path(places: Sequence[tuple[float, float]]) -> str:
+    """Return curves from column to column. An arrow that leads back runs a little lower."""
+    is_forward = places[0][0] < places[-1][0]
+    leaves, enters, lower = (BOX_WIDTH, 0, 0) if is_forward else (0, BOX_WIDTH, _ROW_GAP / 2)
+    steps = []
+    for (x1, y1), (x2, y2) in pairwise((x, y + lower) for x, y in places):
+        start, end = x1 + leaves, x2 + enters
+        bend = (start + end) / 2
+        steps.append(
+            f"{start:g},{y1:g} C{bend:g},{y1:g} {bend:g},{y2:g} {end - (6 if is_forward else -6):g},{y2:g}"
+        )
+    return "M" + " L".join(steps)

@@ -1,0 +1,89 @@
+"""Texts, numbers and times in the language of the user."""
+
+import tomllib
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from functools import cache
+from importlib.resources import files
+from typing import Final
+
+from markupsafe import Markup
+
+from ottla.overview.text import Text, fill
+
+NAMES: Final = {"en": "English", "es": "Español"}
+UNKNOWN: Final = "\N{EN DASH}"
+_UNITS: Final = ("B", "kB", "MB", "GB", "TB", "PB")
+_SPANISH_NUMBERS: Final = str.maketrans(",.", ".,")
+
+
+@cache
+def spanish() -> dict[str, str]:
+    """Return the translations of all templates, from the files in `spanish/`."""
+    tables = (
+        tomllib.loads(each.read_text("utf-8")) for each in (files("ottla.console") / "spanish").iterdir()
+    )
+    return {english: translation for table in tables for english, translation in table.items()}
+
+
+def preferred_language(accepted: str) -> str:
+    """Return the first known language of a header `Accept-Language`."""
+    codes = (each.strip()[:2].lower() for each in accepted.split(","))
+    return next((each for each in codes if each in NAMES), "en")
+
+
+class Language:
+    """The functions and filters of templates. All of them show None as a dash."""
+
+    def __init__(self, code: str) -> None:
+        self.code = code
+        self._translations: Mapping[str, str] = spanish() if code == "es" else {}
+
+    def text(self, template: str, /, **arguments: object) -> str:
+        """Translate a template, and fill it. Templates call this `_`."""
+        translated = {name: self.translated(value) for name, value in arguments.items()}
+        return fill(self._translations.get(template, template), translated)
+
+    def translated(self, value: object) -> object:
+        """Translate a `Text`. Every value of a template passes through here."""
+        return self.text(value.template, **value.arguments) if isinstance(value, Text) else value
+
+    def number(self, value: float | None) -> str:
+        if value is None:
+            return UNKNOWN
+        return self._digits(value, 0 if value >= 100 or value == int(value) else 1)
+
+    def size(self, size: float | None) -> str:
+        """Format bytes with a unit and at most three digits."""
+        if size is None:
+            return UNKNOWN
+        unit = 0
+        while size >= 999.5 and unit < len(_UNITS) - 1:
+            size, unit = size / 1000, unit + 1
+        return f"{self._digits(size, 0 if unit == 0 or size >= 99.95 else 1)}\N{NO-BREAK SPACE}{_UNITS[unit]}"
+
+    def duration(self, duration_ms: float | None) -> str:
+        """Format a duration with the largest unit that fits, such as `5 min`."""
+        if duration_ms is None:
+            return UNKNOWN
+        amount, unit = duration_ms / 1000, "s"
+        for factor, larger in ((60, "min"), (60, "h"), (24, "d")):
+            if amount < 2 * factor:
+                break
+            amount, unit = amount / factor, larger
+        return f"{self._digits(amount, int(unit == 's' and 0 < amount < 10))}\N{NO-BREAK SPACE}{unit}"
+
+    def time(self, at_ms: int | None) -> str:
+        """Format a time in UTC. The script of the page replaces it with the local time."""
+        try:
+            at = datetime.fromtimestamp(at_ms / 1000, UTC)  # type: ignore[operator]
+        except (TypeError, ValueError, OverflowError, OSError):
+            return UNKNOWN if at_ms is None else str(at_ms)
+        exact = at.isoformat(timespec="milliseconds")
+        return Markup('<time datetime="{0}" title="{0}">{1} UTC</time>').format(
+            exact, f"{at:%Y-%m-%d %H:%M:%S}"
+        )
+
+    def _digits(self, value: float, decimals: int) -> str:
+        text = f"{value:,}" if isinstance(value, int) and not decimals else f"{value:,.{decimals}f}"
+        return text.translate(_SPANISH_NUMBERS) if self.code == "es" else text

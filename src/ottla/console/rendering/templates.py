@@ -1,0 +1,75 @@
+"""Renders the files in `templates/`. Every value is escaped, and no page may run other code than ours."""
+
+from collections.abc import Mapping
+from functools import cache
+from hashlib import sha256
+from importlib.resources import files
+from typing import Final
+from urllib.parse import quote, urlencode
+
+from jinja2 import Environment, PackageLoader, StrictUndefined
+
+from ottla import __version__
+from ottla.console.rendering import charts, graphs
+from ottla.console.rendering.language import NAMES, Language
+from ottla.ottla_command import ottla_command
+from ottla.web.messages import Response
+
+_HEADERS: Final = {
+    "Content-Security-Policy": (
+        "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+    ),
+    "Referrer-Policy": "same-origin",
+}
+
+
+@cache
+def static_files() -> dict[str, bytes]:
+    return {each.name: each.read_bytes() for each in (files("ottla.console") / "static").iterdir()}
+
+
+class Templates:
+    """The templates in one language."""
+
+    def __init__(self, language: Language, base_path: str) -> None:
+        self.language, self._base_path = language, base_path
+        self._jinja = Environment(
+            loader=PackageLoader("ottla.console"),
+            autoescape=True,
+            undefined=StrictUndefined,
+            finalize=language.translated,
+            trim_blocks=True,
+            lstrip_blocks=True,
+            auto_reload=False,
+        )
+        version = sha256(b"".join(static_files().values())).hexdigest()[:8]
+        self._jinja.globals |= {
+            "_": language.text,
+            "url": self.url,
+            "static": lambda name: self.url("static", name, v=version),
+            "ottla_command": ottla_command,
+            "charts": charts,
+            "graphs": graphs,
+            "language": language.code,
+            "languages": NAMES,
+            "version": __version__,
+        }
+        self._jinja.filters |= {
+            name: getattr(language, name) for name in ("translated", "number", "size", "duration", "time")
+        }
+
+    def url(self, *parts: object, **query: object) -> str:
+        """Return the address of a page, from the parts of its path. Empty parameters are left out."""
+        path = "/".join(quote(str(part), safe="", errors="replace") for part in parts)
+        given = urlencode(
+            {name: value for name, value in query.items() if value not in (None, "")}, errors="replace"
+        )
+        return f"{self._base_path}/{path}{given and '?'}{given}"
+
+    def render(
+        self, name: str, values: Mapping[str, object], status: int, headers: Mapping[str, str]
+    ) -> Response:
+        html = self._jinja.get_template(name).render(values)
+        return Response(
+            status, html.encode(errors="replace"), "text/html; charset=utf-8", {**_HEADERS, **headers}
+        )

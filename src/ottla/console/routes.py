@@ -1,0 +1,84 @@
+"""Finds the pages, applies the rules that hold for all of them, and shows errors."""
+
+import pkgutil
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from functools import partial
+from http import HTTPStatus
+from importlib import import_module
+from typing import Final
+
+from ottla.console import pages
+from ottla.console.visit import Console, Page, Visit
+from ottla.overview.findings import NotFound
+from ottla.overview.text import Text
+from ottla.protocol.errors import (
+    ApiError,
+    AuthenticationFailed,
+    AuthorizationFailed,
+    GroupNotFound,
+    KafkaError,
+    UnknownTopicOrPartition,
+)
+from ottla.web.errors import HttpError
+from ottla.web.messages import Request, Response, error_response
+from ottla.web.routes import Route
+
+_PUBLIC_BODY_BYTES_MAX: Final = 2**16
+_STATUSES: Final = (
+    (AuthenticationFailed, HTTPStatus.UNAUTHORIZED),
+    (AuthorizationFailed, HTTPStatus.FORBIDDEN),
+    (NotFound | UnknownTopicOrPartition | GroupNotFound, HTTPStatus.NOT_FOUND),
+    (TimeoutError, HTTPStatus.GATEWAY_TIMEOUT),
+    (ApiError, HTTPStatus.BAD_REQUEST),
+    (KafkaError, HTTPStatus.BAD_GATEWAY),
+)
+
+
+def all_pages() -> Iterator[Page]:
+    for module in pkgutil.iter_modules(pages.__path__):
+        yield from getattr(import_module(f"{pages.__name__}.{module.name}"), "PAGES", ())
+
+
+def routes(console: Console) -> list[Route]:
+    return [
+        Route(
+            page.method,
+            page.path,
+            partial(_respond, console, page),
+            is_public=page.is_public,
+            body_bytes_max=_PUBLIC_BODY_BYTES_MAX if page.is_public else None,
+        )
+        for page in all_pages()
+    ]
+
+
+def error_page(console: Console, error: HttpError, headers: Mapping[str, str], address: str) -> Response:
+    """Browsers get a page, which is the login form if they lack a login. Other clients get JSON."""
+    if "text/html" not in headers.get("Accept", ""):
+        return error_response(error)
+    template = "login.html" if error.status == HTTPStatus.UNAUTHORIZED else "error.html"
+    return console.render(headers, address, template, error.status, {"error": error})
+
+
+async def _respond(console: Console, page: Page, request: Request) -> Response:
+    visit, is_change = Visit(console, request), page.method == "POST" and not page.is_public
+    try:
+        if is_change and console.config.is_read_only:
+            raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))
+        response = await page.handler(visit)
+    except (HttpError, KafkaError, NotFound) as error:
+        refusal = error if isinstance(error, HttpError) else _refusal(error)
+        if visit.audited is not None:
+            action, details = visit.audited
+            with suppress(HttpError):  # it is logged
+                reason = error.code.name if isinstance(error, ApiError) else f"HTTP {refusal.status}"
+                await visit.audit(action, **details, error=reason)
+        raise refusal from None
+    assert visit.audited is not None or not is_change, "each change is in the audit trail"
+    return response
+
+
+def _refusal(error: Exception) -> HttpError:
+    status = next(status for kind, status in _STATUSES if isinstance(error, kind))
+    return HttpError(status, error.args[0] if error.args and isinstance(error.args[0], str) else str(error))

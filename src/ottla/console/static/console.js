@@ -1,0 +1,121 @@
+// Pages come complete from the server. This script keeps them current, and posts forms without losing their input.
+
+const UPDATE_MS = 5000;
+const updates = document.getElementById("updates");
+let newestUpdate = 0;
+
+/** Request a page of the console, and return the response with its parsed document. */
+export async function load(url, options = {}) {
+  const response = await fetch(url, { ...options, headers: { Accept: "text/html", "X-Ottla-Script": "1" } });
+  if (response.status === 401) location.reload();
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  localize(page);
+  return { response, page, error: response.ok ? "" : page.getElementById("error")?.textContent ?? response.statusText };
+}
+
+export function note(text) {
+  return Object.assign(document.createElement("p"), { className: "note bad", role: "alert", textContent: text });
+}
+
+function localize(root) {
+  for (const time of root.querySelectorAll("time")) time.textContent = new Date(time.dateTime).toLocaleString("sv");
+}
+
+/** Replace the parts that have `data-live`, except those that the user is working with. */
+async function update(isAsked) {
+  const number = ++newestUpdate;
+  const { page, error } = await load(location.href).catch(() => ({ error: document.body.dataset.offline }));
+  if (number !== newestUpdate) return;
+  const staleness = document.getElementById("staleness");
+  if (error) return staleness.textContent === error || staleness.replaceChildren(note(error));
+  for (const part of document.querySelectorAll("[data-live]")) {
+    const fresh = page.getElementById(part.id);
+    if (!fresh || fresh.innerHTML === part.innerHTML || (!isAsked && isInUse(part))) continue;
+    const scrolled = [...part.querySelectorAll(".scroll")].map((each) => each.scrollLeft);
+    part.replaceChildren(...fresh.childNodes);
+    part.querySelectorAll(".scroll").forEach((each, at) => (each.scrollLeft = scrolled[at] ?? 0));
+  }
+}
+
+function isInUse(part) {
+  const hasSelection = !getSelection().isCollapsed && getSelection().containsNode(part, true);
+  return hasSelection || part.querySelector(":focus-visible, details[open]");
+}
+
+async function keepCurrent() {
+  const isLive = document.querySelector("[data-live]:not(#badges, #staleness)");
+  if (isLive && updates.checked && !document.hidden && !document.querySelector("dialog[open]")) await update(false);
+  setTimeout(keepCurrent, UPDATE_MS);
+}
+
+async function post(form, button) {
+  const body = new URLSearchParams(new FormData(form, button));
+  form.ariaBusy = "true";
+  document.getElementById("refusal")?.remove();
+  const { response, error } = await load(form.getAttribute("action"), { method: "POST", body }).catch(() => ({
+    error: document.body.dataset.offline,
+  }));
+  if (!error) return location.assign(response.headers.get("Location"));
+  form.ariaBusy = null;
+  const refusal = Object.assign(note(error), { id: "refusal" });
+  (form.querySelector(".actions") ?? document.getElementById("staleness")).before(refusal);
+  refusal.scrollIntoView({ block: "nearest" });
+}
+
+function filter(form) {
+  const query = new URLSearchParams(location.search);
+  for (const name of ["page", ...[...form.elements].map((each) => each.name)]) query.delete(name);
+  for (const [name, value] of new FormData(form)) if (value) query.set(name, value);
+  history.replaceState(null, "", query.size ? `?${query}` : location.pathname);
+  update(true);
+}
+
+function open(dialog, fields) {
+  const form = dialog.querySelector("form");
+  for (const [name, value] of Object.entries(fields)) form.elements[name].value = value;
+  document.getElementById("refusal")?.remove();
+  dialog.showModal();
+}
+
+async function copy(button) {
+  if (!navigator.clipboard) return getSelection().selectAllChildren(button.previousElementSibling);
+  await navigator.clipboard.writeText(button.dataset.copy);
+  button.textContent = document.body.dataset.copied;
+}
+
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (form.getAttribute("method") !== "post" && !("filter" in form.dataset)) return;
+  event.preventDefault();
+  if ("filter" in form.dataset) filter(form);
+  else if (!form.ariaBusy) post(form, event.submitter);
+});
+
+let typing;
+document.addEventListener("input", ({ target }) => {
+  if (target === updates) sessionStorage.paused = updates.checked ? "" : "yes";
+  if (!target.closest("[data-filter]")) return;
+  clearTimeout(typing);
+  typing = setTimeout(filter, 150, target.form);
+});
+
+document.addEventListener("click", ({ target }) => {
+  const button = target.closest("button");
+  if (button?.dataset.opens) open(document.getElementById(button.dataset.opens), JSON.parse(button.dataset.fills ?? "{}"));
+  else if (button?.dataset.copy) copy(button);
+  else if (button && "closes" in button.dataset) button.closest("dialog").close();
+});
+
+document.addEventListener("keydown", (event) => {
+  const search = document.querySelector("input[type=search]");
+  if (event.key !== "/" || !search || event.target.matches("input, textarea, select")) return;
+  event.preventDefault();
+  search.focus();
+});
+
+addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
+localize(document);
+if (updates) {
+  updates.checked = !sessionStorage.paused;
+  setTimeout(keepCurrent, UPDATE_MS);
+}

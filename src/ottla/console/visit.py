@@ -1,0 +1,144 @@
+"""What the handler of a page gets: the request, the user's view of the cluster, and the ways to respond."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from http import HTTPStatus
+from typing import NamedTuple
+from urllib.parse import parse_qsl, urlencode
+
+from ottla.client.cluster import Cluster
+from ottla.client.ports import wall_ms
+from ottla.console.access.audit import AuditTrail, user_name
+from ottla.console.access.cookies import read_cookie, set_cookie
+from ottla.console.access.tickets import Tickets
+from ottla.console.config import ConsoleConfig
+from ottla.console.rendering.language import preferred_language
+from ottla.console.rendering.templates import Templates
+from ottla.console.watching.watcher import Watcher, Watchers
+from ottla.overview.text import Text
+from ottla.web.errors import HttpError
+from ottla.web.messages import Request, Response
+
+
+@dataclass(frozen=True, kw_only=True)
+class Console:
+    """What all visits share."""
+
+    config: ConsoleConfig
+    watchers: Watchers
+    audit: AuditTrail
+    tickets: Tickets
+    templates: Mapping[str, Templates]
+    """By the code of their language."""
+
+    def templates_for(self, headers: Mapping[str, str]) -> Templates:
+        chosen = self.templates.get(read_cookie(headers, "language"))
+        return chosen or self.templates[preferred_language(headers.get("Accept-Language", ""))]
+
+    def render(
+        self,
+        headers: Mapping[str, str],
+        address: str,
+        template: str,
+        status: int,
+        values: Mapping[str, object],
+    ) -> Response:
+        """Render a page with the values that `layout.html` needs. `address` is its path and query."""
+        is_update = "X-Ottla-Script" in headers
+        notice = "" if is_update else read_cookie(headers, "notice")
+        shared = {
+            "address": address,
+            "section": address.removeprefix(self.config.base_path)
+            .partition("?")[0]
+            .strip("/")
+            .partition("/")[0],
+            "theme": read_cookie(headers, "theme"),
+            "notice": notice,
+            "can_change": not self.config.is_read_only,
+            "now_ms": wall_ms(),
+            "visit": None,
+        }
+        cookie = set_cookie("notice", "", base_path=self.config.base_path) if notice else {}
+        return self.templates_for(headers).render(template, shared | dict(values), status, cookie)
+
+
+class Visit:
+    """One request of a user who has logged in."""
+
+    def __init__(self, console: Console, request: Request) -> None:
+        self.console, self.request = console, request
+        self.config, self.parts = console.config, request.parts
+        self.query = dict(request.parameters)
+        self.user_name = user_name(request.credentials)
+        """Empty if the console has no login."""
+        self.templates = console.templates_for(request.headers)
+        self.url = self.templates.url
+        self.audited: tuple[str, Mapping[str, object]] | None = None
+
+    @cached_property
+    def watcher(self) -> Watcher:
+        return self.console.watchers.of(self.request.user, self.request.credentials)
+
+    @property
+    def cluster(self) -> Cluster:
+        """Connections with the user's own Kafka permissions."""
+        return self.watcher.cluster
+
+    @cached_property
+    def form(self) -> dict[str, str]:
+        """The fields of a posted form. Missing ones raise HttpError."""
+        return _Form(parse_qsl(self.request.body.decode(errors="replace"), keep_blank_values=True))
+
+    def whole_number(self, name: str, default: int | None = None) -> int:
+        """Return a field of the form, or a parameter of the address. Raises HttpError."""
+        text = (self.form if self.request.method == "POST" else self.query).get(name, "").strip()
+        if not text and default is not None:
+            return default
+        if not (text.isascii() and text.isdecimal() and len(text) < 19):
+            raise HttpError(HTTPStatus.BAD_REQUEST, Text("{name} must be a whole number.", name=name))
+        return int(text)
+
+    def here(self, **changes: object) -> str:
+        """Return the address of this page with other parameters. An empty one is removed."""
+        query = urlencode(
+            {name: value for name, value in (self.query | changes).items() if value not in (None, "")},
+            errors="replace",
+        )
+        return f"{self.config.base_path}{self.request.raw_path or '/'}{query and '?'}{query}"
+
+    async def audit(self, action: str, **details: object) -> None:
+        """Call this before reading records or changing anything. `details` never have content or secrets.
+
+        If the handler then fails, the trail gets a second entry with the error. Raises HttpError.
+        """
+        await self.console.audit.write(self.user_name or "ANONYMOUS", self.request.address, action, details)
+        self.audited = action, details
+
+    def render(self, template: str, /, **values: object) -> Response:
+        return self.console.render(
+            self.request.headers, self.here(), template, HTTPStatus.OK, {"visit": self, **values}
+        )
+
+    def redirect(self, url: str, notice: str = "", headers: Mapping[str, str] | None = None) -> Response:
+        """Send the browser to another page, which shows the notice once. The script follows by itself."""
+        text = str(self.templates.language.translated(notice))[:400]
+        cookie = set_cookie("notice", text, base_path=self.config.base_path, age_s=30) if text else {}
+        status = HTTPStatus.NO_CONTENT if "X-Ottla-Script" in self.request.headers else HTTPStatus.SEE_OTHER
+        return Response(status, headers={"Location": url, **cookie, **(headers or {})})
+
+
+class _Form(dict[str, str]):
+    def __missing__(self, name: str) -> str:
+        raise HttpError(HTTPStatus.BAD_REQUEST, Text("The form lacks the field {name}.", name=name))
+
+
+class Page(NamedTuple):
+    """A path with its handler. A POST is a change: it is audited, and refused in read-only mode."""
+
+    method: str
+    path: str
+    handler: Callable[[Visit], Awaitable[Response]]
+    """Raises HttpError, KafkaError or NotFound to refuse the request."""
+    is_public: bool = False
+    """Whether it needs no login, and has nothing to do with the cluster."""

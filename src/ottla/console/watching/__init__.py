@@ -1,0 +1,1 @@
+"""What the console knows of the cluster and of its services, for each user."""

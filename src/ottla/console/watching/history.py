@@ -1,0 +1,71 @@
+"""Rates, sizes and lags of the last minutes."""
+
+from array import array
+from collections.abc import Iterator, Sequence
+from math import isnan, nan
+from typing import Final, Literal
+
+from ottla.console.watching.snapshot import Snapshot
+from ottla.overview.topics import PartitionState
+
+SPAN_MS: Final = 15 * 60_000
+_STEP_MS: Final = 4_000
+Measure = Literal["rate", "size", "lag"]
+"""Records per second and bytes, of a topic. Records that a group has not processed."""
+ALL: Final = ""
+"""The name of the sum over all topics or groups."""
+
+
+class History:
+    """One series for each measure of each topic or group. Unknown values are NaN."""
+
+    def __init__(self) -> None:
+        self._times_ms: list[int] = []
+        self._series: dict[tuple[Measure, str], array[float]] = {}
+        """Each ends at the newest time, and can be shorter than `_times_ms`."""
+        self._last: Snapshot | None = None
+
+    def add(self, snapshot: Snapshot) -> None:
+        """Take a sample, unless the last one is recent. Forget topics and groups that are gone."""
+        if self._last is not None and 0 <= snapshot.at_ms - self._last.at_ms < _STEP_MS:
+            return
+        self._times_ms = [each for each in self._times_ms if 0 < snapshot.at_ms - each <= SPAN_MS]
+        self._times_ms.append(snapshot.at_ms)
+        values = dict(self._values(snapshot))
+        for measure in ("rate", "size", "lag"):
+            known = [value for (of, _), value in values.items() if of == measure and not isnan(value)]
+            values[measure, ALL] = sum(known) if known or self._last else nan
+        if snapshot.groups_gap:
+            values = {key: nan for key in self._series if key[0] == "lag"} | values
+        self._series = {key: self._series.get(key) or array("d") for key in values}
+        for key, series in self._series.items():
+            series.append(values[key])
+            del series[: -len(self._times_ms)]
+        self._last = snapshot
+
+    def points(self, measure: Measure, name: str = ALL) -> list[tuple[int, float]]:
+        """Return the times in ms and the known values, the oldest first."""
+        series = self._series.get((measure, name), ())
+        times_ms = self._times_ms[len(self._times_ms) - len(series) :]
+        return [(at_ms, value) for at_ms, value in zip(times_ms, series, strict=True) if not isnan(value)]
+
+    def latest(self, measure: Measure, name: str = ALL) -> float | None:
+        series = self._series.get((measure, name))
+        return None if not series or isnan(series[-1]) else series[-1]
+
+    def _values(self, snapshot: Snapshot) -> Iterator[tuple[tuple[Measure, str], float]]:
+        for name, partitions in snapshot.topics.items():
+            sizes = [each.size for each in partitions if each.size is not None]
+            yield ("size", name), sum(sizes) if sizes else nan
+            yield ("rate", name), self._rate(name, partitions, snapshot.at_ms)
+        for name, group in snapshot.groups.items():
+            yield ("lag", name), nan if (lag := group.lag) is None else lag
+
+    def _rate(self, topic: str, partitions: Sequence[PartitionState], at_ms: int) -> float:
+        if self._last is None or at_ms <= self._last.at_ms:
+            return nan
+        pairs = zip(self._last.topics.get(topic, ()), partitions, strict=False)
+        written = [
+            max(0, new.end - old.end) for old, new in pairs if old.end is not None and new.end is not None
+        ]
+        return sum(written) * 1000 / (at_ms - self._last.at_ms) if written else nan

@@ -1,0 +1,101 @@
+"""Calls Kafka Connect and the schema registry for one user."""
+
+import json
+from functools import cached_property
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any, Final
+from urllib.parse import quote, urlsplit
+
+from ottla.console.config import ConsoleConfig
+from ottla.overview.text import Text
+from ottla.web.config_values import names
+from ottla.web.errors import HttpError
+from ottla.web.listeners import is_loopback
+from ottla.web.peers import Peers, PeerUnreachable
+from ottla.web.tls import peer_context, tls_settings
+from ottla.web.users import Credentials
+
+if TYPE_CHECKING:
+    from ottla.client.schemas import SchemaRegistry
+
+_TIMEOUT_S: Final = 5
+_CHANGE_TIMEOUT_S: Final = 60
+_RESPONSE_BYTES_MAX: Final = 2**26
+
+
+class RestService:
+    """A REST interface. It gets the login of its key `basic.auth.user.info`, or else that of the user.
+
+    The user's own password leaves this machine only with TLS.
+    """
+
+    def __init__(self, config: ConsoleConfig, prefix: str, user: Credentials | None) -> None:
+        self.urls = names(config.properties[f"{prefix}url"])
+        """Empty if the service is not configured."""
+        self.keys = {key: text for key, text in config.properties.items() if key.startswith(prefix)}
+        name, _, password = self.keys.get(f"{prefix}basic.auth.user.info", "").partition(":")
+        is_private = all(map(_is_private, self.urls))
+        self.login = user if user and is_private and not name else Credentials(name, password)
+        tls = peer_context(tls_settings(self.keys, prefix))
+        self._peers = Peers(tls, response_bytes_max=_RESPONSE_BYTES_MAX)
+
+    async def call(self, method: str, *parts: object, query: str = "", body: object = None) -> Any:
+        """Return the JSON of the response. `parts` are those of the path. Raises HttpError."""
+        if any(part in ("", ".", "..") for part in parts):
+            raise HttpError(HTTPStatus.NOT_FOUND)
+        path = "".join(f"/{quote(str(part), safe='', errors='replace')}" for part in parts) + (
+            query and f"?{query}"
+        )
+        headers = {"Content-Type": "application/json"}
+        headers |= {"Authorization": text} if (text := self.login.authorization) else {}
+        data = b"" if body is None else json.dumps(body).encode()
+        timeout_s, reasons = _TIMEOUT_S if method == "GET" else _CHANGE_TIMEOUT_S, []
+        for url in self.urls:
+            try:
+                response = await self._peers.call(
+                    method, url, path, timeout_s=timeout_s, headers=headers, body=data
+                )
+                if response.status == HTTPStatus.UNAUTHORIZED:  # must not end the login at the console
+                    raise HttpError(HTTPStatus.FORBIDDEN, f"{url}: {response.error_message}")
+                if response.status >= HTTPStatus.MULTIPLE_CHOICES:
+                    raise HttpError(max(response.status, HTTPStatus.BAD_REQUEST), response.error_message)
+                return json.loads(response.body or b"null")
+            except PeerUnreachable as error:
+                reasons.append(str(error))
+            except ValueError:
+                raise HttpError(HTTPStatus.BAD_GATEWAY, Text("{url} has not sent JSON.", url=url)) from None
+        raise HttpError(HTTPStatus.BAD_GATEWAY, " ".join(reasons))
+
+    async def aclose(self) -> None:
+        await self._peers.aclose()
+
+
+class Services:
+    """The services beside the cluster."""
+
+    def __init__(self, config: ConsoleConfig, user: Credentials | None) -> None:
+        """`user` is the Kafka login, if there is one."""
+        self.connect = RestService(config, "connect.", user)
+        self.schemas = RestService(config, "schema.registry.", user)
+
+    @cached_property
+    def registry(self) -> "SchemaRegistry | None":
+        """The client that finds the schemas of records."""
+        if not self.schemas.urls:
+            return None
+        from ottla.client.schemas import SchemaRegistry  # its packages are an extra
+
+        name, password, token = self.schemas.login.name, self.schemas.login.password, self.schemas.login.token
+        login = {
+            "schema.registry.basic.auth.user.info": name and f"{name}:{password}",
+            "bearer.auth.token": token,
+        }
+        return SchemaRegistry.from_properties(self.schemas.keys | login)
+
+    async def aclose(self) -> None:
+        await self.connect.aclose()
+        await self.schemas.aclose()
+
+
+def _is_private(url: str) -> bool:
+    return url.startswith("https://") or is_loopback(urlsplit(url).hostname or "")

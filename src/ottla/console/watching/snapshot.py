@@ -1,0 +1,56 @@
+"""The state of a cluster at one time, as far as one user may see it."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+from ottla.client.cluster import Cluster
+from ottla.client.ports import wall_ms
+from ottla.overview import disks
+from ottla.overview.cluster.fetching import fetch_cluster
+from ottla.overview.cluster.findings import findings
+from ottla.overview.cluster.state import ClusterState
+from ottla.overview.findings import Finding, Severity
+from ottla.overview.groups import GroupProgress, fetch_groups
+from ottla.overview.topics import PartitionState, by_topic
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """Topics and groups are sorted by their names."""
+
+    at_ms: int
+    cluster: ClusterState
+    disks: Sequence[disks.Disk]
+    topics: Mapping[str, Sequence[PartitionState]]
+    groups: Mapping[str, GroupProgress]
+    groups_gap: str = ""
+    """Why groups may be missing."""
+
+    @cached_property
+    def findings(self) -> list[Finding]:
+        """The problems, the worst first."""
+        found = [*findings(self.cluster), *disks.findings(self.disks)]
+        if self.groups_gap:
+            found.append(Finding(Severity.RISKY, self.groups_gap))
+        return sorted(found, key=lambda each: each.severity)
+
+    @cached_property
+    def readers(self) -> dict[str, dict[str, int | None]]:
+        """For each topic, the groups that read it with their lag in this topic."""
+        found: dict[str, dict[str, int | None]] = {}
+        for name, group in self.groups.items():
+            for (topic, _), progress in group.partitions.items():
+                lags = found.setdefault(topic, {})
+                lags[name] = lags.get(name) if progress.lag is None else (lags.get(name) or 0) + progress.lag
+        return found
+
+
+async def take_snapshot(cluster: Cluster) -> Snapshot:
+    """Raises KafkaError."""
+    groups = await fetch_groups(cluster, None)  # first, because it finds out which brokers respond
+    state = await fetch_cluster(cluster)
+    found = await disks.fetch_disks(cluster, sorted(groups.brokers.responding))
+    topics = await by_topic(cluster, groups.brokers, state.partitions, found)
+    by_name = {each.listing.id: each for each in groups.groups}
+    return Snapshot(wall_ms(), state, found, topics, by_name, groups.gap or "")

@@ -1,0 +1,140 @@
+"""Polls the cluster in the name of one user. The brokers thus decide what this user sees."""
+
+import asyncio
+import logging
+from contextlib import suppress
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Final
+
+from ottla.client.cluster import Cluster
+from ottla.console.config import ConsoleConfig
+from ottla.console.watching.history import SPAN_MS, History
+from ottla.console.watching.services import Services
+from ottla.console.watching.snapshot import Snapshot, take_snapshot
+from ottla.net.client_settings import ClientSettings
+from ottla.overview.text import Text
+from ottla.protocol.errors import KafkaError
+from ottla.web.errors import HttpError, unavailable
+from ottla.web.users import Credentials, User
+
+_POLL_S: Final = 5
+_QUICK_S: Final = 0.4
+"""A page waits this long for a new snapshot. In a cluster that takes longer, it shows the previous one."""
+_FIRST_S: Final = 8
+"""A page waits this long if there is no snapshot yet, or after a change."""
+_PAUSE_FACTOR: Final = 3
+"""A large cluster is polled less often, so that polls take at most a quarter of the time."""
+_USERS_MAX: Final = 100
+_log = logging.getLogger("ottla.console")
+
+
+class Watcher:
+    """The connections and the knowledge of one user."""
+
+    def __init__(self, settings: ClientSettings, services: Services) -> None:
+        settings = replace(
+            settings,
+            client_id="ottla-console",
+            default_api_timeout_ms=6_000,
+            request_timeout_ms=4_000,
+            socket_connection_setup_timeout_ms=2_000,
+        )
+        self.cluster = Cluster(settings.addresses, settings, lambda _: None)
+        self.services = services
+        self.history = History()
+        self.latest: Snapshot | None = None
+        self.error = ""
+        """Why the last poll has failed. `latest` is then out of date."""
+        self.used_s = _now_s()
+        self._poll_s = 0.0
+        """The duration of the last poll."""
+        self._is_wanted = asyncio.Event()
+        self._next_poll = self._first_poll = asyncio.Event()
+        """Set at the end of the next poll that begins."""
+
+    async def snapshot(self) -> Snapshot:
+        """Return the newest state that can be had quickly. Raises HttpError if there has never been one."""
+        if self.latest is None and not self.error:
+            await self._wait(self._first_poll, _FIRST_S)
+        elif self._poll_s < _QUICK_S:
+            await self.refresh(_QUICK_S)
+        if self.latest is None:
+            text = Text(
+                "No broker at {address} responds. {error}", address=self.cluster.address, error=self.error
+            )
+            raise unavailable(text)
+        return self.latest
+
+    async def refresh(self, timeout_s: float = _FIRST_S) -> None:
+        """Poll now, such as after a change."""
+        self._is_wanted.set()
+        await self._wait(self._next_poll, timeout_s)
+
+    async def run(self) -> None:
+        """Poll until nobody has used this watcher for the span of the history."""
+        while _now_s() - self.used_s < SPAN_MS / 1000:
+            self._is_wanted.clear()
+            ended, self._next_poll, began_s = self._next_poll, asyncio.Event(), _now_s()
+            await self._poll()
+            self._poll_s = _now_s() - began_s
+            ended.set()
+            await self._wait(
+                self._is_wanted, _POLL_S if self.error else max(_POLL_S, _PAUSE_FACTOR * self._poll_s)
+            )
+
+    async def aclose(self) -> None:
+        await self.cluster.close()
+        await self.services.aclose()
+
+    async def _poll(self) -> None:
+        try:
+            self.latest, self.error = await take_snapshot(self.cluster), ""
+            self.history.add(self.latest)
+        except KafkaError as error:
+            self.error = str(error)
+        except Exception as error:  # noqa: BLE001  # the next poll may succeed
+            _log.exception("A poll of the cluster has failed.")
+            self.error = type(error).__name__
+
+    @staticmethod
+    async def _wait(event: asyncio.Event, timeout_s: float) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                await event.wait()
+
+
+class Watchers:
+    """One watcher for each Kafka login. Users who have none share that of the console."""
+
+    def __init__(self, config: ConsoleConfig) -> None:
+        self._config, self._own_settings = config, config.client_settings()
+        self._watchers: dict[Credentials | None, Watcher] = {}
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    def of(self, user: User, credentials: Credentials) -> Watcher:
+        """Raises HttpError."""
+        key = None if user.settings is None else credentials
+        if key not in self._watchers:
+            if len(self._watchers) >= _USERS_MAX:
+                text = Text("This console serves {n} users already. Try again later.", n=_USERS_MAX)
+                raise HttpError(HTTPStatus.SERVICE_UNAVAILABLE, text)
+            self._watchers[key] = Watcher(user.settings or self._own_settings, Services(self._config, key))
+            self._tasks.add(task := asyncio.create_task(self._run(key)))
+            task.add_done_callback(self._tasks.discard)
+        self._watchers[key].used_s = _now_s()
+        return self._watchers[key]
+
+    async def aclose(self) -> None:
+        if running := [task for task in self._tasks if task.cancel()]:
+            await asyncio.wait(running)
+
+    async def _run(self, key: Credentials | None) -> None:
+        try:
+            await self._watchers[key].run()
+        finally:
+            await self._watchers.pop(key).aclose()
+
+
+def _now_s() -> float:
+    return asyncio.get_running_loop().time()

@@ -1,0 +1,83 @@
+"""The log directories of brokers: their space, and the sizes of their replicas."""
+
+import asyncio
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.log_dirs import describe_log_dirs
+from ottla.overview.brokers import FAILURES, call_once
+from ottla.overview.findings import Finding, Severity, Suggestion
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+
+_NEARLY_FULL: Final = 0.9
+
+
+class Disk(NamedTuple):
+    """A log directory. The numbers of its volume are None if unknown."""
+
+    broker: int
+    path: str
+    is_offline: bool
+    total_bytes: int | None
+    usable_bytes: int | None
+    sizes: Mapping[TopicPartition, int]
+    """The bytes of each replica."""
+
+    @property
+    def used(self) -> float | None:
+        """The fraction of the volume that the broker can't write to anymore."""
+        return (
+            1 - self.usable_bytes / self.total_bytes
+            if self.total_bytes and self.usable_bytes is not None
+            else None
+        )
+
+
+async def fetch_disks(cluster: Cluster, brokers: Iterable[int]) -> list[Disk]:
+    """Return the directories of the brokers that respond. None, if the user may not describe the cluster."""
+    return [
+        disk for disks in await asyncio.gather(*(_disks(cluster, each) for each in brokers)) for disk in disks
+    ]
+
+
+def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
+    for disk in disks:
+        if disk.is_offline:
+            yield Finding(
+                Severity.RISKY,
+                Text("The directory {path} of broker {id} has failed.", path=disk.path, id=disk.broker),
+                Suggestion(Text("Repair or replace the disk, and restart the broker.")),
+            )
+        elif disk.used is not None and disk.used >= _NEARLY_FULL:
+            yield Finding(
+                Severity.RISKY,
+                Text(
+                    "The disk of {path} on broker {id} is {percent} % full.",
+                    path=disk.path,
+                    id=disk.broker,
+                    percent=int(disk.used * 100),
+                ),
+                Suggestion(
+                    Text("Add space, or lower retention.ms or retention.bytes of the largest topics.")
+                ),
+            )
+
+
+async def _disks(cluster: Cluster, broker: int) -> list[Disk]:
+    try:
+        directories = await call_once(cluster, describe_log_dirs(broker))
+    except FAILURES:
+        return []
+    return [
+        Disk(
+            broker,
+            each.path,
+            is_offline=each.error is not None,
+            total_bytes=each.total_bytes,
+            usable_bytes=each.usable_bytes,
+            sizes={name: replica.size for name, replica in each.replicas.items() if not replica.is_future},
+        )
+        for each in directories
+    ]

@@ -1,0 +1,52 @@
+"""The pages of topics."""
+
+import pytest
+
+from ottla.testing import Kafka
+from tests.console.conftest import Audit
+from tests.support.console import Visitor
+
+
+def test_the_page_of_a_topic_counts_its_messages(visitor: Visitor, kafka: Kafka) -> None:
+    topic = kafka.topic(2)
+    kafka.produce(topic, b"1", b"2", b"3")
+    assert "Messages 3 Partitions 2 Replicas 1" in visitor.get(f"/topics/{topic}").text
+
+
+def test_a_setting_shows_its_source_and_its_meaning(visitor: Visitor, kafka: Kafka) -> None:
+    shown = visitor.get(f"/topics/{kafka.topic(retention_ms=3 * 86_400_000)}/settings")
+    assert "retention.ms 259200000 3 d this topic" in shown.text
+
+
+def test_looking_at_an_unknown_topic_does_not_create_it(visitor: Visitor) -> None:
+    assert [visitor.get(f"/topics/missing{tab}").status for tab in ("", "/settings", "")] == [404] * 3
+
+
+def test_a_topic_stays_unless_its_name_is_typed(visitor: Visitor, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    assert visitor.post(f"/topics/{topic}/delete", name="yes").status == 400
+    assert visitor.get(f"/topics/{topic}").status == 200
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        {"partitions": "0"},
+        {"partitions": "x"},
+        {"partitions": 2**31},
+        {"replicas": 2**15},
+        {"configs": "retention.ms"},
+    ],
+)
+def test_an_invalid_topic_is_refused(visitor: Visitor, form: dict[str, object]) -> None:
+    assert visitor.post("/topics", name="invalid", **form).status == 400
+
+
+def test_a_failed_change_is_in_the_audit_trail_with_its_error(
+    visitor: Visitor, kafka: Kafka, audit: Audit
+) -> None:
+    visitor.post("/topics", name=kafka.topic())
+    assert [(each["action"], each.get("error")) for each in audit()] == [
+        ("topic.create", None),
+        ("topic.create", "TOPIC_ALREADY_EXISTS"),
+    ]
