@@ -14,6 +14,13 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "tag": 10000,
             "ignorable": True,
         },
+        {
+            "name": "IncludeEarlierRebalancesOf",
+            "type": "[]string",
+            "taggedVersions": "3+",
+            "tag": 10001,
+            "ignorable": True,
+        },
     ],
     "ListedGroup": [
         {
@@ -29,6 +36,20 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "type": "string",
             "taggedVersions": "3+",
             "tag": 10001,
+            "ignorable": True,
+        },
+        {
+            "name": "EarlierRebalancesMs",
+            "type": "[]int64",
+            "taggedVersions": "3+",
+            "tag": 10002,
+            "ignorable": True,
+        },
+        {
+            "name": "EarlierRebalanceReasons",
+            "type": "[]string",
+            "taggedVersions": "3+",
+            "tag": 10003,
             "ignorable": True,
         },
     ],

@@ -44,6 +44,23 @@ async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _AN
         raise ApiError(error.code, error.message) from None
 
 
+async def call_or_none(cluster: Cluster, call: Call[Result], timeout_s: float = _ANSWER_S) -> Result | None:
+    """Make a call whose result is optional. Returns None if the broker refuses it or does not answer."""
+    try:
+        return await call_once(cluster, call, timeout_s)
+    except FAILURES:
+        return None
+
+
+async def call_each(cluster: Cluster, calls: Iterable[Call[Result]]) -> list[Result | None]:
+    """Make optional calls in parallel, and return their results in order."""
+
+    async def result_of(call: Call[Result]) -> Result | None:
+        return await call_or_none(cluster, call)
+
+    return await asyncio.gather(*map(result_of, calls))
+
+
 async def probe_brokers(cluster: Cluster) -> Brokers:
     """Find out which brokers respond, and update the nodes of the view. Raises CallTimedOut if none does."""
     # The connection to a bootstrap address may lead to a frozen broker too.
@@ -90,10 +107,7 @@ async def known_offsets(
             led.setdefault(leader, {})[partition] = timestamp
 
     async def of_leader(leader: int, wanted: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-        try:
-            found = await call_once(cluster, list_offsets(leader, wanted, read_committed=read_committed))
-        except FAILURES:
-            return {}
+        found = await call_or_none(cluster, list_offsets(leader, wanted, read_committed=read_committed)) or {}
         return {name: each.offset for name, each in found.items() if each.error is ErrorCode.NONE}
 
     answers = await asyncio.gather(*(of_leader(*each) for each in led.items()))

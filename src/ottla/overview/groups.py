@@ -201,20 +201,24 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
             partitions[name] = each._replace(behind_ms=0)
         elif each.lag and each.end is not None and loop.time() < deadline_s:
             first = each.end - each.lag  # in a share group, earlier records than this can be open
-            written_ms = await time_of_record(cluster, brokers, name, first)
-            if written_ms is not None:
-                partitions[name] = each._replace(behind_ms=max(0, now_ms - written_ms))
+            partitions[name] = each._replace(
+                behind_ms=await age_of_record(cluster, brokers, name, first, now_ms)
+            )
     return group._replace(partitions=partitions)
 
 
-async def time_of_record(
-    cluster: Cluster, brokers: Brokers, partition: TopicPartition, offset: int
+async def age_of_record(
+    cluster: Cluster, brokers: Brokers, partition: TopicPartition, offset: int, now_ms: int
 ) -> int | None:
-    """Return the timestamp of the first record at or after `offset`, or None if it can't be read."""
+    """Return the age in ms of the first record at or after `offset`, or None if it can't be read.
+
+    It is 0 if only the markers of transactions follow.
+    """
     leader = cluster.view.leader(partition)
     if leader not in brokers.responding:
         return None
     try:
-        return await call_once(cluster, record_time(leader, partition, offset))
+        written_ms = await call_once(cluster, record_time(leader, partition, offset))
     except KafkaError:  # such as OFFSET_OUT_OF_RANGE, or a topic that the user may not read
         return None
+    return 0 if written_ms is None else max(0, now_ms - written_ms)

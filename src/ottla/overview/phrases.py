@@ -23,3 +23,18 @@ def one_of(names: Iterable[object]) -> str:
     """Join names with `or`."""
     *others, last = map(str, names)
     return Text("{first} or {last}", first=", ".join(others), last=last) if others else last
+
+
+def duration_text(duration_ms: int) -> str:
+    """Format a duration with the largest unit that fits, such as `5 min`."""
+    amount, unit = duration_ms / 1000, "s"
+    for factor, larger in ((60, "min"), (60, "h"), (24, "d")):
+        if amount < 2 * factor:
+            break
+        amount, unit = amount / factor, larger
+    return f"{amount:.1f} {unit}" if unit == "s" and amount < 10 else f"{amount:.0f} {unit}"
+
+
+def joined(first: Text, *others: Text) -> Text:
+    """Join sentences so that each can still be translated."""
+    return Text("{first} {rest}", first=first, rest=joined(*others)) if others else first

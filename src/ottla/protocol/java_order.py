@@ -1,6 +1,7 @@
 """The iteration order of Java's HashMap, which is visible in Kafka's responses and tool output."""
 
 from collections.abc import Callable, Hashable, Iterable
+from functools import lru_cache
 from typing import Any, TypeVar
 
 from ottla.protocol.ids import TopicPartition
@@ -27,6 +28,16 @@ def string_hash(text: str) -> int:
 def partition_hash(partition: TopicPartition) -> int:
     """Return the same as `TopicPartition.hashCode`."""
     return 31 * (31 + partition.partition) + string_hash(partition.topic)
+
+
+@lru_cache(maxsize=512)
+def partition_for_key(key: str, partitions: int) -> int:
+    """Return the partition for `key`, as Kafka computes it (`Utils.abs(key.hashCode)`).
+
+    Cached, because the members of a group send many requests, and the hash takes microseconds.
+    """
+    hash_ = string_hash(key)
+    return 0 if hash_ == -(2**31) else abs(hash_) % partitions
 
 
 def integer_hash(number: int) -> int:

@@ -95,6 +95,11 @@ async def _topics(cluster: Cluster) -> list[str]:
     return [topic.name for topic in await cluster.call(list_topics())]
 
 
+async def _partitions(cluster: Cluster) -> list[str]:
+    view = await cluster.refresh(None)
+    return [f"{topic}-{number}" for topic in view.topics for number in view.partitions_of(topic)]
+
+
 async def _groups(cluster: Cluster) -> list[str]:
     return [group.id for group in await all_groups(cluster)]
 
@@ -104,6 +109,9 @@ _VALUES_AFTER: Final[dict[str, _NameFetcher]] = {
     "topics": _topics,
     "--group": _groups,
     "groups": _groups,
+    "group": _groups,
+    "topic": _topics,
+    "partition": _partitions,
 }
 """Functions that return the possible values after these words."""
 
@@ -125,6 +133,8 @@ def candidates(words: list[str]) -> list[str]:
         found = _options(before[0])
     elif (named := _last_without_address(before)) in _VALUES_AFTER:
         found = _names(_VALUES_AFTER[named], _address(before))
+    elif named == "explain":
+        found = ("group", "partition", "topic")
     else:
         found = ()
     return _starting_with(begun, found)

@@ -5,9 +5,10 @@ from typing import Any, Final
 
 from ottla.cli.shared.overview.command import Overview, show
 from ottla.cli.shared.overview.options import OPTIONS, wants_overview
-from ottla.cli.shared.overview.table import Colour, Paint, duration_text, number_text, table
+from ottla.cli.shared.overview.table import Colour, Paint, number_text, table
 from ottla.client.core.admin.groups import GroupState
 from ottla.overview.groups import GroupProgress, GroupsState, fetch_groups
+from ottla.overview.phrases import duration_text
 
 HELP: Final = f"""\
 Show all groups, or the members and partitions of one and why it last rebalanced.

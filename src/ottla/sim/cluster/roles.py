@@ -3,9 +3,9 @@
 from enum import Enum
 
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_order import partition_for_key
 from ottla.protocol.topics import GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC
 from ottla.server.core.raft.roles.leader import Leader
-from ottla.server.runtime.coordinators.coordinators import partition_for_key
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.cluster.members import OFFSETS_PARTITIONS, Members

@@ -9,6 +9,7 @@ import pytest
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset
+from ottla.protocol.java_order import partition_for_key
 from ottla.protocol.ports import Buffer
 from ottla.protocol.records.batch import BatchHeader, batches
 from ottla.protocol.records.batch_builder import build_batch
@@ -28,7 +29,6 @@ from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.replay import apply
 from ottla.server.core.replication.leader import Fetched
 from ottla.server.core.state_machine.decision import Refused
-from ottla.server.runtime.coordinators.coordinators import partition_for_key
 from ottla.server.runtime.coordinators.loader import RECORDS_PER_STEP
 from ottla.server.runtime.partitions.partition import Partition
 from tests.server.core.groups.members import (

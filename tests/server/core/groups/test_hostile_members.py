@@ -7,13 +7,13 @@ import pytest
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import LeaderEpoch, TopicPartition
+from ottla.protocol.java_order import partition_for_key
 from ottla.server.core.groups.consumer_protocol import encode_assignment
 from ottla.server.core.groups.share.heartbeat import ShareHeartbeat
 from ottla.server.core.groups.tasks.topic_plan import plan_topics
 from ottla.server.core.groups.tasks.topology import CopartitionGroup, Subtopology, Topology
 from ottla.server.core.groups.types.classic import Protocol
 from ottla.server.core.state_machine.decision import Refused
-from ottla.server.runtime.coordinators.coordinators import partition_for_key
 from tests.server.core.groups import applications, consumers
 from tests.server.core.groups.applications import internal, subtopology
 from tests.server.core.groups.coordinator import Coordinator

@@ -2,11 +2,12 @@
 
 import pytest
 
+from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.list_groups import ListGroups
 from ottla.server.core.groups.modern.member_assignment import LEAVING
 from tests.server.core.groups.consumers import heartbeat, join, with_topics
 from tests.server.core.groups.coordinator import Coordinator
-from tests.server.core.groups.members import a_stable_group
+from tests.server.core.groups.members import a_stable_group, leaves
 
 
 @pytest.fixture
@@ -53,3 +54,18 @@ def test_a_topic_got_more_partitions(coordinator: Coordinator) -> None:
 def test_a_classic_member_joined(coordinator: Coordinator) -> None:
     a_stable_group(coordinator, "a")
     assert reason(coordinator).startswith("Adding new member a")
+
+
+def test_a_classic_member_says_why_it_leaves(coordinator: Coordinator) -> None:
+    a_stable_group(coordinator, "a", "b")
+    coordinator.ask(leaves(LeavingMember("b", None, "consumer poll timeout has expired.")))
+    assert reason(coordinator).endswith("(b) members. Client reason: consumer poll timeout has expired.")
+
+
+def test_ten_rebalances_are_kept_with_reasons_of_limited_length(coordinator: Coordinator) -> None:
+    for number in range(12):
+        coordinator.ask(join(f"{number}-" + "x" * 600))
+    (group,) = coordinator.ask(ListGroups())
+    earlier = [reason for _, reason in group.last_rebalance.earlier]
+    assert [each.partition("-")[0] for each in earlier] == [f"Member {n}" for n in range(10, 1, -1)]
+    assert {len(each) for each in earlier} == {500}

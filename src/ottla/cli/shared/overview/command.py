@@ -53,10 +53,7 @@ def show(overview: Overview[State], arguments: list[str]) -> int:
         options = parse(arguments, named=overview.named)
         state = asyncio.run(_watch(overview, options))
     except UsageError as error:
-        sys.stderr.write(
-            f"ottla {overview.command}: {error} See {ottla_command(overview.command, '--help')}\n"
-        )
-        return 2
+        return usage_error(overview.command, error)
     except (CallTimedOut, Disconnected):
         sys.stderr.write(
             f"No broker answers at {options.bootstrap}. "
@@ -76,6 +73,12 @@ def show(overview: Overview[State], arguments: list[str]) -> int:
     except KeyboardInterrupt:
         return 0 if options.interval_s is not None else 130
     return _PROBLEMS if overview.has_problems(state) else 0
+
+
+def usage_error(command: str, error: UsageError) -> int:
+    """Report an invalid command line, and return the exit code."""
+    sys.stderr.write(f"ottla {command}: {error} See {ottla_command(command, '--help')}\n")
+    return 2
 
 
 def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:

@@ -63,13 +63,3 @@ def size_text(size: int) -> str:
     while amount >= 999.5 and unit < len(_UNITS) - 1:
         amount, unit = amount / 1000, unit + 1
     return f"{amount:.{0 if unit == 0 or amount >= 99.95 else 1}f} {_UNITS[unit]}"
-
-
-def duration_text(duration_ms: int) -> str:
-    """Format a duration with the largest unit that fits, such as `5 min`."""
-    amount, unit = duration_ms / 1000, "s"
-    for factor, larger in ((60, "min"), (60, "h"), (24, "d")):
-        if amount < 2 * factor:
-            break
-        amount, unit = amount / factor, larger
-    return f"{amount:.1f} {unit}" if unit == "s" and amount < 10 else f"{amount:.0f} {unit}"

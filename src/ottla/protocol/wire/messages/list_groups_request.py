@@ -9,7 +9,7 @@ from ottla.protocol.wire.primitives import Reader, pack_bool, put_compact_array,
 
 
 class ListGroupsRequest(Message):
-    __slots__ = ("states_filter", "types_filter", "include_last_rebalance")
+    __slots__ = ("states_filter", "types_filter", "include_last_rebalance", "include_earlier_rebalances_of")
 
     KEY = 16
     VERSIONS = (0, 5)
@@ -17,6 +17,7 @@ class ListGroupsRequest(Message):
     states_filter: list[str]  # 4+
     types_filter: list[str]  # 5+
     include_last_rebalance: bool  # 3+
+    include_earlier_rebalances_of: list[str]  # 3+
 
     def __init__(
         self,
@@ -24,10 +25,14 @@ class ListGroupsRequest(Message):
         states_filter: list[str] = UNSET,
         types_filter: list[str] = UNSET,
         include_last_rebalance: bool = False,
+        include_earlier_rebalances_of: list[str] = UNSET,
     ) -> None:
         self.states_filter = [] if states_filter is UNSET else states_filter
         self.types_filter = [] if types_filter is UNSET else types_filter
         self.include_last_rebalance = include_last_rebalance
+        self.include_earlier_rebalances_of = (
+            [] if include_earlier_rebalances_of is UNSET else include_earlier_rebalances_of
+        )
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -43,6 +48,7 @@ class ListGroupsRequest(Message):
         else:
             it.types_filter = []
         it.include_last_rebalance = False
+        it.include_earlier_rebalances_of = []
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
@@ -50,6 +56,10 @@ class ListGroupsRequest(Message):
                     tag, end = source.next_tag()
                     if tag == 10000:
                         it.include_last_rebalance = source.boolean()
+                    elif tag == 10001:
+                        it.include_earlier_rebalances_of = [
+                            source.compact_string() for _ in range(source.compact_array(1))
+                        ]
                     else:
                         source.at = end
                     source.end_tag(end)
@@ -76,6 +86,12 @@ class ListGroupsRequest(Message):
                 field = bytearray()
                 field += pack_bool(self.include_last_rebalance)
                 tags.append((10000, field))
+            if self.include_earlier_rebalances_of:
+                field = bytearray()
+                put_compact_array(field, len(self.include_earlier_rebalances_of))
+                for string in self.include_earlier_rebalances_of:
+                    put_compact_string(field, string)
+                tags.append((10001, field))
             if tags:
                 put_tags(out, tags)
             else:

@@ -13,6 +13,7 @@ from ottla.protocol.wire.primitives import (
     pack_int64,
     put_compact_array,
     put_compact_string,
+    put_numbers,
     put_string,
     put_tags,
 )
@@ -84,6 +85,8 @@ class ListedGroup(Message):
         "group_type",
         "last_rebalance_ms",
         "last_rebalance_reason",
+        "earlier_rebalances_ms",
+        "earlier_rebalance_reasons",
     )
 
     group_id: str
@@ -92,6 +95,8 @@ class ListedGroup(Message):
     group_type: str  # 5+
     last_rebalance_ms: int  # 3+
     last_rebalance_reason: str  # 3+
+    earlier_rebalances_ms: list[int]  # 3+
+    earlier_rebalance_reasons: list[str]  # 3+
 
     def __init__(
         self,
@@ -102,6 +107,8 @@ class ListedGroup(Message):
         group_type: str = "",
         last_rebalance_ms: int = -1,
         last_rebalance_reason: str = "",
+        earlier_rebalances_ms: list[int] = UNSET,
+        earlier_rebalance_reasons: list[str] = UNSET,
     ) -> None:
         self.group_id = group_id
         self.protocol_type = protocol_type
@@ -109,6 +116,10 @@ class ListedGroup(Message):
         self.group_type = group_type
         self.last_rebalance_ms = last_rebalance_ms
         self.last_rebalance_reason = last_rebalance_reason
+        self.earlier_rebalances_ms = [] if earlier_rebalances_ms is UNSET else earlier_rebalances_ms
+        self.earlier_rebalance_reasons = (
+            [] if earlier_rebalance_reasons is UNSET else earlier_rebalance_reasons
+        )
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -129,6 +140,8 @@ class ListedGroup(Message):
             it.group_type = ""
         it.last_rebalance_ms = -1
         it.last_rebalance_reason = ""
+        it.earlier_rebalances_ms = []
+        it.earlier_rebalance_reasons = []
         if version >= 3:
             tags = source.unsigned_varint()
             if tags:
@@ -138,6 +151,12 @@ class ListedGroup(Message):
                         it.last_rebalance_ms = source.int64()
                     elif tag == 10001:
                         it.last_rebalance_reason = source.compact_string()
+                    elif tag == 10002:
+                        it.earlier_rebalances_ms = source.numbers(source.compact_array(8), "q")
+                    elif tag == 10003:
+                        it.earlier_rebalance_reasons = [
+                            source.compact_string() for _ in range(source.compact_array(1))
+                        ]
                     else:
                         source.at = end
                     source.end_tag(end)
@@ -164,6 +183,17 @@ class ListedGroup(Message):
                 field = bytearray()
                 put_compact_string(field, self.last_rebalance_reason)
                 tags.append((10001, field))
+            if self.earlier_rebalances_ms:
+                field = bytearray()
+                put_compact_array(field, len(self.earlier_rebalances_ms))
+                put_numbers(field, self.earlier_rebalances_ms, "q")
+                tags.append((10002, field))
+            if self.earlier_rebalance_reasons:
+                field = bytearray()
+                put_compact_array(field, len(self.earlier_rebalance_reasons))
+                for string in self.earlier_rebalance_reasons:
+                    put_compact_string(field, string)
+                tags.append((10003, field))
             if tags:
                 put_tags(out, tags)
             else:

@@ -4,7 +4,7 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.ids import Ticket
 from ottla.protocol.now import Now
 from ottla.server.core.groups.config import GroupsConfig, GroupSetting
-from ottla.server.core.groups.last_rebalance import LastRebalance
+from ottla.server.core.groups.last_rebalance import next_rebalance
 from ottla.server.core.groups.records import LogEntry
 from ottla.server.core.groups.state import GroupsState, Soft
 from ottla.server.core.groups.types.classic import ClassicGroup, GroupMetadata
@@ -54,7 +54,7 @@ class GroupsContext(Context[LogEntry, Soft]):
 
     def remember_rebalance(self, group_id: str, reason: str) -> None:
         """Let clients see why the members of the group get a new assignment."""
-        rebalance = LastRebalance(self.now.wall_ms, reason)
+        rebalance = next_rebalance(self.soft.rebalances.get(group_id), self.now.wall_ms, reason)
         self.soft = self.soft._replace(rebalances=self.soft.rebalances.set(group_id, rebalance))
 
     def delete_group(self, group_id: str, group: Group) -> None:

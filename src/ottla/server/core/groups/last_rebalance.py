@@ -6,6 +6,9 @@ from typing import Final, NamedTuple
 TOPICS_CHANGED: Final = "Topics of the group or their partitions have changed."
 
 _SHOWN_TOPICS: Final = 10
+_EARLIER_MAX: Final = 9
+_REASON_CHARACTERS_MAX: Final = 500
+"""Clients choose parts of a reason, so its length needs a limit."""
 
 
 class LastRebalance(NamedTuple):
@@ -15,6 +18,14 @@ class LastRebalance(NamedTuple):
     """When it began, in ms since the epoch."""
     reason: str
     """A line of the broker's log, such as `Member c-1 left the consumer group.`"""
+    earlier: tuple[tuple[int, str], ...] = ()
+    """Time and reason of the rebalances before it, the newest first."""
+
+
+def next_rebalance(last: LastRebalance | None, now_ms: int, reason: str) -> LastRebalance:
+    """Return the rebalance that follows `last`. It forgets the oldest ones."""
+    earlier = () if last is None else ((last.since_ms, last.reason), *last.earlier)
+    return LastRebalance(now_ms, reason[:_REASON_CHARACTERS_MAX], earlier[:_EARLIER_MAX])
 
 
 def new_topics(member_id: str, topics: Collection[str]) -> str:

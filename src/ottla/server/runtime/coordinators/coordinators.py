@@ -1,12 +1,11 @@
 """All coordinators of one type on this broker: one for each partition of the internal topic that it leads."""
 
 from collections.abc import Iterator
-from functools import lru_cache
 from typing import Any, Generic, TypeVar
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import LeaderEpoch
-from ottla.protocol.java_order import string_hash
+from ottla.protocol.java_order import partition_for_key
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
 from ottla.server.core.state_machine.decision import Command
@@ -135,16 +134,6 @@ class Coordinators(Generic[Config]):
         if isinstance(coordinator, ErrorCode):
             return coordinator
         return coordinator.error if coordinator.runner is None else coordinator.runner
-
-
-@lru_cache(maxsize=512)
-def partition_for_key(key: str, partitions: int) -> int:
-    """Return the partition for `key`, as Kafka computes it (`Utils.abs(key.hashCode)`).
-
-    Cached, because the members of a group send many requests, and the hash takes microseconds.
-    """
-    hash_ = string_hash(key)
-    return 0 if hash_ == -(2**31) else abs(hash_) % partitions
 
 
 def _refused(command: Command[Any, Response], error: ErrorCode) -> Deferred[Response]:

@@ -35,7 +35,7 @@ class LeaveGroup(NamedTuple):
         if group is None:
             return (ErrorCode.UNKNOWN_MEMBER_ID,) * len(self.members)
         errors: list[ErrorCode] = []
-        left: list[str] = []
+        left: list[LeavingMember] = []
         for leaving in self.members:
             member_id, error = _find_member(group, leaving)
             errors.append(error)
@@ -46,7 +46,7 @@ class LeaveGroup(NamedTuple):
                 )
                 end_session(context, group.id, member_id)
                 group = remove_member(context, group, member_id)
-                left.append(leaving.member_id)
+                left.append(leaving)
         context.keep(_rebalance(context, group, left))
         return tuple(errors)
 
@@ -65,10 +65,11 @@ def _find_member(group: ClassicGroup, leaving: LeavingMember) -> tuple[str, Erro
     return leaving.member_id, error or ErrorCode.NONE
 
 
-def _rebalance(context: GroupsContext, group: ClassicGroup, left: list[str]) -> ClassicGroup:
+def _rebalance(context: GroupsContext, group: ClassicGroup, left: list[LeavingMember]) -> ClassicGroup:
     if not left:
         return group
     if group.is_in(_S.STABLE, _S.COMPLETING_REBALANCE):
-        reason = f"explicit `LeaveGroup` request for ({', '.join(left)}) members."
-        return rebalance_or_complete_join(context, group, reason)
+        reason = f"explicit `LeaveGroup` request for ({', '.join(each.member_id for each in left)}) members."
+        detail = f" Client reason: {left[0].reason}" if left[0].reason else ""
+        return rebalance_or_complete_join(context, group, reason, detail)
     return complete_join_if_all_joined(context, group)

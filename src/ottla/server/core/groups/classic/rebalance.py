@@ -148,15 +148,22 @@ def _find_rebalancing(context: GroupsContext, group_id: str, generation: int) ->
     return group
 
 
-def rebalance_or_complete_join(context: GroupsContext, group: ClassicGroup, reason: str) -> ClassicGroup:
+def rebalance_or_complete_join(
+    context: GroupsContext, group: ClassicGroup, reason: str, detail: str = ""
+) -> ClassicGroup:
     """Start a rebalance after the members have changed, or complete the one in progress if possible."""
     if group.is_in(_S.PREPARING_REBALANCE):
         return complete_join_if_all_joined(context, group)
-    return prepare_rebalance(context, group, reason)
+    return prepare_rebalance(context, group, reason, detail)
 
 
-def prepare_rebalance(context: GroupsContext, group: ClassicGroup, reason: str) -> ClassicGroup:
-    """Let all members join again. An empty group first waits for more (group.initial.rebalance.delay.ms)."""
+def prepare_rebalance(
+    context: GroupsContext, group: ClassicGroup, reason: str, detail: str = ""
+) -> ClassicGroup:
+    """Let all members join again. An empty group first waits for more (group.initial.rebalance.delay.ms).
+
+    Clients that ask for the reason also see `detail`, which Kafka's log line does not have.
+    """
     if group.is_in(_S.COMPLETING_REBALANCE):
         group = _without_assignments(context, group)
     group = group._replace(pending_sync=_NO_MEMBERS)
@@ -167,7 +174,7 @@ def prepare_rebalance(context: GroupsContext, group: ClassicGroup, reason: str) 
         f"Preparing to rebalance group {group.id} in state {group.state.value} with old generation "
         f"{group.generation} (reason: {reason})."
     )
-    context.remember_rebalance(group.id, reason)
+    context.remember_rebalance(group.id, reason + detail)
     if is_initial:
         delay_ms = context.config.group_initial_rebalance_delay_ms
         _delay_initial(context, group, delay_ms, max(group.rebalance_timeout_ms - delay_ms, 0))

@@ -1,7 +1,7 @@
 """ListGroups (key 16): list the groups that this broker coordinates.
 
 Versions: 3 is flexible; 4 returns states and filters by them (KIP-518); 5 returns types, too (KIP-848).
-Clients of Ottla can ask why each group last rebalanced, with a tagged field.
+Clients of Ottla can ask why each group last rebalanced, and some groups before that, with tagged fields.
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
 Permission: DESCRIBE on the cluster or on the group. The list leaves out the other groups.
 """
@@ -36,21 +36,23 @@ def _response(
     """Leave out the groups that the client may not describe."""
     response, sees_all = ListGroupsResponse(), context.authorize(Operation.DESCRIBE, CLUSTER, if_denied=TRACE)
     wanted = GroupFilter(request.states_filter, request.types_filter)
+    with_earlier = frozenset(request.include_earlier_rebalances_of)
     for listed in of_shards:
         if not isinstance(listed, Refused):
             for group in listed:
                 if wanted.matches(group) and (
                     sees_all or context.authorize_group(Operation.DESCRIBE, group.id, if_denied=TRACE)
                 ):
-                    response.groups.append(_group(group, request))
+                    response.groups.append(_group(group, request, group.id in with_earlier))
                 yield
         elif listed.error is not ErrorCode.NOT_COORDINATOR:
             return ListGroupsResponse(error_code=listed.error)
     return response
 
 
-def _group(group: groups.ListedGroup, request: ListGroupsRequest) -> ListedGroup:
+def _group(group: groups.ListedGroup, request: ListGroupsRequest, with_earlier: bool) -> ListedGroup:
     last = group.last_rebalance if request.include_last_rebalance else None
+    earlier = last.earlier if last is not None and with_earlier else ()
     return ListedGroup(
         group_id=group.id,
         protocol_type=group.protocol_type,
@@ -58,4 +60,6 @@ def _group(group: groups.ListedGroup, request: ListGroupsRequest) -> ListedGroup
         group_type=group.type,
         last_rebalance_ms=-1 if last is None else last.since_ms,
         last_rebalance_reason="" if last is None else last.reason,
+        earlier_rebalances_ms=[since_ms for since_ms, _ in earlier],
+        earlier_rebalance_reasons=[reason for _, reason in earlier],
     )

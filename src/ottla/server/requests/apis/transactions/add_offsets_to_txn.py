@@ -7,6 +7,7 @@ Errors: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, and t
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.java_order import partition_for_key
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
 from ottla.protocol.transaction_version import TV_0
 from ottla.protocol.wire.messages.add_offsets_to_txn_request import AddOffsetsToTxnRequest
@@ -15,7 +16,6 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.transactions.add_partitions import AddPartitions
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.producer_fenced import replace_producer_fenced
-from ottla.server.runtime.coordinators.coordinators import partition_for_key
 
 _PRODUCER_FENCED_FROM = 2
 

@@ -1,0 +1,34 @@
+"""An answer to a question, and the commands that answers suggest."""
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.text import Text
+
+
+class Explanation(NamedTuple):
+    """An answer with its evidence, and what to do next."""
+
+    cause: str
+    """A name for programs that does not change with the wording, such as `no-members`."""
+    severity: Severity | None
+    """None if nothing is wrong."""
+    question: Text
+    answer: Text
+    evidence: tuple[Text, ...]
+    suggestions: tuple[Suggestion, ...]
+
+
+def worst_first(explanations: Iterable[Explanation]) -> list[Explanation]:
+    return sorted(explanations, key=lambda each: len(Severity) if each.severity is None else each.severity)
+
+
+def command(tool: str, bootstrap: str, *arguments: object) -> tuple[str, ...]:
+    """Return the arguments of an `ottla` command that connects to the cluster."""
+    return tool, "--bootstrap-server", bootstrap, *map(str, arguments)
+
+
+def explain_command(bootstrap: str, kind: str, name: object) -> tuple[str, ...]:
+    """Return the arguments of `ottla explain` for a group, a topic or a partition."""
+    return "explain", kind, str(name), "--bootstrap-server", bootstrap

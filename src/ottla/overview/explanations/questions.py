@@ -1,0 +1,272 @@
+"""Explains a group, a topic or a whole cluster: collects the facts, and applies the rules."""
+
+import asyncio
+from collections.abc import Collection, Sequence
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.offsets import EARLIEST
+from ottla.client.core.cluster_view import ClusterView
+from ottla.client.ports import wall_ms
+from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
+from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
+from ottla.overview.explanations.movement import Movements, moved
+from ottla.overview.explanations.progress import STANDSTILL_MS, GroupFacts, explain_progress
+from ottla.overview.explanations.rebalances import RECENT_MS, explain_rebalances, fetch_histories
+from ottla.overview.explanations.replica_facts import add_configs, fetch_replica_facts, unhealthy_among
+from ottla.overview.explanations.replicas import describe_replicas, explain_replicas, refuses_writes
+from ottla.overview.explanations.transactions import Blocker, explain_blocker, fetch_blockers
+from ottla.overview.findings import NotFound, Severity, Suggestion
+from ottla.overview.groups import OFFSETS_TOPIC, GroupProgress, GroupsState, fetch_groups, with_delays
+from ottla.overview.text import Text
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.java_order import partition_for_key
+
+_LOOK_INTERVAL_S: Final = 1.0
+_DELAYS_S: Final = 0.5
+"""Time for reading the ages of waiting records, for all groups together."""
+_SHOWN_PARTITIONS: Final = 3
+_TRANSACTIONS_TOPIC: Final = "__transaction_state"
+
+
+class Watched(NamedTuple):
+    """The latest state of groups, and how they moved before."""
+
+    state: GroupsState
+    movements: Movements
+
+
+async def watch_groups(cluster: Cluster, name: str | None, topic: str | None = None) -> Watched:
+    """Watch all groups or one, until those with members and a lag have moved, for up to six seconds.
+
+    With `topic`, only the lag in that topic counts. Raises ApiError, CallTimedOut, NotFound.
+    """
+    state = await fetch_groups(cluster, name)
+    movements, since_ms = moved({}, state), state.now_ms
+    for _ in range(int(STANDSTILL_MS / 1000 / _LOOK_INTERVAL_S) + 1):
+        if state.now_ms - since_ms >= STANDSTILL_MS or not _any_waits(
+            Watched(state, movements), since_ms, topic
+        ):
+            break
+        await asyncio.sleep(_LOOK_INTERVAL_S)
+        state = await fetch_groups(cluster, name)
+        movements = moved(movements, state)
+    return Watched(state, movements)
+
+
+def _any_waits(watched: Watched, since_ms: int, topic: str | None) -> bool:
+    return any(
+        seen_ms <= since_ms and topic in (None, name.topic) and group.partitions[name].readers
+        for group in watched.state.groups
+        for name, (_, seen_ms) in watched.movements[group.listing.id].waiting_since_ms.items()
+    )
+
+
+async def explain_cluster(cluster: Cluster) -> list[Explanation]:
+    """Explain all that is wrong with partitions, transactions and groups. Raises ApiError, CallTimedOut."""
+    watched = await watch_groups(cluster, None)
+    view = await cluster.refresh(None)
+    found, blockers = await _of_partitions(cluster, watched.state.brokers, _partitions(view, view.topics))
+    found += await _of_groups(cluster, watched, blockers)
+    return worst_first(each for each in found if each.severity is not None)
+
+
+async def explain_topic(
+    cluster: Cluster, topic: str, partition: int | None = None, watched: Watched | None = None
+) -> list[Explanation]:
+    """Explain the replicas, transactions and readers of a topic, or of one of its partitions.
+
+    Without `watched`, it watches the groups first. Raises ApiError, CallTimedOut, NotFound.
+    """
+    brokers = await probe_brokers(cluster)
+    names = _chosen(await cluster.refresh([topic, _TRANSACTIONS_TOPIC]), topic, partition, cluster.address)
+    found, blockers = await _of_partitions(cluster, brokers, names)
+    if len(found) == len(blockers):
+        found.append(_healthy(cluster.view, names, cluster.address))
+    if not blockers and any(cluster.view.leader(name) in brokers.responding for name in names):
+        found.append(_not_blocked(topic if partition is None else str(names[0]), cluster.address))
+    watched = watched or await watch_groups(cluster, None, topic)
+    readers = [each for each in watched.state.groups if not each.partitions.keys().isdisjoint(names)]
+    narrowed = [
+        each._replace(partitions={name: each.partitions[name] for name in names if name in each.partitions})
+        for each in readers
+    ]
+    state = watched.state._replace(groups=narrowed, brokers=brokers)
+    await cluster.refresh({OFFSETS_TOPIC, *(name for each in readers for name in _subscribed(each))})
+    found += [
+        each
+        for each in await _of_groups(cluster, Watched(state, watched.movements), blockers)
+        if each.severity is not None
+    ]
+    return worst_first(found)
+
+
+async def explain_group(cluster: Cluster, name: str) -> list[Explanation]:
+    """Watch a group, and explain its progress and rebalances. Raises ApiError, CallTimedOut, NotFound."""
+    try:
+        watched = await watch_groups(cluster, name)
+    except NotFound:
+        if (found := await explain_missing_group(cluster, name)) is None:
+            raise
+        return [found]
+    return await explain_watched_group(cluster, watched)
+
+
+async def explain_watched_group(cluster: Cluster, watched: Watched) -> list[Explanation]:
+    """Explain the one group that `fetch_groups` has just got with this cluster."""
+    (group,) = watched.state.groups
+    lagging = [name for name, each in group.partitions.items() if each.lag]
+    if lagging:
+        await cluster.refresh([_TRANSACTIONS_TOPIC])
+    blockers = await fetch_blockers(cluster, watched.state.brokers, lagging)
+    return worst_first(await _of_groups(cluster, watched, blockers))
+
+
+async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | None:
+    """Explain that a group has no coordinator. Returns None if it has one, and so does not exist."""
+    brokers = await probe_brokers(cluster)
+    view = await cluster.refresh([OFFSETS_TOPIC])
+    shard = _shard(view, name)
+    if shard is None or view.leader(shard) in brokers.responding:
+        return None
+    return Explanation(
+        "no-coordinator",
+        Severity.BAD,
+        Text("Why does the group {group} not advance?", group=name),
+        Text(
+            "It has no coordinator: {partition}, which stores the group, has no leader that answers.",
+            partition=str(shard),
+        ),
+        (_replicas_of(view, shard),),
+        (Suggestion(Text("To find out why:"), explain_command(cluster.address, "partition", shard)),),
+    )
+
+
+async def _of_partitions(
+    cluster: Cluster, brokers: Brokers, names: Collection[TopicPartition]
+) -> tuple[list[Explanation], list[Blocker]]:
+    facts = await fetch_replica_facts(cluster, brokers, names)
+    blockers = await fetch_blockers(cluster, brokers, names)
+    blocked = [explain_blocker(each, wall_ms(), cluster.address) for each in blockers]
+    return [*explain_replicas(facts, cluster.address), *blocked], blockers
+
+
+async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Blocker]) -> list[Explanation]:
+    state, view = watched.state, cluster.view
+    groups = state.groups if state.is_one else await _with_delays(cluster, state)
+    names = {name for each in groups for name in each.partitions if _exists(view, name)}
+    starts = await known_offsets(cluster, state.brokers, names, EARLIEST)
+    offline = frozenset(name for name in names if view.leader(name) not in state.brokers.responding)
+    blocked = {each.partition: (each.stable, blocker) for blocker in blockers for each in blocker.partitions}
+    shards = {each.listing.id: shard for each in groups if (shard := _shard(view, each.listing.id))}
+    refusing = await _refusing(cluster, state.brokers, set(shards.values()))
+    histories = await fetch_histories(
+        cluster, [each for each in groups if state.is_one or _has_rebalanced(each, state.now_ms)]
+    )
+    found = []
+    for group in groups:
+        id_ = group.listing.id
+        facts = GroupFacts(
+            group,
+            now_ms=state.now_ms,
+            bootstrap=cluster.address,
+            movement=watched.movements.get(id_),
+            starts=starts,
+            offline=offline,
+            missing_topics=[topic for topic in _subscribed(group) if not view.partitions_of(topic)],
+            blockers=blocked,
+            refusing_shard=shards[id_] if shards.get(id_) in refusing else None,
+        )
+        found += explain_progress(facts)
+        if state.is_one or id_ in histories:
+            found.append(explain_rebalances(group, histories.get(id_, ()), state.now_ms, cluster.address))
+    return found
+
+
+async def _with_delays(cluster: Cluster, state: GroupsState) -> list[GroupProgress]:
+    """Add the ages of waiting records for a limited time, first for groups with members."""
+    loop, groups = asyncio.get_running_loop(), {}
+    deadline_s = loop.time() + _DELAYS_S
+    for each in sorted(state.groups, key=lambda each: (not each.members, -(each.lag or 0))):
+        has_time = loop.time() < deadline_s
+        groups[each.listing.id] = (
+            await with_delays(cluster, state.brokers, each, state.now_ms) if has_time else each
+        )
+    return [groups[each.listing.id] for each in state.groups]
+
+
+async def _refusing(
+    cluster: Cluster, brokers: Brokers, shards: Collection[TopicPartition]
+) -> set[TopicPartition]:
+    facts = unhealthy_among(cluster.view, brokers, shards)
+    await add_configs(cluster, facts)
+    return {name for name in facts.partitions if refuses_writes(facts, name)}
+
+
+def _has_rebalanced(group: GroupProgress, now_ms: int) -> bool:
+    last = group.listing.last_rebalance
+    return last is not None and now_ms - last.since_ms <= RECENT_MS
+
+
+def _subscribed(group: GroupProgress) -> list[str]:
+    return sorted({topic for each in group.member_details for topic in each.topics})
+
+
+def _exists(view: ClusterView, name: TopicPartition) -> bool:
+    return name.topic in view.topics and name.partition in view.topics[name.topic].partitions
+
+
+def _partitions(view: ClusterView, topics: Collection[str]) -> list[TopicPartition]:
+    return [TopicPartition(topic, number) for topic in topics for number in view.partitions_of(topic)]
+
+
+def _shard(view: ClusterView, group: str) -> TopicPartition | None:
+    """Return the partition of `__consumer_offsets` that stores a group, as Kafka computes it."""
+    offsets = view.topics.get(OFFSETS_TOPIC)
+    if offsets is None or not offsets.partitions:
+        return None
+    return TopicPartition(OFFSETS_TOPIC, partition_for_key(group, len(offsets.partitions)))
+
+
+def _chosen(view: ClusterView, topic: str, partition: int | None, bootstrap: str) -> list[TopicPartition]:
+    if topic in view.topics and view.topics[topic].error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+        raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    names = _partitions(view, [topic])
+    if not names:
+        raise NotFound(
+            Text("There is no topic {name}.", name=topic),
+            Suggestion(Text("To list all:"), command("topics", bootstrap)),
+        )
+    if partition is not None and partition >= len(names):
+        raise NotFound(Text("The last partition of {topic} is {last}.", topic=topic, last=len(names) - 1))
+    return names if partition is None else [names[partition]]
+
+
+def _replicas_of(view: ClusterView, name: TopicPartition) -> Text:
+    partition = view.topics[name.topic].partitions[name.partition]
+    return describe_replicas(name, partition.leader, partition.replicas, partition.isr)
+
+
+def _healthy(view: ClusterView, names: Sequence[TopicPartition], bootstrap: str) -> Explanation:
+    return Explanation(
+        "in-sync",
+        None,
+        Text(
+            "Is {name} offline or under-replicated?", name=names[0].topic if len(names) > 1 else str(names[0])
+        ),
+        Text("No. Leaders answer, and all replicas are in sync."),
+        tuple(_replicas_of(view, name) for name in names[:_SHOWN_PARTITIONS]),
+        (Suggestion(Text("To see all partitions:"), command("topics", bootstrap, names[0].topic)),),
+    )
+
+
+def _not_blocked(name: str, bootstrap: str) -> Explanation:
+    return Explanation(
+        "no-transaction",
+        None,
+        Text("Are read_committed consumers of {name} stuck?", name=name),
+        Text("No. No open transaction holds them back."),
+        (Text("Each leader that answers has its last stable offset at the end of the log."),),
+        (Suggestion(Text("To see the transactions of all topics:"), command("transactions", bootstrap)),),
+    )

@@ -1,0 +1,191 @@
+"""Why did this group rebalance? Ottla's coordinators remember the reasons of the last ten rebalances."""
+
+import asyncio
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.groups import GroupState, GroupType, LastRebalance
+from ottla.client.core.call import Call, Node
+from ottla.overview.brokers import call_or_none
+from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.groups import GroupProgress
+from ottla.overview.phrases import duration_text
+from ottla.overview.text import Text
+from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
+from ottla.protocol.wire.messages.list_groups_response import ListGroupsResponse
+
+RECENT_MS: Final = 600_000
+_OFTEN: Final = 3
+"""So many losses of members within RECENT_MS are a problem."""
+_RETURN_MS: Final = 300_000
+"""A member that joins so soon after a loss counts as the lost one."""
+History = Sequence[LastRebalance]
+"""The newest first."""
+
+
+class _Cause(NamedTuple):
+    name: str
+    pattern: str
+    """Matches the reasons that coordinators give."""
+    answer: Text
+    advice: Text | None = None
+    is_failure: bool = False
+
+
+_JOINED: Final = _Cause("member-joined", "Adding new member|joins the", Text("A member joined."))
+_OTHER: Final = _Cause("other-reason", "", Text("The coordinator gave the reason below."))
+_CAUSES: Final = (
+    _Cause(
+        "slow-processing",
+        "poll timeout has expired|the application takes too long",
+        Text("A member left, because its application did not poll within max.poll.interval.ms."),
+        Text("Make processing faster, lower max.poll.records, or raise max.poll.interval.ms."),
+        is_failure=True,
+    ),
+    _Cause(
+        "session-expired",
+        "heartbeat expiration|session expired",
+        Text("A member sent no heartbeats: it crashed, was killed, paused or lost its network."),
+        Text("Read the log of that member. Close consumers when they stop, so that they leave at once."),
+        is_failure=True,
+    ),
+    _Cause(
+        "rebalance-timeout",
+        "failed to transition|failed to join|failed to sync|pending sync request expiration",
+        Text("A member was removed, because it did not finish the previous rebalance in time."),
+        Text("Look for slow processing or a slow rebalance listener in that member."),
+        is_failure=True,
+    ),
+    _Cause(
+        "member-left",
+        "`LeaveGroup`|left the|member leaving",
+        Text("A member left: it was closed, or its application took too long to poll."),
+        Text("If members restart often, give each a group.instance.id: a quick restart then moves nothing."),
+    ),
+    _JOINED,
+    _Cause(
+        "subscription-changed",
+        "updated its subscribed|Updating metadata|selectedProtocol will change",
+        Text("A member asked for a new assignment, for example after its topics changed."),
+    ),
+    _Cause("topics-changed", "Topics of the group", Text("Topics of the group or their partitions changed.")),
+    _Cause(
+        "warmed-up", "after a warm-up", Text("A member restored the state of tasks, which now move to it.")
+    ),
+    _OTHER,
+)
+"""The first match counts."""
+
+
+async def fetch_histories(cluster: Cluster, groups: Sequence[GroupProgress]) -> Mapping[str, History]:
+    """Get the last rebalances of groups. Apache Kafka knows none."""
+    known = [each for each in groups if each.listing.last_rebalance is not None]
+    histories: dict[str, History] = {}
+
+    async def ask(node: int) -> None:
+        names = [each.listing.id for each in known if each.coordinator == node]
+        request = ListGroupsRequest(include_last_rebalance=True, include_earlier_rebalances_of=names)
+        histories.update(await call_or_none(cluster, Call("listGroups", Node(node), request, _read)) or {})
+
+    await asyncio.gather(*map(ask, sorted({each.coordinator for each in known})))
+    return histories
+
+
+def _read(response: ListGroupsResponse) -> dict[str, History]:
+    return {
+        each.group_id: (
+            LastRebalance(each.last_rebalance_ms, each.last_rebalance_reason),
+            *map(LastRebalance, each.earlier_rebalances_ms, each.earlier_rebalance_reasons),
+        )
+        for each in response.groups
+        if each.last_rebalance_reason
+    }
+
+
+def explain_rebalances(group: GroupProgress, history: History, now_ms: int, bootstrap: str) -> Explanation:
+    """Explain the last rebalance of a group, or why it rebalances again and again."""
+    question = Text("Why did the group {group} rebalance?", group=group.listing.id)
+    members = Suggestion(Text("To see the members:"), members_command(group, bootstrap))
+    if not history:
+        return _unknown(group, question, members)
+    evidence = tuple(
+        Text("{age} ago: {reason}", age=duration_text(max(0, now_ms - each.since_ms)), reason=each.reason)
+        for each in history
+    )
+    recent = [_cause_of(each) for each in history if now_ms - each.since_ms <= RECENT_MS]
+    losses = Counter(each for each in recent if each.is_failure or each.name == "member-left")
+    cause, severity = _cause_of(history[0]), None
+    answer = cause.answer
+    if _has_come_back(history) or losses.total() >= _OFTEN:
+        cause = losses.most_common(1)[0][0] if losses.total() >= _OFTEN else _cause_of(history[1])
+        answer = Text("{cause} Then a member joined again.", cause=cause.answer)
+    if losses.total() >= _OFTEN:
+        severity = Severity.RISKY if cause.is_failure else Severity.UNTIDY
+        answer = Text(
+            "It lost a member {count} times in the last 10 minutes. The most frequent cause: {cause}",
+            count=losses.total(),
+            cause=cause.answer,
+        )
+    advice = () if cause.advice is None else (Suggestion(cause.advice),)
+    return Explanation(cause.name, severity, question, answer, evidence, (*advice, members))
+
+
+def _cause_of(rebalance: LastRebalance) -> _Cause:
+    return next(each for each in _CAUSES if re.search(each.pattern, rebalance.reason))
+
+
+def _has_come_back(history: History) -> bool:
+    """Return whether the last rebalance is only the return of a member that had failed."""
+    if len(history) < 2 or history[0].since_ms - history[1].since_ms > _RETURN_MS:
+        return False
+    return _cause_of(history[0]) is _JOINED and _cause_of(history[1]).is_failure
+
+
+def _unknown(group: GroupProgress, question: Text, members: Suggestion) -> Explanation:
+    answer = Text(
+        "The coordinator does not say. Apache Kafka writes the reason only to its log. "
+        "Ottla remembers reasons until the coordinator restarts or moves."
+    )
+    advice = Text(
+        "Search the log of broker {id} for the name of the group and for the words 'rebalance' or 'fenced'.",
+        id=group.coordinator,
+    )
+    return Explanation(
+        "reason-unknown", None, question, answer, (state_of(group),), (Suggestion(advice), members)
+    )
+
+
+def state_of(group: GroupProgress) -> Text:
+    """Return the state of a group as evidence."""
+    return Text(
+        "Broker {id} coordinates the group. Its state is {state}, with {n} member."
+        "|Broker {id} coordinates the group. Its state is {state}, with {n} members.",
+        id=group.coordinator,
+        state=group.listing.state.value,
+        n=len(group.member_details),
+    )
+
+
+def is_rebalancing(group: GroupProgress) -> bool:
+    return group.listing.state in (
+        GroupState.PREPARING_REBALANCE,
+        GroupState.COMPLETING_REBALANCE,
+        GroupState.ASSIGNING,
+        GroupState.RECONCILING,
+    )
+
+
+def group_tool(group: GroupProgress) -> str:
+    """Return the name of Kafka's tool for this kind of group."""
+    tools = {GroupType.SHARE: "share-groups", GroupType.STREAMS: "streams-groups"}
+    return tools.get(group.listing.type, "consumer-groups")
+
+
+def members_command(group: GroupProgress, bootstrap: str) -> tuple[str, ...]:
+    if group.members is None:  # Kafka's tools can't describe groups such as Connect's
+        return command("groups", bootstrap, group.listing.id)
+    return command(group_tool(group), bootstrap, "--describe", "--members", "--group", group.listing.id)

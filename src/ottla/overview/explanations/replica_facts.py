@@ -1,0 +1,135 @@
+"""Collects what brokers say about partitions that lack a leader or replicas."""
+
+import asyncio
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Final
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.cluster import describe_cluster
+from ottla.client.core.admin.log_dirs import describe_log_dirs
+from ottla.client.core.admin.offsets import LATEST, list_offsets
+from ottla.client.core.admin.quorum import describe_quorum
+from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
+from ottla.client.core.call import ANYONE, Call, Node
+from ottla.client.core.cluster_view import ClusterView, PartitionView
+from ottla.client.topic_descriptions import described_topics
+from ottla.overview.brokers import FAILURES, Brokers, call_once, call_or_none
+from ottla.protocol.config_resource import ConfigResourceType
+from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.describe_configs_request import (
+    DescribeConfigsRequest,
+    DescribeConfigsResource,
+)
+from ottla.protocol.wire.messages.describe_configs_response import DescribeConfigsResponse
+
+_CONTROLLER_S: Final = 3.0
+_KEYS: Final = (
+    "min.insync.replicas",
+    "leader.replication.throttled.replicas",
+    "follower.replication.throttled.replicas",
+)
+
+
+@dataclass(slots=True)
+class ReplicaFacts:
+    """Facts about the unhealthy partitions. A fact that the user may not see is left out."""
+
+    brokers: Brokers
+    partitions: Mapping[TopicPartition, PartitionView]
+    addresses: dict[int, str] = field(default_factory=dict)
+    eligible: dict[TopicPartition, tuple[int, ...]] = field(default_factory=dict)
+    """Replicas outside the ISR that have all committed records (KIP-966)."""
+    configs: dict[str, dict[str, str | None]] = field(default_factory=dict)
+    """By topic."""
+    moving: dict[TopicPartition, Reassignment] = field(default_factory=dict)
+    log_ends: dict[tuple[int, TopicPartition], int] = field(default_factory=dict)
+    failed_directories: dict[int, list[str]] = field(default_factory=dict)
+    has_controller: bool = True
+
+
+def unhealthy_among(view: ClusterView, brokers: Brokers, names: Collection[TopicPartition]) -> ReplicaFacts:
+    """Return the partitions that lack replicas in sync or a leader that answers, without other facts."""
+    unhealthy = {}
+    for name in names:
+        topic = view.topics.get(name.topic)
+        each = None if topic is None else topic.partitions.get(name.partition)
+        if each and (each.leader not in brokers.responding or len(each.isr) < len(each.replicas)):
+            unhealthy[name] = each
+    return ReplicaFacts(brokers, unhealthy)
+
+
+async def fetch_replica_facts(
+    cluster: Cluster, brokers: Brokers, names: Collection[TopicPartition]
+) -> ReplicaFacts:
+    """Get the facts about those of the partitions that are unhealthy according to the view."""
+    facts = unhealthy_among(cluster.view, brokers, names)
+    if facts.partitions:
+        await asyncio.gather(*(_ask_broker(cluster, facts, id_) for id_ in sorted(brokers.responding)))
+        await add_configs(cluster, facts)
+        await _ask_any_broker(cluster, facts)
+        await _ask_controller(cluster, facts)
+    return facts
+
+
+async def add_configs(cluster: Cluster, facts: ReplicaFacts) -> None:
+    """Add the configurations that matter for replication, of the topics whose configuration is visible."""
+    resources = [
+        DescribeConfigsResource(
+            resource_type=ConfigResourceType.TOPIC, resource_name=topic, configuration_keys=list(_KEYS)
+        )
+        for topic in sorted({name.topic for name in facts.partitions})
+    ]
+
+    def read(response: DescribeConfigsResponse) -> dict[str, dict[str, str | None]]:
+        allowed = [each for each in response.results if not each.error_code]
+        return {each.resource_name: {entry.name: entry.value for entry in each.configs} for each in allowed}
+
+    if resources:
+        call = Call("describeConfigs", ANYONE, DescribeConfigsRequest(resources=resources), read)
+        facts.configs = await call_or_none(cluster, call) or {}
+
+
+async def _ask_broker(cluster: Cluster, facts: ReplicaFacts, broker: int) -> None:
+    wanted = {name: LATEST for name, each in facts.partitions.items() if broker in each.replicas}
+    if not wanted:
+        return
+    ends = await call_or_none(cluster, list_offsets(broker, wanted, of_any_replica=True)) or {}
+    facts.log_ends |= {
+        (broker, name): each.offset for name, each in ends.items() if each.error is ErrorCode.NONE
+    }
+    directories = await call_or_none(cluster, describe_log_dirs(broker, ())) or ()
+    facts.failed_directories[broker] = [each.path for each in directories if each.error is not None]
+
+
+async def _ask_any_broker(cluster: Cluster, facts: ReplicaFacts) -> None:
+    described = await call_or_none(cluster, describe_cluster(fenced=True))
+    nodes = cluster.view.nodes.values() if described is None else described.nodes
+    facts.addresses = {each.id: f"{each.host}:{each.port}" for each in nodes}
+    offline = {name.topic for name, each in facts.partitions.items() if each.leader < 0}
+    with suppress(*FAILURES):
+        for topic in await described_topics(cluster, sorted(offline)):
+            facts.eligible |= {
+                TopicPartition(topic.name, each.partition): each.elr or () for each in topic.partitions
+            }
+
+
+async def _ask_controller(cluster: Cluster, facts: ReplicaFacts) -> None:
+    """A broker forwards these requests, and does not answer while no controller is active."""
+    if not facts.brokers.responding:
+        return
+    quorum = describe_quorum()
+    try:
+        await call_once(
+            cluster,
+            Call(quorum.name, Node(min(facts.brokers.responding)), quorum.request, quorum.read),
+            _CONTROLLER_S,
+        )
+    except AuthorizationFailed:
+        return
+    except FAILURES as error:
+        facts.has_controller = isinstance(error, ApiError) and not error.code.retriable
+        return
+    facts.moving = await call_or_none(cluster, list_reassignments(None), _CONTROLLER_S) or {}

@@ -1,0 +1,242 @@
+"""Why is this partition offline or under-replicated? Partitions with the same causes share one answer."""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.explanations.replica_facts import ReplicaFacts
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.phrases import joined, listed, one_of
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+
+
+class _Diagnosis(NamedTuple):
+    state: str
+    """`offline`, `leader-silent`, `below-min-isr`, `at-min-isr`, `under-replicated` or `moving`."""
+    causes: tuple[tuple[int, str], ...]
+    """Brokers whose replicas are missing, each with the reason."""
+    complete: tuple[int, ...] = ()
+    """If offline: the brokers that have all committed records."""
+    has_survivor: bool = False
+    """If offline: whether another replica could lead."""
+
+
+def explain_replicas(facts: ReplicaFacts, bootstrap: str) -> list[Explanation]:
+    """Explain all unhealthy partitions."""
+    alike: dict[_Diagnosis, list[TopicPartition]] = {}
+    for name in sorted(facts.partitions, key=lambda name: (name.topic.startswith("__"), name)):
+        alike.setdefault(_diagnose(facts, name), []).append(name)
+    return [_explain(facts, diagnosis, names, bootstrap) for diagnosis, names in alike.items()]
+
+
+def refuses_writes(facts: ReplicaFacts, name: TopicPartition) -> bool:
+    """Return whether an unhealthy partition has fewer replicas in sync than `min.insync.replicas`."""
+    return len(facts.partitions[name].isr) < _min_isr(facts, name)
+
+
+def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
+    partition = facts.partitions[name]
+    reasons = {broker: _reason(facts, name, broker) for broker in sorted(partition.replicas)}
+    failed = tuple(
+        each for each in reasons.items() if each[1] in ("broker-down", "broker-silent", "disk-failed")
+    )
+    if partition.leader < 0:
+        complete = tuple(sorted({*partition.isr, *facts.eligible.get(name, ())}))
+        return _Diagnosis("offline", failed, complete, has_survivor=len(failed) < len(reasons))
+    if partition.leader not in facts.brokers.responding:
+        return _Diagnosis("leader-silent", ((partition.leader, reasons[partition.leader]),))
+    causes = tuple(each for each in reasons.items() if each[0] not in partition.isr)
+    spare = len(partition.isr) - _min_isr(facts, name)
+    if spare >= 0 and all(reason == "being-added" for _, reason in causes):
+        return _Diagnosis("moving", causes)
+    return _Diagnosis("below-min-isr" if spare < 0 else "under-replicated" if spare else "at-min-isr", causes)
+
+
+def _min_isr(facts: ReplicaFacts, name: TopicPartition) -> int:
+    configured = int(facts.configs.get(name.topic, {}).get("min.insync.replicas") or 1)
+    return min(configured, len(facts.partitions[name].replicas))
+
+
+def _reason(facts: ReplicaFacts, name: TopicPartition, broker: int) -> str:
+    """Return why the replica on a broker would be out of sync."""
+    if broker in facts.brokers.silent:
+        return "broker-silent"
+    if broker not in facts.brokers.responding:
+        return "broker-down"
+    if broker in facts.partitions[name].offline:
+        return "disk-failed"
+    if name in facts.moving and broker in facts.moving[name].adding:
+        return "being-added"
+    return "throttled" if _is_throttled(facts, name) else "follower-behind"
+
+
+def _is_throttled(facts: ReplicaFacts, name: TopicPartition) -> bool:
+    configs = facts.configs.get(name.topic, {})
+    replicas = ",".join(
+        configs.get(f"{side}.replication.throttled.replicas") or "" for side in ("leader", "follower")
+    )
+    return any(each.strip().partition(":")[0] in ("*", str(name.partition)) for each in replicas.split(","))
+
+
+def _explain(
+    facts: ReplicaFacts, diagnosis: _Diagnosis, names: Sequence[TopicPartition], bootstrap: str
+) -> Explanation:
+    severity, question, effect = _effect(diagnosis.state, listed(names, most=3), len(names))
+    causes = [_cause(broker, reason) for broker, reason in diagnosis.causes]
+    suggestions = [_advice(facts, names[0], *each, bootstrap) for each in diagnosis.causes]
+    if not facts.has_controller:
+        causes.append(Text("No controller is active, so leaders and in-sync replicas can't change."))
+        start = Text("Start controllers until more than half of them run. To see which are down:")
+        suggestions.insert(0, Suggestion(start, command("cluster", bootstrap)))
+    if diagnosis.state == "offline":
+        causes.append(_holders(diagnosis.complete))
+        if diagnosis.has_survivor:
+            suggestions.append(_unclean_election(names[0], bootstrap))
+    return Explanation(
+        "+".join((diagnosis.state, *sorted({reason for _, reason in diagnosis.causes}))),
+        severity,
+        question,
+        joined(*causes, effect),
+        tuple(_evidence(facts, diagnosis, names[0])),
+        tuple(dict.fromkeys(suggestions)),
+    )
+
+
+def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
+    if state in ("offline", "leader-silent"):
+        question = Text(
+            "Why is {partitions} offline?|Why are {partitions} offline?", partitions=partitions, n=n
+        )
+        if state == "offline":
+            return Severity.BAD, question, Text("Without a leader, clients can't read or write.")
+        return (
+            Severity.BAD,
+            question,
+            Text(
+                "It is still the leader. If the controller does not hear from it either, another replica "
+                "in sync leads after broker.session.timeout.ms."
+            ),
+        )
+    question = Text(
+        "Why is {partitions} under-replicated?|Why are {partitions} under-replicated?",
+        partitions=partitions,
+        n=n,
+    )
+    severity, effect = {
+        "below-min-isr": (
+            Severity.BAD,
+            Text(
+                "Fewer replicas are in sync than min.insync.replicas, so producers with acks=all are refused."
+            ),
+        ),
+        "at-min-isr": (Severity.RISKY, Text("One more failure stops writes.")),
+    }.get(state, (Severity.UNTIDY, Text("Clients can still read and write.")))
+    return severity, question, effect
+
+
+def _cause(broker: int, reason: str) -> Text:
+    match reason:
+        case "broker-down":
+            return Text("Broker {id} is down, or can't reach the controller.", id=broker)
+        case "broker-silent":
+            return Text("Broker {id} does not answer.", id=broker)
+        case "disk-failed":
+            return Text("The log directory with the replica of broker {id} has failed or is full.", id=broker)
+        case "being-added":
+            return Text("Broker {id} is still copying records, because of a reassignment.", id=broker)
+        case "throttled":
+            return Text("Broker {id} is behind, and the topic has a replication throttle.", id=broker)
+    return Text("Broker {id} runs, but is catching up or can't fetch from the leader.", id=broker)
+
+
+def _holders(complete: Sequence[int]) -> Text:
+    if not complete:
+        return Text("No replica is known to have all records.")
+    return Text("Only broker {ids} can lead without a loss of records.", ids=one_of(complete))
+
+
+def _advice(
+    facts: ReplicaFacts, name: TopicPartition, broker: int, reason: str, bootstrap: str
+) -> Suggestion:
+    match reason:
+        case "broker-down" | "broker-silent":
+            address = facts.addresses.get(broker)
+            return Suggestion(
+                Text("Start broker {id}, or read its log. To check whether it is back:", id=broker),
+                command("cluster", bootstrap) if address is None else ("doctor", address),
+            )
+        case "disk-failed":
+            return Suggestion(
+                Text("Free or replace the disk, and restart broker {id}. To see its directories:", id=broker),
+                command("log-dirs", bootstrap, "--describe", "--broker-list", broker),
+            )
+        case "being-added":
+            return Suggestion(
+                Text("Wait. To list the reassignments:"), command("reassign-partitions", bootstrap, "--list")
+            )
+        case "throttled":
+            return Suggestion(
+                Text("Raise or remove the throttle. To see the rates of the brokers:"),
+                command("configs", bootstrap, "--describe", "--entity-type", "brokers"),
+            )
+    return Suggestion(
+        Text(
+            "If its lag does not shrink, check the log, disk and network of broker {id}. To watch the lag:",
+            id=broker,
+        ),
+        command("cluster", bootstrap, "--watch"),
+    )
+
+
+def _unclean_election(name: TopicPartition, bootstrap: str) -> Suggestion:
+    return Suggestion(
+        Text(
+            "As a last resort, elect another leader of {partition} and lose its newest records:",
+            partition=str(name),
+        ),
+        command(
+            "leader-election",
+            bootstrap,
+            *("--election-type", "unclean"),
+            *("--topic", name.topic, "--partition", name.partition),
+        ),
+    )
+
+
+def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) -> Iterator[Text]:
+    partition = facts.partitions[name]
+    yield describe_replicas(name, partition.leader, partition.replicas, partition.isr)
+    if name.topic in facts.configs:
+        yield Text(
+            "min.insync.replicas of {topic} is {count}.", topic=name.topic, count=_min_isr(facts, name)
+        )
+    else:
+        yield Text("min.insync.replicas is unknown: you may not see the configuration.")
+    for broker, reason in diagnosis.causes:
+        address = facts.addresses.get(broker, "?")
+        if reason == "broker-down":
+            yield Text("The controller has fenced broker {id} ({address}).", id=broker, address=address)
+        elif reason == "broker-silent":
+            yield Text("Broker {id} ({address}) did not answer within 2 s.", id=broker, address=address)
+        elif paths := facts.failed_directories.get(broker):
+            yield Text("Broker {id} reports that {paths} is offline.", id=broker, paths=", ".join(paths))
+    for broker in partition.replicas:
+        if (broker, name) in facts.log_ends:
+            yield Text(
+                "The log of {partition} on broker {id} ends at offset {end}.",
+                partition=str(name),
+                id=broker,
+                end=facts.log_ends[broker, name],
+            )
+
+
+def describe_replicas(name: TopicPartition, leader: int, replicas: Sequence[int], isr: Sequence[int]) -> Text:
+    """Return the metadata of a partition as evidence."""
+    return Text(
+        "{partition}: leader {leader}; replicas {replicas}; in sync {isr}.",
+        partition=str(name),
+        leader=Text("none") if leader < 0 else leader,
+        replicas=", ".join(map(str, replicas)),
+        isr=", ".join(map(str, isr)) or Text("none"),
+    )

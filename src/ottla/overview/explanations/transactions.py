@@ -1,0 +1,240 @@
+"""Why are `read_committed` consumers stuck? They can't read past the first record of an open transaction."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.offsets import LATEST
+from ottla.client.core.admin.transactions import (
+    ActiveProducer,
+    DescribedTransaction,
+    describe_producers,
+    describe_transaction,
+    list_transactions,
+)
+from ottla.client.core.call import Call, Node
+from ottla.overview.brokers import Brokers, call_each, call_or_none, known_offsets
+from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.phrases import duration_text, listed
+from ottla.overview.text import Text
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
+
+_LONG_MS: Final = 10_000
+"""A transaction that is open for a shorter time is no problem."""
+_VERY_LONG_MS: Final = 60_000
+_TRANSACTIONS_MAX: Final = 50
+_SHOWN_PARTITIONS: Final = 5
+_OPEN: Final = ("Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence")
+
+
+class Blocked(NamedTuple):
+    """A partition whose last stable offset is below its end."""
+
+    partition: TopicPartition
+    stable: int
+    end: int
+
+
+class Blocker(NamedTuple):
+    """The oldest open transaction of some partitions."""
+
+    partitions: Sequence[Blocked]
+    producer: ActiveProducer | None
+    """None if the leader does not say."""
+    transaction: DescribedTransaction | None
+    """None if no coordinator knows it."""
+    is_search_complete: bool
+    """Whether all coordinators have answered."""
+
+    def age_ms(self, now_ms: int) -> int | None:
+        if self.transaction is not None and self.transaction.started_at_ms is not None:
+            return max(0, now_ms - self.transaction.started_at_ms)
+        return None if self.producer is None else max(0, now_ms - self.producer.last_timestamp)
+
+
+async def fetch_blockers(
+    cluster: Cluster, brokers: Brokers, partitions: Collection[TopicPartition]
+) -> list[Blocker]:
+    """Find the transactions that hold back consumers of partitions in the view."""
+    # In this order, new records do not look like an open transaction.
+    ends = await known_offsets(cluster, brokers, partitions, LATEST)
+    stable = await known_offsets(cluster, brokers, ends, LATEST, read_committed=True)
+    blocked = [
+        Blocked(name, offset, ends[name]) for name, offset in sorted(stable.items()) if offset < ends[name]
+    ]
+    if not blocked:
+        return []
+    producers = await _oldest_producers(cluster, blocked)
+    by_producer: dict[int | None, list[Blocked]] = {}
+    for each in blocked:
+        producer = producers.get(each.partition)
+        by_producer.setdefault(None if producer is None else producer.producer.id, []).append(each)
+    oldest = sorted(
+        {each.producer.id: each for each in sorted(producers.values())}.values(),
+        key=lambda each: each.last_timestamp,
+    )
+    ids = [each.producer.id for each in oldest[:_TRANSACTIONS_MAX]]
+    transactions, is_complete = await _transactions(cluster, brokers, ids)
+    # A transaction that has ended meanwhile would look like one that no coordinator knows.
+    again = await known_offsets(
+        cluster, brokers, [each.partition for each in blocked], LATEST, read_committed=True
+    )
+    blockers = []
+    for id_ in (*ids, None):
+        still = [each for each in by_producer.get(id_, ()) if again.get(each.partition) == each.stable]
+        transaction = transactions.get(id_)
+        covered = [each for each in still if transaction and each.partition in transaction.partitions]
+        if transaction is not None and transaction.state != "Ongoing":
+            covered = still  # the coordinator forgets partitions while it ends the transaction
+        for its, known in ((covered, transaction), ([each for each in still if each not in covered], None)):
+            if its:
+                blockers.append(Blocker(its, producers.get(its[0].partition), known, is_complete))
+    return blockers
+
+
+async def _oldest_producers(
+    cluster: Cluster, blocked: Iterable[Blocked]
+) -> dict[TopicPartition, ActiveProducer]:
+    led: dict[int, list[TopicPartition]] = {}
+    for each in blocked:
+        led.setdefault(cluster.view.leader(each.partition), []).append(each.partition)
+    answers = await call_each(cluster, [describe_producers(*each) for each in led.items()])
+    found = {}
+    for answer in answers:
+        for name, producers in (answer or {}).items():
+            if not isinstance(producers, ApiError):
+                open_ = [each for each in producers if each.transaction_start is not None]
+                if open_:
+                    found[name] = min(open_, key=lambda each: each.transaction_start or 0)
+    return found
+
+
+async def _transactions(
+    cluster: Cluster, brokers: Brokers, producer_ids: Sequence[int]
+) -> tuple[Mapping[int | None, DescribedTransaction], bool]:
+    """Return open transactions by producer id, and whether all coordinators have answered."""
+    if not producer_ids:
+        return {}, False
+    calls = [list_transactions(node, producer_ids=producer_ids) for node in sorted(brokers.responding)]
+    lists = await call_each(cluster, calls)
+    found: dict[int | None, DescribedTransaction] = {}
+    shards = cluster.view.topics.get("__transaction_state")
+    leaders = {each.leader for each in shards.partitions.values()} if shards else set()
+    is_complete = not brokers.silent and None not in lists and leaders <= brokers.responding
+    for listing in (each for of_node in lists for each in of_node or ()):
+        call = describe_transaction(listing.transactional_id)
+        described = await call_or_none(
+            cluster, Call(call.name, Node(listing.coordinator), call.request, call.read)
+        )
+        if described is None:
+            is_complete = False
+        elif described.state in _OPEN:
+            found[listing.producer_id] = described
+    return found, is_complete
+
+
+def explain_blocker(blocker: Blocker, now_ms: int, bootstrap: str) -> Explanation:
+    """Explain why consumers wait for a transaction, and how it can end."""
+    names = listed(each.partition for each in blocker.partitions)
+    question = Text("Why are read_committed consumers of {partitions} stuck?", partitions=names)
+    age_ms = blocker.age_ms(now_ms)
+    if blocker.transaction is not None:
+        cause, answer, suggestions = _known(blocker.transaction, age_ms or 0, bootstrap)
+    elif blocker.is_search_complete and blocker.producer is not None:
+        cause, answer, suggestions = _hanging(blocker.partitions[0], bootstrap)
+    else:
+        cause, answer, suggestions = _unidentified(bootstrap)
+    return Explanation(cause, _severity(age_ms), question, answer, _evidence(blocker, now_ms), suggestions)
+
+
+def _severity(age_ms: int | None) -> Severity | None:
+    if age_ms is None:
+        return Severity.UNTIDY
+    return Severity.BAD if age_ms >= _VERY_LONG_MS else Severity.RISKY if age_ms >= _LONG_MS else None
+
+
+def _evidence(blocker: Blocker, now_ms: int) -> tuple[Text, ...]:
+    evidence = [
+        Text(
+            "{partition} ends at offset {end}, but its last stable offset is {stable}.",
+            partition=str(each.partition),
+            end=each.end,
+            stable=each.stable,
+        )
+        for each in blocker.partitions[:_SHOWN_PARTITIONS]
+    ]
+    if blocker.producer is not None:
+        evidence.append(
+            Text(
+                "The transaction belongs to producer {id}, whose last record is {age} old.",
+                id=blocker.producer.producer.id,
+                age=duration_text(max(0, now_ms - blocker.producer.last_timestamp)),
+            )
+        )
+    if blocker.transaction is not None:
+        evidence.append(Text("Its coordinator has it in the state {state}.", state=blocker.transaction.state))
+    return tuple(evidence)
+
+
+_Answer = tuple[str, Text, tuple[Suggestion, ...]]
+
+
+def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _Answer:
+    id_ = transaction.transactional_id
+    if transaction.state != "Ongoing":
+        answer = Text(
+            "The transaction of {id} is ending, but its coordinator has not written all markers yet. "
+            "It can't write to a partition that is offline or has too few replicas in sync.",
+            id=id_,
+        )
+        return (
+            "transaction-ending",
+            answer,
+            (Suggestion(Text("To find such partitions:"), command("cluster", bootstrap)),),
+        )
+    answer = Text(
+        "The producer {id} has had a transaction open for {age}. Consumers wait until it commits or aborts, "
+        "or until its coordinator aborts it in {rest}.",
+        id=id_,
+        age=duration_text(age_ms),
+        rest=duration_text(max(0, transaction.timeout_ms - age_ms)),
+    )
+    terminate = Suggestion(
+        Text("If that producer hangs, restart it. To abort its transaction now and fence it:"),
+        command("transactions", bootstrap, "forceTerminateTransaction", "--transactionalId", id_),
+    )
+    describe = Suggestion(
+        Text("To see all partitions of the transaction:"),
+        command("transactions", bootstrap, "describe", "--transactional-id", id_),
+    )
+    return "transaction-open", answer, (describe, terminate) if age_ms >= _LONG_MS else (describe,)
+
+
+def _hanging(first: Blocked, bootstrap: str) -> _Answer:
+    answer = Text(
+        "A transaction is open that no coordinator lists. It hangs and nothing will end it, "
+        "unless its transactional id is only hidden from you."
+    )
+    where = "--topic", first.partition.topic, "--partition", first.partition.partition
+    abort = Suggestion(
+        Text(
+            "If you may describe all transactional ids, abort it in {partition}:",
+            partition=str(first.partition),
+        ),
+        command("transactions", bootstrap, "abort", *where, "--start-offset", first.stable),
+    )
+    return "transaction-hanging", answer, (abort,)
+
+
+def _unidentified(bootstrap: str) -> _Answer:
+    answer = Text(
+        "A transaction is open. Its owner is unknown: a coordinator does not answer, "
+        "or you may not read the topic."
+    )
+    return (
+        "transaction-unknown",
+        answer,
+        (Suggestion(Text("To see what is wrong:"), command("cluster", bootstrap)),),
+    )

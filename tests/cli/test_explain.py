@@ -1,0 +1,108 @@
+"""`ottla explain` prints answers with commands that work."""
+
+import asyncio
+import json
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from ottla.cli.commands.completion import candidates
+from ottla.cli.commands.explain import screen
+from ottla.cli.main import run
+from ottla.cli.shared.overview.table import Paint
+from ottla.client.blocking import Admin
+from ottla.net.channel import Channel
+from ottla.overview.explanations.explanation import Explanation
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from ottla.testing import Kafka, broker
+
+
+@pytest.fixture(scope="module")
+def node() -> Iterator[Kafka]:
+    with broker(transaction_partition_verification_enable=False) as kafka:
+        yield kafka
+
+
+async def hang_a_transaction(bootstrap: str, topic: str) -> None:
+    """Write a record of a transaction that no coordinator knows, as late requests of old clients did."""
+    records = [Record(0, 1_000, None, b"x")]
+    batch = build_batch(records, producer_id=7, producer_epoch=0, base_sequence=0, transactional=True)
+    data = TopicProduceData(name=topic, partition_data=[PartitionProduceData(index=0, records=batch)])
+    host, _, port = bootstrap.rpartition(":")
+    channel = Channel(host, int(port), "late")
+    await channel.open()
+    request = ProduceRequest(transactional_id="late", acks=-1, timeout_ms=5_000, topic_data=[data])
+    response = await channel.request(request, version=11)
+    channel.close()
+    await channel.wait_closed()
+    assert response.responses[0].partition_responses[0].error_code == 0
+
+
+def test_the_suggested_command_ends_a_hanging_transaction(
+    node: Kafka, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    topic, config = node.topic(), tmp_path / "my client.properties"
+    config.write_text("client.id=operator")
+    asyncio.run(hang_a_transaction(node.bootstrap, topic))
+    assert run(["explain", node.bootstrap, "--json", "--command-config", str(config)]) == 3
+    (found,) = (each for each in json.loads(capsys.readouterr().out) if each["severity"] == "bad")
+    assert found["cause"] == "transaction-hanging"
+    words = shlex.split(found["next"][0]["command"])
+    assert str(config) in words
+    assert run(words[words.index("transactions") :]) == 0
+    assert run(["explain", "partition", f"{topic}-0", node.bootstrap]) == 0
+    assert "No open transaction holds them back." in capsys.readouterr().out
+
+
+def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.CaptureFixture[str]) -> None:
+    topic = node.topic()
+    node.produce(topic, b"waits")
+    with Admin(bootstrap_servers=node.bootstrap) as admin:
+        admin.alter_group_offsets("ward:7", {TopicPartition(topic, 0): 0})
+    assert run(["explain", "group", "ward:7", node.bootstrap]) == 0
+    printed = capsys.readouterr().out
+    assert printed.startswith(
+        "Why does the group ward:7 not advance?\n  It has no members, and 1 record waits.\n  Evidence:"
+    )
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "message"),
+    [
+        ("ward", 2, "Write group, topic or partition before 'ward'."),
+        ("group --json", 2, "The name of a group must follow 'group'."),
+        ("partition orders", 2, "such as orders-0."),
+        ("group nobody", 1, "There is no group nobody."),
+        ("topic nothing", 1, "There is no topic nothing."),
+    ],
+)
+def test_a_mistake_gets_advice(
+    node: Kafka, capsys: pytest.CaptureFixture[str], words: str, code: int, message: str
+) -> None:
+    assert run(["explain", node.bootstrap, *words.split()]) == code
+    assert message in capsys.readouterr().err
+
+
+def test_subjects_and_partitions_are_completed(node: Kafka) -> None:
+    topic = node.topic(2)
+    assert candidates(["ottla", "explain", ""]) == ["group", "partition", "topic"]
+    assert candidates(["ottla", "explain", node.bootstrap, "partition", f"{topic}-"]) == [
+        f"{topic}-0",
+        f"{topic}-1",
+    ]
+
+
+def test_a_client_id_cannot_control_the_terminal() -> None:
+    hostile = Text("{client}", client="\x1b[2J")
+    explanation = Explanation("member-stuck", None, hostile, hostile, (hostile,), ())
+    assert "\x1b" not in "".join(screen([explanation], Paint(on=False)))

@@ -1,0 +1,43 @@
+"""Explanations need nothing that only Ottla's nodes have."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.client.blocking import Admin, Consumer, Producer, ShareConsumer
+from ottla.client.ports import wall_ms
+from ottla.protocol.ids import TopicPartition
+from tests.support.oracle.apache_cluster import apache_cluster
+from tests.support.waiting import wait_until
+
+pytestmark = [pytest.mark.proof, pytest.mark.needs("kafka")]
+
+
+def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    with apache_cluster(tmp_path, brokers=2) as nodes:
+        bootstrap = nodes[1].bootstrap
+
+        def causes(*words: str) -> set[str]:
+            assert run(["explain", *words, bootstrap, "--json"]) in (0, 3)
+            return {each["cause"] for each in json.loads(capsys.readouterr().out)}
+
+        with Admin(bootstrap_servers=bootstrap) as admin:
+            admin.create_topic("orders", partitions=1, replication_factor=2)
+            with Producer(bootstrap_servers=bootstrap) as producer:
+                producer.send("orders", b"old", timestamp_ms=wall_ms() - 3_600_000)
+            for protocol in ("classic", "consumer"):
+                admin.alter_group_offsets(protocol, {TopicPartition("orders", 0): 0})
+                assert causes("group", protocol) == {"no-members", "reason-unknown"}
+                with Consumer("orders", bootstrap_servers=bootstrap, group_id=protocol, group_protocol=protocol, enable_auto_commit=False) as member:
+                    next(member)
+                    assert "member-stuck" in causes("group", protocol)
+        with Producer(bootstrap_servers=bootstrap, transactional_id="billing") as producer:
+            producer.begin_transaction()
+            producer.send("orders", b"open")
+            producer.flush()
+            assert "transaction-open" in causes("topic", "orders")
+            producer.abort_transaction()
+        nodes[2].kill()
+        wait_until(lambda: "at-min-isr+broker-down" in causes("partition", "orders-0"), timeout_s=60)

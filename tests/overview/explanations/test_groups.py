@@ -1,0 +1,221 @@
+"""Why a group does not advance, and why it rebalanced."""
+
+import asyncio
+from contextlib import AsyncExitStack
+
+import pytest
+
+from ottla.client.consumer import Consumer
+from ottla.client.core.admin.topics import create_partitions, create_topic
+from ottla.client.groups import alter_offsets
+from ottla.client.offsets import delete_before
+from ottla.client.ports import wall_ms
+from ottla.client.producer import Producer
+from ottla.overview.explanations.explanation import Explanation
+from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic
+from ottla.overview.findings import Severity
+from tests.overview.explanations.situations import Verify, committed, explained, member, open_transaction
+from tests.sim.small_cluster import ORDERS, SmallCluster
+
+
+pytestmark = pytest.mark.integration
+
+
+async def write_old(cluster: SmallCluster, count: int, partition: int = 0) -> None:
+    """Write records that are an hour old, which is cheaper than waiting."""
+    async with Producer(**cluster.members.settings("writer")) as producer:
+        old_ms = wall_ms() - 3_600_000
+        sends = [
+            producer.send(ORDERS.topic, b"x", partition=partition, timestamp_ms=old_ms) for _ in range(count)
+        ]
+        await asyncio.gather(*sends)
+
+
+@pytest.mark.parametrize(
+    ("offset", "deleted", "cause"),
+    [(5, 0, "caught-up"), (2, 0, "no-members"), (2, 4, "records-deleted"), (9, 0, "offset-beyond-end")],
+)
+def test_the_offset_of_a_group_without_members_decides(
+    commands_work: Verify, offset: int, deleted: int, cause: str
+) -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await committed(cluster, records=5, offset=offset)
+        await delete_before(cluster.client, {ORDERS: deleted})
+        return await explain_group(cluster.client, "ward")
+
+    commands_work(explained(situation, cause))
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_member_that_commits_nothing_is_named_with_its_next_record(
+    commands_work: Verify, protocol: str
+) -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await write_old(cluster, 5)
+        await alter_offsets(cluster.client, "ward", {ORDERS: 2})
+        await stack.enter_async_context(member(cluster, group_protocol=protocol))
+        return await explain_cluster(cluster.client)
+
+    found = explained(situation, "member-stuck")
+    assert found.answer.startswith("reader on ")
+    assert found.suggestions[0].command[-4:] == ("--offset", "2", "--max-messages", "1")
+    commands_work(found)
+
+
+def test_young_records_that_wait_for_a_commit_are_no_problem() -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await committed(cluster, records=5, offset=2)
+        await stack.enter_async_context(member(cluster))
+        return await explain_group(cluster.client, "ward")
+
+    assert explained(situation, "waiting").severity is None
+
+
+def test_a_group_that_never_commits_has_an_unknown_lag() -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await cluster.produce(1)
+        await stack.enter_async_context(member(cluster))
+        return await explain_group(cluster.client, "ward")
+
+    assert explained(situation, "no-commits").severity is None
+
+
+@pytest.mark.parametrize(("written", "cause"), [(0, "advancing"), (5, "too-slow")])
+def test_the_rates_of_reading_and_writing_are_compared(written: int, cause: str) -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await write_old(cluster, 5)
+        await alter_offsets(cluster.client, "ward", {ORDERS: 1})
+        consumer = await stack.enter_async_context(member(cluster))
+        explaining = asyncio.ensure_future(explain_group(cluster.client, "ward"))
+        await asyncio.sleep(0.5)
+        await cluster.produce(written)
+        await consumer.commit({ORDERS: 3})
+        return await explaining
+
+    assert f"processed 2 records, and {written} were written" in explained(situation, cause).evidence[0]
+
+
+def test_a_new_partition_has_no_owner_at_first(commands_work: Verify) -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await stack.enter_async_context(member(cluster, group_protocol="classic"))
+        await cluster.client.call(create_partitions({ORDERS.topic: 2}))
+        await write_old(cluster, 1, partition=1)
+        return await explain_topic(cluster.client, ORDERS.topic)
+
+    found = explained(situation, "no-owner")
+    assert found.answer.startswith("No member reads orders-1.")
+    commands_work(found)
+
+
+@pytest.mark.parametrize(("exists", "cause"), [(False, "topic-missing"), (True, "topic-abandoned")])
+def test_a_member_reads_another_topic(commands_work: Verify, exists: bool, cause: str) -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await committed(cluster, records=5, offset=2)
+        if exists:
+            await cluster.client.call(create_topic("oders", 1, 3))
+        consumer = Consumer("oders", group_id="ward", **cluster.members.settings("reader"))
+        await (await stack.enter_async_context(consumer)).poll(timeout_ms=2_000)
+        return await explain_group(cluster.client, "ward")
+
+    commands_work(explained(situation, cause, auto_create_topics_enable="false"))
+
+
+def test_a_group_waits_for_an_open_transaction() -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await committed(cluster, records=2, offset=2)
+        await stack.enter_async_context(open_transaction(cluster))
+        await stack.enter_async_context(member(cluster, isolation_level="read_committed"))
+        await asyncio.sleep(5)
+        return await explain_group(cluster.client, "ward")
+
+    assert (
+        "The producer billing has had a transaction open" in explained(situation, "transaction-open").answer
+    )
+
+
+def test_a_group_cannot_read_an_offline_partition(commands_work: Verify) -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await cluster.client.call(create_topic("single", assignment={0: [4]}))
+        await alter_offsets(cluster.client, "ward", {ORDERS._replace(topic="single"): 0})
+        await cluster.members.brokers[2].stop()
+        await asyncio.sleep(1)
+        return await explain_group(cluster.client, "ward")
+
+    assert explained(situation, "partition-offline").suggestions[0].command[:3] == (
+        "explain",
+        "partition",
+        "single-0",
+    )
+
+
+def test_a_group_whose_partition_of_the_offsets_topic_is_offline_has_no_coordinator(
+    commands_work: Verify,
+) -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await committed(cluster, records=1, offset=0)
+        await (await cluster.coordinator("ward")).stop()
+        return await explain_group(cluster.client, "ward")
+
+    commands_work(explained(situation, "no-coordinator", offsets_topic_replication_factor="1"))
+
+
+def test_a_group_cannot_commit_while_the_offsets_topic_lacks_replicas() -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await stack.enter_async_context(member(cluster))
+        coordinator = await cluster.coordinator("ward")
+        follower = next(each for each in cluster.brokers if each is not coordinator)
+        await follower.stop()
+        stack.push_async_callback(follower.start)
+        return await explain_group(cluster.client, "ward")
+
+    assert explained(situation, "commits-refused", min_insync_replicas="3").severity is Severity.BAD
+
+
+def test_a_rebalance_waits_for_a_member_that_keeps_its_partitions() -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await cluster.client.call(create_partitions({ORDERS.topic: 2}))
+        vanished = await stack.enter_async_context(member(cluster, group_protocol="consumer"))
+        await vanished.close(leave=False)
+        await stack.enter_async_context(member(cluster, group_protocol="consumer"))
+        return await explain_group(cluster.client, "ward")
+
+    assert "must still give up orders-" in explained(situation, "rebalancing").evidence[0]
+
+
+@pytest.mark.parametrize(("times", "severity"), [(1, None), (3, Severity.RISKY)])
+def test_slow_processing_is_the_cause_although_the_member_has_joined_again(
+    commands_work: Verify, times: int, severity: Severity | None
+) -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await cluster.produce(1)
+        slow = member(
+            cluster, group_protocol="classic", max_poll_interval_ms=1_000, heartbeat_interval_ms=500
+        )
+        consumer = await stack.enter_async_context(slow)
+        for _ in range(times):
+            await asyncio.sleep(2)
+            assert await consumer.poll(timeout_ms=2_000)
+        return await explain_group(cluster.client, "ward")
+
+    found = explained(situation, "slow-processing")
+    assert found.severity is severity
+    assert len(found.evidence) == 2 * times + 1
+    commands_work(found)
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize(("leaves", "cause"), [(True, "member-left"), (False, "session-expired")])
+def test_a_member_that_left_is_told_from_one_that_vanished(protocol: str, leaves: bool, cause: str) -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        timeout = {"session_timeout_ms": 6_000} if protocol == "classic" else {}
+        consumer = await stack.enter_async_context(member(cluster, group_protocol=protocol, **timeout))
+        await consumer.close(leave=leaves)
+        await asyncio.sleep(0 if leaves else 7)
+        return await explain_group(cluster.client, "ward")
+
+    explained(
+        situation,
+        cause,
+        group_consumer_min_session_timeout_ms="6000",
+        group_consumer_session_timeout_ms="6000",
+    )
