@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
-from ottla.client.blocking import Admin, Consumer, Producer, ShareConsumer
+from ottla.client.blocking import Admin, Consumer, Producer
 from ottla.client.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from tests.support.oracle.apache_cluster import apache_cluster
@@ -15,7 +15,9 @@ from tests.support.waiting import wait_until
 pytestmark = [pytest.mark.proof, pytest.mark.needs("kafka")]
 
 
-def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     with apache_cluster(tmp_path, brokers=2) as nodes:
         bootstrap = nodes[1].bootstrap
 
@@ -30,7 +32,13 @@ def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(tmp_path
             for protocol in ("classic", "consumer"):
                 admin.alter_group_offsets(protocol, {TopicPartition("orders", 0): 0})
                 assert causes("group", protocol) == {"no-members", "reason-unknown"}
-                with Consumer("orders", bootstrap_servers=bootstrap, group_id=protocol, group_protocol=protocol, enable_auto_commit=False) as member:
+                with Consumer(
+                    "orders",
+                    bootstrap_servers=bootstrap,
+                    group_id=protocol,
+                    group_protocol=protocol,
+                    enable_auto_commit=False,
+                ) as member:
                     next(member)
                     assert "member-stuck" in causes("group", protocol)
         with Producer(bootstrap_servers=bootstrap, transactional_id="billing") as producer:

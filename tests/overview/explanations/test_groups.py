@@ -17,7 +17,6 @@ from ottla.overview.findings import Severity
 from tests.overview.explanations.situations import Verify, committed, explained, member, open_transaction
 from tests.sim.small_cluster import ORDERS, SmallCluster
 
-
 pytestmark = pytest.mark.integration
 
 
