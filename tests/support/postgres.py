@@ -142,6 +142,16 @@ class Postgres:
 
 
 @contextmanager
+def frozen(pid: int) -> Iterator[None]:
+    """Stop a process of the server. Its connection stays open."""
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+@contextmanager
 def postgres_server() -> Iterator[Postgres]:
     """Start a server. Its folder is not below pytest's, which the server's user could not enter."""
     with tempfile.TemporaryDirectory(prefix="postgres-", dir="/tmp") as directory:

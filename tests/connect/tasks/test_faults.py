@@ -280,6 +280,18 @@ def test_a_missing_topic_that_a_sender_has_chosen_affects_only_its_records(worke
     simulate(check)
 
 
+def test_a_sender_that_invents_topics_delays_the_others_only_briefly() -> None:
+    source = Routed()
+    source.topics = [*(f"missing-{each}" for each in range(30)), "lines"]
+
+    async def check(_: SimMachine) -> None:
+        async with running(runner(SERVERS, source, {"errors.tolerance": "all"})):
+            await asyncio.sleep(13)
+            assert await numbers() == [30]
+
+    simulate(check)
+
+
 def test_an_outage_does_not_make_the_topic_of_a_sender_count_as_missing() -> None:
     class Late(Source):
         async def run(self) -> None:

@@ -12,8 +12,9 @@ import pytest
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
-from ottla.connect import ConnectError
+from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.mqtt.keys import MqttKeys
+from ottla.connect.connectors.mqtt.publisher import Publisher
 from ottla.connect.connectors.mqtt.sink import MqttSinkConnector
 from ottla.connect.connectors.mqtt.source import MqttSourceConnector
 from ottla.connect.connectors.mqtt.subscriber import Subscriber
@@ -316,3 +317,13 @@ def test_a_record_above_a_limit_that_the_server_does_not_announce_affects_only_i
             sink.write(b"70", bytes(3_000), bytes(1_000), b"72")
             assert sink.wrong_offsets == [1]
         assert device.receive(3) == [(name, each) for each in (b"70", bytes(1_000), b"72")]
+
+
+def test_a_server_that_closes_at_each_message_makes_no_record_wrong(tmp_path: Path, name: str) -> None:
+    async def publish(uri: str) -> None:
+        keys = MqttKeys.configured({"mqtt.server.uri": uri})
+        with closing(Publisher(keys, name, 1, retains=True, has_topic_per_key=False)) as publisher:
+            await publisher.publish([(name, bytes(100_000))])
+
+    with Mosquitto(tmp_path, "retain_available false") as server, pytest.raises(Retry, match="permissions"):
+        asyncio.run(publish(server.uri))

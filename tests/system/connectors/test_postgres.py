@@ -1,8 +1,6 @@
 """Change capture with PostgreSQL, without a worker."""
 
 import asyncio
-import os
-import signal
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -16,10 +14,11 @@ from ottla.connect import ConnectError, SourceRecord
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
 from ottla.connect.connectors.postgres.source import PostgresSource
+from ottla.connect.connectors.sql import hanging
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.certificates import create_certificates
-from tests.support.postgres import Database, Postgres
+from tests.support.postgres import Database, Postgres, frozen
 from tests.support.waiting import wait_until
 from tests.system.connectors.debezium_cases import BEFORE, CHANGES
 
@@ -374,12 +373,70 @@ def test_a_server_that_is_connected_but_silent_is_left(database: Database, postg
         wait_until(lambda: source.read() == [] and other.execute(sender, database.name))
         ((pid,),) = other.execute(sender, database.name)
         ((before,),) = other.execute(logins, database.name)
-        os.kill(pid, signal.SIGSTOP)
-        try:
+        with frozen(pid):
             wait_until(
                 lambda: source.read() == [] and other.execute(logins, database.name)[0][0] > before + 5
             )
-        finally:
-            os.kill(pid, signal.SIGCONT)
         database.execute("insert into beds values (1, 60)")
         assert summary(source.read(1)) == [("c", 1, 60)]
+
+
+def test_a_table_gets_its_snapshot_although_no_offset_says_that_it_has_joined(database: Database) -> None:
+    database.execute(BEDS)
+    mode = {"publication_autocreate_mode": "filtered"}
+    with streaming(database, **mode) as source:
+        source.restart()
+        database.execute(f"drop table beds; {BEDS}; insert into beds values (7, 0)")
+        with capture(database, slot_name=f"{database.name}_b", **mode) as other:
+            other.read(1)  # it adds the table, as a task does that crashes afterwards
+        database.execute("update beds set bpm = 1")
+        assert summary(source.read(1)) == [("r", 7, 1)]
+        source.restart()
+        database.execute("update beds set bpm = 2")
+        assert summary(source.read(1)) == [("u", 7, 2)]
+
+
+def test_an_interrupted_snapshot_continues_after_its_key_is_renamed(database: Database) -> None:
+    database.execute("create table t (a int, b int, n int, primary key (b, a))")
+    database.execute("insert into t values (2, 1, 0), (1, 2, 0), (1, 3, 0)")
+    with capture(database) as source:
+        source.read(1)
+        source.restart()
+        database.execute("update t set n = 1; alter table t rename b to c; update t set n = 2")
+        assert summary(source.read(4)) == [("u", 2, 1, 1), ("u", 2, 1, 2), ("r", 1, 2, 2), ("r", 1, 3, 2)]
+
+
+def test_an_interrupted_snapshot_begins_again_if_its_key_gets_another_order(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into beds values (9, 0), (10, 0)")
+    with capture(database) as source:
+        source.read(1)
+        source.restart()
+        database.execute("alter table beds alter id type text")
+        assert summary(source.read(1)) == [("r", "10", 0)]
+
+
+def test_a_server_that_hangs_during_a_snapshot_is_left(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(hanging, "SILENCE_S", 0.1)
+    rows = "insert into t select id, repeat('x', 1000000) from generate_series(1, 20) id"
+    database.execute(f"create table t (id int primary key, note text); {rows}")
+    blocked = "select pid from pg_stat_activity where wait_event = 'ClientWrite' and query like 'COPY%'"
+    with capture(database, max_batch_size=2) as source:
+        records = source.read(1)
+        wait_until(lambda: database.execute(blocked))
+        with frozen(database.execute(blocked)[0][0]):
+            records += source.read(19)
+    assert [each.key["id"] for each in records] == list(range(1, 21))
+
+
+def test_a_snapshot_that_waits_for_a_transaction_is_not_taken_for_a_hang(
+    database: Database, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(hanging, "SILENCE_S", 0.05)
+    database.execute(BEDS)
+    with capture(database) as source, database.connect() as slow, ThreadPoolExecutor(1) as thread:
+        slow.execute("insert into beds values (1, 0)")
+        thread.submit(slow.execute, "select pg_sleep(0.5); commit")
+        assert summary(source.read(1)) == [("r", 1, 0)]
+    assert "does not respond" not in caplog.text

@@ -1,7 +1,5 @@
 """The SQL connectors with PostgreSQL, without a worker."""
 
-import os
-import signal
 from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any
@@ -9,14 +7,17 @@ from typing import Any
 import pytest
 
 from ottla.connect import ConnectError, DataError
+from ottla.connect.connectors.sql import hanging
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.connect.connectors.sql.source import SqlSource
 from ottla.testing import SinkDriver, SourceDriver
-from tests.support.postgres import PASSWORD, Database
+from tests.support.postgres import PASSWORD, Database, frozen
+from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.needs("postgres")
 RESULTS = "create table results (id serial primary key, changed timestamptz not null default now())"
 OLD = "insert into results (changed) values (now() - interval '1 minute')"
+OURS = "select pid from pg_stat_activity where application_name = 'ottla' and datname = current_database()"
 DROP_CONNECTIONS = (
     "select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'ottla'"
 )
@@ -270,18 +271,35 @@ def test_a_field_with_a_reserved_name_is_a_wrong_record(database: Database, name
         sink.write({name: 1})
 
 
-def test_a_server_that_hangs_is_left_after_the_socket_timeout(database: Database) -> None:
+@pytest.mark.parametrize(("option", "silence_s"), [("?socketTimeout=1", 1_000), ("", 0.1)])
+def test_the_source_leaves_a_server_that_hangs(
+    database: Database, monkeypatch: pytest.MonkeyPatch, option: str, silence_s: float
+) -> None:
+    monkeypatch.setattr(hanging, "SILENCE_S", silence_s)
     database.execute(f"{RESULTS}; {OLD}")
-    url = f"{database.jdbc_keys()['connection.url']}?socketTimeout=1"
-    ours = (
-        "select pid from pg_stat_activity where application_name = 'ottla' and datname = current_database()"
-    )
-    with source_of(database, connection_url=url) as source:
-        assert ids(source, 1) == [1]
-        pid = database.execute(ours)[-1][0]
-        os.kill(pid, signal.SIGSTOP)
-        try:
+    with source_of(database, connection_url=database.jdbc_keys()["connection.url"] + option) as source:
+        assert ids(source) == [1]
+        wait_until(lambda: database.execute(f"{OURS} and wait_event = 'ClientRead'"))
+        with frozen(database.execute(f"{OURS} order by backend_start")[-1][0]):
             database.execute(OLD)
             assert ids(source, 1) == [2]
-        finally:
-            os.kill(pid, signal.SIGCONT)
+
+
+def test_the_sink_waits_for_a_slow_statement(database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hanging, "SILENCE_S", 0.05)
+    database.execute("create table test (n int, id serial, pause text default pg_sleep(0.4)::text)")
+    with sink_of(database) as sink:
+        sink.write({"n": 1})
+    assert database.execute("select id from test") == [(1,)]
+
+
+def test_a_sequence_that_has_begun_again_fails_the_source(database: Database) -> None:
+    database.execute(f"{RESULTS}; {OLD}; {OLD}; {OLD}")
+    with source_of(database) as source:
+        assert ids(source) == [1, 2, 3]
+        database.execute("delete from results where id = 3")
+        assert ids(source) == []
+        source.restart()
+        database.execute(f"truncate results restart identity; {OLD}")
+        with pytest.raises(ConnectError, match="have begun again"):
+            source.read()

@@ -12,6 +12,7 @@ from ottla.protocol.errors import ErrorCode
 _PAUSE_S: Final = 0.1
 _FIRST_PAUSES: Final = 100
 _LATER_PAUSES: Final = 10
+_LATER_INTERVAL_S: Final = 60
 _CHECKS_BEFORE_DELETED: Final = 10
 _MISSING_MAX: Final = 10_000
 
@@ -19,27 +20,32 @@ _MISSING_MAX: Final = 10_000
 class SenderTopics:
     """Kafka responds alike for a topic that it is creating and for one that it will never create.
 
-    So the first missing topic gets 10 s, and further ones get 1 s. A topic that has stayed missing is only
-    requested again. Time in which no broker responds does not count.
+    So the first missing topic gets 10 s. After that, one topic per minute gets 1 s, and the others are only
+    requested, until Kafka creates one. Time in which no broker responds does not count.
     """
 
     def __init__(self, cluster: Cluster, steps: Steps) -> None:
         self._cluster, self._steps = cluster, steps
         self._missing: set[str] = set()
+        self._next_wait_s: float | None = None
+        """When a topic gets time again. None unless Kafka has failed to create the last one."""
         self._found: dict[str, int] = {}
         """The topics that have existed, each with the number of checks that have missed it since."""
 
     async def wait_for(self, topic: str) -> None:
         """Raise DataError if the topic stays missing. The producer reports the other errors of a topic."""
-        pauses = 0 if topic in self._missing else _LATER_PAUSES if self._missing else _FIRST_PAUSES
+        pauses: int | None = None
         while await self._is_missing(topic):
-            if not pauses:
+            if not (pauses := self._pauses_for(topic) if pauses is None else pauses):
                 if len(self._missing) >= _MISSING_MAX:
                     self._missing.pop()
                 self._missing.add(topic)
+                self._cluster.view.topics.pop(topic, None)  # or invented names would fill the memory
                 raise DataError("The topic does not exist. Create it, or set the keys topic.creation.*.")
             pauses -= 1
             await asyncio.sleep(_PAUSE_S)
+        if pauses is not None or topic in self._missing:
+            self._next_wait_s = None
         self._missing.discard(topic)
         self._found[topic] = 0
 
@@ -53,6 +59,13 @@ class SenderTopics:
                 raise ConnectError(
                     f"The topic {topic} was deleted. The next task treats its records as wrong."
                 )
+
+    def _pauses_for(self, topic: str) -> int:
+        now_s, due_s = asyncio.get_running_loop().time(), self._next_wait_s
+        if topic in self._missing or (due_s is not None and now_s < due_s):
+            return 0
+        self._next_wait_s = now_s + _LATER_INTERVAL_S
+        return _LATER_PAUSES if self._missing else _FIRST_PAUSES
 
     async def _is_missing(self, topic: str) -> bool:
         refresh = partial(self._cluster.refresh, [topic], create=True)

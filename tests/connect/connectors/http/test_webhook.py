@@ -12,6 +12,7 @@ from ottla.web.users import Credentials
 from tests.connect.connectors.http.peers import keys, posting
 from tests.support.oracle.ports import free_ports
 
+SECRET = "0123456789abcdef"
 SIGNATURE = "sha256=" + hmac.digest(b"s", b"{}", "sha256").hex()
 
 
@@ -60,8 +61,8 @@ def test_a_text_is_read_in_its_charset(port: int) -> None:
         ({"format": "bytes"}, b"1\r\nx\r\n0\r\n\r\n", {"Transfer-Encoding": "gzip, chunked"}, 415),
         ({"value_converter": "ByteArrayConverter"}, b'"private"', {}, 422),
         ({}, b"{}", {"Origin": "https://evil.example"}, 403),
-        ({"bearer_token": "t"}, b"{}", {"Authorization": "Bearer u"}, 401),
-        ({"connection_user": "a", "connection_password": "b"}, b"{}", {}, 401),
+        ({"bearer_token": SECRET}, b"{}", {"Authorization": "Bearer u"}, 401),
+        ({"connection_user": "a", "connection_password": SECRET}, b"{}", {}, 401),
         ({"hmac_secret": "s"}, b"[]", {"X-Hub-Signature-256": SIGNATURE}, 401),
     ],
     ids=lambda value: str(value)[:20],
@@ -82,8 +83,8 @@ def test_a_wrong_request_is_refused_to_its_sender(
 @pytest.mark.parametrize(
     ("named", "headers"),
     [
-        ({"bearer_token": "t"}, {"Authorization": "bearer t"}),
-        ({"connection_user": "a", "connection_password": "b"}, {"Authorization": "Basic YTpi"}),
+        ({"bearer_token": SECRET}, {"Authorization": f"bearer {SECRET}"}),
+        ({"connection_user": "a", "connection_password": SECRET}, {"Authorization": str(Credentials("a", SECRET).authorization)}),
         ({"hmac_secret": "s"}, {"X-Hub-Signature-256": SIGNATURE}),
     ],
 )
@@ -93,22 +94,18 @@ def test_the_right_login_is_accepted(port: int, named: dict[str, object], header
 
 
 @pytest.mark.parametrize(
-    ("named", "text"), [({"ssl_client_auth": "required"}, "keystore"), ({"bearer_token": "tök"}, "ASCII")]
+    ("named", "text"), [({"ssl_client_auth": "required"}, "keystore"), ({"bearer_token": "tök"}, "ASCII"), ({"bearer_token": SECRET[1:]}, "16 characters"), ({"connection_user": "a", "connection_password": SECRET[1:]}, "16 characters"),]
 )
-def test_a_login_that_can_not_work_opens_no_port(port: int, named: dict[str, object], text: str) -> None:
+def test_a_login_that_is_weak_or_can_not_work_opens_no_port(port: int, named: dict[str, object], text: str) -> None:
     with pytest.raises(ConfigException, match=text), webhook(port, **named):
         pass
 
 
-@pytest.mark.parametrize(("password", "expected"), [("x" * 16, 400), ("x" * 15, 429)])
-def test_wrong_logins_keep_the_sender_out_only_if_its_password_could_be_guessed(
-    port: int, password: str, expected: int, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_wrong_logins_do_not_keep_the_sender_out(port: int) -> None:
     def status_of(given: str) -> int:
         headers = {"Authorization": str(Credentials("a", given).authorization)}
         with posting(port, b"no JSON", headers) as status:
             return status()
 
-    with webhook(port, connection_user="a", connection_password=password):
-        assert [status_of(each) for each in [*"12345", password]] == [*[401] * 5, expected]
-    assert ("16 characters" in caplog.text) == (expected == 429)
+    with webhook(port, connection_user="a", connection_password=SECRET):
+        assert [status_of(each) for each in [*"12345", SECRET]] == [*[401] * 5, 400]

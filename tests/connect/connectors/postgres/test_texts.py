@@ -6,7 +6,7 @@ from hypothesis import given, strategies
 from ottla.connect import ConnectError
 from ottla.connect.connectors.postgres import texts
 from ottla.connect.connectors.postgres.pgoutput import parse_copy_row
-from ottla.connect.connectors.postgres.progress import Progress, from_debezium
+from ottla.connect.connectors.postgres.progress import KeyPart, Progress, from_debezium
 from ottla.connect.connectors.sql.debezium import EPOCH
 
 
@@ -36,7 +36,7 @@ def test_a_row_of_copy_tells_null_from_its_sign() -> None:
 
 
 def test_an_offset_reads_back() -> None:
-    progress = Progress(7, 2, 16_400, {"id": "5"})
+    progress = Progress(7, 2, 16_400, (KeyPart("1 N 0", "id", "5"),))
     assert Progress.of(progress.offset()) == progress
 
 

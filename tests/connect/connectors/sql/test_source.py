@@ -153,3 +153,25 @@ def test_the_log_says_once_that_ids_have_begun_again(db: Sqlite, caplog: pytest.
         db.execute("update results set id = 1")
         assert ids(source) + ids(source) == []
     assert caplog.text.count("below the offset") == 1
+
+
+def test_a_new_row_below_the_offset_fails_the_task(db: Sqlite) -> None:
+    db.execute(TABLE, f"insert into results values (4, '{NOON}'), (5, '{NOON}')")
+    with source_of(db, "incrementing") as source:
+        assert ids(source) == [4, 5]
+        for deleted in (5, 4):
+            db.execute(f"delete from results where id = {deleted}")
+            assert ids(source) == []
+        db.execute(f"insert into results values (1, '{NOON}')")
+        with pytest.raises(ConnectError, match="have begun again"):
+            source.read()
+
+
+def test_a_row_may_return_to_a_view(db: Sqlite) -> None:
+    db.execute(TABLE, "create view shown as select * from results where changed > '2000'")
+    db.execute(f"insert into results values (4, '{NOON}'), (5, '{NOON}')")
+    with source_of(db, "incrementing", table_whitelist="shown", incrementing_column_name="id", validate_non_null=False) as source:
+        assert ids(source) == [4, 5]
+        for change in ("changed = '1999-01-01'", f"changed = '{NOON}' where id = 4"):
+            db.execute(f"update results set {change}")
+            assert ids(source) == []

@@ -44,6 +44,17 @@ def _check_secret(secret: Secret) -> None:
     not_empty(secret.value)
 
 
+def _check_unguessable(secret: Secret) -> None:
+    """A limit on failed logins would let a stranger behind the same proxy keep the sender out."""
+    if len(secret.value) < _SECRET_LENGTH_MIN:
+        raise ValueError(f"Choose a random text of at least {_SECRET_LENGTH_MIN} characters")
+
+
+def _check_bearer_token(token: Secret) -> None:
+    check_token(token)
+    _check_unguessable(token)
+
+
 class ListeningSource(Source, TlsServerKeys):
     """A subclass makes the records of a request."""
 
@@ -61,10 +72,10 @@ class ListeningSource(Source, TlsServerKeys):
     """Whether a listener on localhost takes requests for other host names, as a reverse proxy sends them."""
     connection_user: str | None = setting(default=None, check=not_empty)
     """The name with which senders must log in."""
-    connection_password: Secret | None = setting(default=None, check=_check_secret)
-    """The password of that name."""
-    bearer_token: Secret | None = setting(default=None, check=check_token)
-    """The token with which senders must log in instead."""
+    connection_password: Secret | None = setting(default=None, check=_check_unguessable)
+    """The password of that name, with at least 16 characters."""
+    bearer_token: Secret | None = setting(default=None, check=_check_bearer_token)
+    """The token with which senders must log in instead, with at least 16 characters."""
     hmac_secret: Secret | None = setting(default=None, check=_check_secret)
     """The secret with which senders must sign each body (HMAC-SHA256)."""
     hmac_header: str = "X-Hub-Signature-256"
@@ -108,14 +119,6 @@ class ListeningSource(Source, TlsServerKeys):
             each.value if each else "" for each in (self.connection_password, self.bearer_token)
         )
         has_login = password or token or self.hmac_secret or self.ssl_client_auth == "required"
-        is_guessable = 0 < len(password or token) < _SECRET_LENGTH_MIN
-        if is_guessable:
-            _log.warning(
-                "The password or token of the connector %s has fewer than %d characters. Failed logins are "
-                "limited, so a stranger behind the same proxy can keep the sender out.",
-                self.task.connector,
-                _SECRET_LENGTH_MIN,
-            )
         return Service(
             name=f"The connector {self.task.connector}",
             listeners=[Listener("https" if tls else "http", self.host, self.port)],
@@ -123,7 +126,7 @@ class ListeningSource(Source, TlsServerKeys):
             login=SenderLogin(Credentials(self.connection_user or "", password, token))
             if has_login
             else None,
-            limits_failed_logins=is_guessable,
+            limits_failed_logins=False,
             is_behind_proxy=self.behind_proxy,
             body_bytes_max=self.body_max_bytes,
             timeout_s=_BODY_S + self.response_timeout_ms / 1000,

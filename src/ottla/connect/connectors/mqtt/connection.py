@@ -35,6 +35,10 @@ class Closed(Retry):
     """The server has closed the connection without a reason, or because a packet was too large."""
 
 
+class TooLarge(Closed):
+    """The server has said that a packet was too large."""
+
+
 class _Client(Client):
     def ping(self) -> None:
         """Send a keep-alive. `loop_misc` would close a connection that is only not being read."""
@@ -258,8 +262,10 @@ class Connection:
             cause = "Check whether it expects TLS, or a certificate of the client."
         else:
             cause = "If this repeats, see its log: another client may have the same mqtt.client.id."
-        has_other_reason = flags.is_disconnect_packet_from_server and reason.value != PACKET_TOO_LARGE
-        self.fail((Retry if has_other_reason else Closed)(f"{self.name} has closed the connection. {cause}"))
+        kind: type[Retry] = Closed
+        if flags.is_disconnect_packet_from_server:
+            kind = TooLarge if reason.value == PACKET_TOO_LARGE else Retry
+        self.fail(kind(f"{self.name} has closed the connection. {cause}"))
 
 
 async def connect(

@@ -2,13 +2,14 @@
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final
 
 from paho.mqtt.client import Client
 from paho.mqtt.reasoncodes import ReasonCode
 
 from ottla.connect import ConnectError, Retry
-from ottla.connect.connectors.mqtt.connection import PACKET_TOO_LARGE, Closed, Connection, connect
+from ottla.connect.connectors.mqtt.connection import PACKET_TOO_LARGE, Closed, Connection, TooLarge, connect
 from ottla.connect.connectors.mqtt.keys import MqttKeys
 
 _IN_FLIGHT_MAX: Final = 500
@@ -16,6 +17,7 @@ _IN_FLIGHT_MAX_QOS_2: Final = 20
 """The default of Mosquitto, which can't announce its limit with MQTT 3.1.1."""
 _PACKET_BYTES_MAX: Final = 268_435_455
 _HEADER_BYTES: Final = 10
+_FILTER_BYTES_MAX: Final = 65_000
 _BYTES_OF_EVERY_SERVER: Final = 256
 _PAUSES_S: Final = (0.1, 0.3, 0)
 """After each attempt with a message that may be too large."""
@@ -81,23 +83,43 @@ class Publisher:
         return self._refused
 
     async def _publish_alone(self, index: int, topic: str, payload: bytes, size: int) -> None:
-        """Refuse a message after which the server always closes the connection, but accepts a new one."""
+        """Refuse a message after which the server always closes the connection, if its size is the reason."""
         await self._settle()
         for pause_s in _PAUSES_S:
             self._send(index, topic, payload, self._qos_alone)
             try:
                 await self._settle()
-            except Closed:
+            except Closed as error:
+                is_too_large = isinstance(error, TooLarge) or index in self._refused
                 await asyncio.sleep(pause_s)
                 await self.connect()
             else:
                 if index not in self._refused:
                     self._carried_bytes = size
                 return
-        self._refused[index] = (
-            f"{self.connection.name} closes the connection each time it gets this message. Its {size} bytes "
-            "are probably too many. See the server's log."
-        )
+        text = f"{self.connection.name} closes the connection each time it gets a message of {size} bytes."
+        if not is_too_large and (not await self._takes_packet(1) or await self._takes_packet(size)):
+            raise Retry(
+                f"{text} Check its log, the permissions of the user, mqtt.qos and mqtt.retained.enabled. "
+                "If it limits payloads, set mqtt.payload.max.bytes."
+            )
+        self._refused[index] = f"{text} That is above its limit."
+        await self.connect()
+
+    async def _takes_packet(self, size: int) -> bool:
+        """Test the server with a packet that has no effect: it ends subscriptions that do not exist."""
+        responses: list[object] = []
+
+        def on_unsubscribe(*response: object) -> None:
+            responses.append(response)
+            self.connection.notify()
+
+        self.connection.client.on_unsubscribe = on_unsubscribe
+        lengths = (min(left, _FILTER_BYTES_MAX) for left in range(size, 0, -_FILTER_BYTES_MAX))
+        self.connection.client.unsubscribe(["x" * each for each in lengths])
+        with suppress(Closed):
+            await self.connection.until(lambda: responses)
+        return bool(responses)
 
     def _send(self, index: int, topic: str, payload: bytes, qos: int) -> None:
         self._in_flight[self.connection.client.publish(topic, payload, qos, self._retains).mid] = index

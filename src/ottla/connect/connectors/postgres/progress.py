@@ -1,11 +1,21 @@
 """The offset of change capture."""
 
-import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple, Self
 
+import msgspec
+
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
+
+
+class KeyPart(NamedTuple):
+    """One column of the key of a row."""
+
+    order: str
+    """The number of the column, the category of its type, and its collation. A renaming does not change it."""
+    name: str
+    text: str
 
 
 class Progress(NamedTuple):
@@ -17,7 +27,7 @@ class Progress(NamedTuple):
     """How many changes are done of the transaction that is committed exactly at `position`."""
     table_oid: int | None = None
     """The snapshot has passed all tables with a lower oid. None: it is complete."""
-    last_key: dict[str, str] | None = None
+    last_key: tuple[KeyPart, ...] = ()
     """The last row that the snapshot has passed in that table."""
     only: tuple[int, ...] = ()
     """The oids of the tables that the snapshot is limited to, because they have joined the publication."""
@@ -27,13 +37,11 @@ class Progress(NamedTuple):
         """Raises ConnectError."""
         numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
         try:
-            last_key = json.loads(offset.get("_last_key", "null"))
+            last_key = msgspec.json.decode(offset.get("_last_key", "[]"), type=tuple[KeyPart, ...])
             only = tuple(map(int, str(offset.get("snapshot_only", "")).split()))
-        except (TypeError, ValueError):
-            last_key, only = "", ()
-        if any(type(each) is not int or each < 0 for each in numbers) or not isinstance(
-            last_key, dict | None
-        ):
+        except (TypeError, ValueError, msgspec.DecodeError):
+            last_key, only = None, ()
+        if any(type(each) is not int or each < 0 for each in numbers) or last_key is None:
             raise ConnectError(
                 "An offset has the number position, which is an LSN. To start anew, delete it."
             )
@@ -47,14 +55,14 @@ class Progress(NamedTuple):
         """Return it with a snapshot of these tables. One that is under way does not turn back for them."""
         if self.table_oid is None:
             return self._replace(table_oid=0, only=tuple(oids)) if oids else self
-        return self._replace(only=(*self.only, *oids)) if self.only else self
+        return self._replace(only=tuple(dict.fromkeys((*self.only, *oids)))) if self.only else self
 
     def offset(self) -> Position:
         offset: dict[str, Any] = {"position": self.position, "changes": self.changes}
         if self.table_oid is not None:
             offset["snapshot_table"] = self.table_oid
-        if self.last_key is not None:
-            offset["_last_key"] = json.dumps(self.last_key)
+        if self.last_key:
+            offset["_last_key"] = msgspec.json.encode(self.last_key).decode()
         if self.only:
             offset["snapshot_only"] = " ".join(map(str, self.only))
         return offset

@@ -1,14 +1,20 @@
 """Creates the publication, and finds the tables that it has."""
 
 import logging
+from contextlib import suppress
 from typing import Final, NamedTuple
+
+import msgspec
 
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.keys import CaptureKeys
+from ottla.connect.connectors.postgres.pgoutput import LogicalMessage
 from ottla.connect.connectors.postgres.session import Session, identifier
 from ottla.connect.connectors.postgres.slot import START_ANEW
 
 _log: Final = logging.getLogger("ottla.connect")
+_JOINED: Final = "ottla.joined"
+"""The prefix of the message that lists the tables that have joined a publication."""
 _TABLES: Final = """
     SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
     WHERE relkind IN ('r', 'p') AND relpersistence = 'p'
@@ -57,12 +63,11 @@ async def published_tables(session: Session, keys: CaptureKeys) -> list[Publishe
     return [Published(*row) for row in await session.query(_PUBLISHED, keys.publication_name)]
 
 
-async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset: bool) -> list[int]:
-    """Return the oids of the tables that have joined it.
+async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset: bool) -> None:
+    """Create or extend the publication.
 
     It must be older than the slot, because the server reads it as it was at the time of each change.
     """
-    joined: list[int] = []
     name, mode = identifier(keys.publication_name), keys.publication_autocreate_mode
     found = await session.query(_HAS_ALL_TABLES, keys.publication_name)
     options = " WITH (publish_via_partition_root)" if keys.publish_via_partition_root else ""
@@ -80,7 +85,7 @@ async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset:
             raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
         if not found:
             await _define(session, keys, f"CREATE PUBLICATION {name} FOR TABLE {_listed(captured)}{options}")
-        joined = await add_new_tables(session, keys, has_offset=has_offset)
+        await add_new_tables(session, keys, has_offset=has_offset)
     published = await published_tables(session, keys)
     _warn(published, keys)
     await _warn_of_partitions(session, keys, published)
@@ -90,26 +95,42 @@ async def ensure_publication(session: Session, keys: CaptureKeys, *, has_offset:
         _log.warning(
             "These tables are not captured, because the publication %s lacks them: %s", name, ", ".join(names)
         )
-    return joined
 
 
-async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: bool) -> list[int]:
-    """Return their oids. No table is taken out, because another connector may use the same publication."""
+async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: bool) -> None:
+    """No table is taken out, because another connector may use the same publication.
+
+    The same transaction lists the tables in PostgreSQL's log. So each stream learns where they need a
+    snapshot, also if this task crashes before it has stored an offset.
+    """
     name = keys.publication_name
     if await session.query(_HAS_ALL_TABLES, name) != [(False,)]:
         return []
     before = await published_tables(session, keys)
     members = {*await session.query(_MEMBERS, name), *((each.schema, each.name) for each in before)}
     if new := [each for each in await _captured_tables(session, keys) if each not in members]:
+        await session.query("BEGIN")
         await _define(session, keys, f"ALTER PUBLICATION {identifier(name)} ADD TABLE {_listed(new)}")
+        known = {each.oid for each in before}
+        joined = [each[:3] for each in await published_tables(session, keys) if each.oid not in known]
+        content = msgspec.json.encode([name, joined])
+        await session.query("SELECT pg_logical_emit_message(true, %s, %s::bytea)", _JOINED, content)
+        await session.query("COMMIT")
         if has_offset:
             _log.warning(
                 "These tables are new in the publication %s. Their earlier changes are not captured: %s",
                 name,
                 ", ".join(map(".".join, new)),
             )
-        known = {each.oid for each in before}
-        return [each.oid for each in await published_tables(session, keys) if each.oid not in known]
+
+
+def joined_tables(message: LogicalMessage, keys: CaptureKeys) -> list[int]:
+    """Return the oids of the captured tables in a message of `add_new_tables`, and none for other messages."""
+    if message.prefix == _JOINED.encode():
+        with suppress(ValueError, msgspec.DecodeError):  # each user of the database can write such a message
+            name, tables = msgspec.json.decode(message.content, type=tuple[str, list[tuple[int, str, str]]])
+            if name == keys.publication_name:
+                return [oid for oid, *table in tables if keys.captures_table(*table)]
     return []
 
 

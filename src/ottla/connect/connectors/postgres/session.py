@@ -1,6 +1,7 @@
 """A connection to PostgreSQL, for queries, for `COPY` or for replication."""
 
 import asyncio
+import logging
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any, Final, Self
@@ -9,6 +10,7 @@ import psycopg
 from psycopg.pq import ExecStatus
 
 from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.connectors.sql import hanging
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options, is_passing
 
 _SETTINGS: Final = {
@@ -27,6 +29,7 @@ _SETTINGS: Final = {
     "row_security": "off",
 }
 _BATCH_BYTES: Final = 4 * 1024 * 1024
+_log: Final = logging.getLogger("ottla.connect")
 
 
 def identifier(*names: str) -> str:
@@ -38,11 +41,13 @@ def literal(text: str) -> str:
 
 
 class Session:
-    """Its methods raise Retry if PostgreSQL is away, and else ConnectError."""
+    """Its methods raise Retry if PostgreSQL is away or hangs, and else ConnectError."""
 
-    def __init__(self, connection: psycopg.AsyncConnection[Any]) -> None:
+    def __init__(self, connection: psycopg.AsyncConnection[Any], arguments: Mapping[str, Any]) -> None:
         self._connection, self._pq = connection, connection.pgconn
-        self.pid = connection.info.backend_pid
+        self._backend, self._silent_s = hanging.Backend(connection, arguments), 0.0
+        self.pid = self._backend.pid
+        self.has_logical_messages = connection.info.server_version >= 140_000
         self.is_copying = False
 
     @classmethod
@@ -53,15 +58,19 @@ class Session:
             arguments["replication"] = "database"
         try:
             return cls(
-                await psycopg.AsyncConnection.connect(autocommit=True, prepare_threshold=None, **arguments)
+                await psycopg.AsyncConnection.connect(autocommit=True, prepare_threshold=None, **arguments), arguments
             )
         except psycopg.Error as error:
             raise connection_error(error) from None
 
     async def query(self, statement: str, *parameters: Any) -> list[Any]:
-        with _translating():
-            cursor = await self._connection.execute(statement.encode(), parameters or None)
-            return await cursor.fetchall() if cursor.description else []
+        watching = asyncio.create_task(self._watch())
+        try:
+            with _translating():
+                cursor = await self._connection.execute(statement.encode(), parameters or None)
+                return await cursor.fetchall() if cursor.description else []
+        finally:
+            watching.cancel()
 
     async def start_copy(self, command: str) -> None:
         """Run a command after which the server sends messages."""
@@ -120,7 +129,23 @@ class Session:
                     await readable.wait()
         finally:
             loop.remove_reader(socket)
+        self._silent_s = 0 if readable.is_set() else self._silent_s + timeout_s
+        if self._silent_s >= hanging.SILENCE_S:
+            await self._leave_if_hanging()
         return readable.is_set()
+
+    async def _watch(self) -> None:
+        while True:
+            await asyncio.sleep(hanging.SILENCE_S)
+            await self._leave_if_hanging()
+
+    async def _leave_if_hanging(self) -> None:
+        self._silent_s = 0
+        if await asyncio.to_thread(self._backend.is_working) or self._connection.closed:
+            return
+        if not hanging.has_input(self._pq.socket):
+            _log.warning("Process %d of PostgreSQL does not respond, so its connection is closed.", self.pid)
+            hanging.disconnect(self._pq.socket)
 
 
 @contextmanager

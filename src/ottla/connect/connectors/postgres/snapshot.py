@@ -1,6 +1,6 @@
 """Reads the rows that exist, in the order of their keys, so that it can continue after an interruption."""
 
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator, Iterable
 from typing import Final, NamedTuple
 
 from ottla.client.ports import wall_ms
@@ -10,15 +10,16 @@ from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.events import Events, Place
 from ottla.connect.connectors.postgres.keys import CaptureKeys
 from ottla.connect.connectors.postgres.pgoutput import Change, Relation, RelationColumn, Row, parse_copy_row
-from ottla.connect.connectors.postgres.progress import Progress
+from ottla.connect.connectors.postgres.progress import KeyPart, Progress
 from ottla.connect.connectors.postgres.publication import Published, published_tables
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.tables import Table
 
 _COLUMNS: Final = """
     SELECT attname, atttypid, atttypmod, format_type(atttypid, atttypmod),
-        nullif(attcollation, 0)::regcollation::text
-    FROM pg_attribute WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+        nullif(attcollation, 0)::regcollation::text, concat_ws(' ', attnum, typcategory, attcollation)
+    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+    WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
     ORDER BY attnum
 """
 _STORAGE: Final = """
@@ -38,6 +39,8 @@ class _Part(NamedTuple):
     rows: str
     """The clauses FROM and WHERE."""
     is_undivided: bool
+    key: list[tuple[str, str, int]]
+    """For each column of the key: its `KeyPart.order`, its name, and its index in a row."""
 
 
 def _rows_of(table: Published) -> str:
@@ -51,7 +54,7 @@ class Snapshot:
         self._session, self.position, self._keys, self._events = session, position, keys, events
         self._parts: list[_Part] = []
         self._casts: dict[str, str] = {}
-        """For the key of the table that was interrupted: what gives a literal the order of each column."""
+        """For the key of the table that was interrupted: what gives a literal the order of each column, by name."""
 
     async def prepare(self, catalog: Catalog, progress: Progress) -> None:
         """Lock the remaining tables against changes of their columns, and describe them."""
@@ -71,12 +74,14 @@ class Snapshot:
     async def has_passed(self, table: Table, row: Row | None) -> bool:
         """Return whether an earlier snapshot has read this row, or would have if it had existed."""
         oid, last_key = table.relation.oid, self._progress.last_key
-        if oid != self._progress.table_oid or last_key is None:
+        if oid != self._progress.table_oid or not last_key:
             return self._progress.has_passed(oid)
         texts = dict(zip((each.name for each in table.relation.columns), row or (), strict=False))
-        if not self._casts or not all(isinstance(texts.get(name), str) for name in last_key):
+        key = [texts.get(name, texts.get(old.name)) for name, old in zip(self._casts, last_key, strict=False)]
+        if not key or not all(isinstance(each, str) for each in key):
             return True  # a truncation, or the table has changed: rather repeat than lose
-        return bool((await self._session.query(f"SELECT {self._key(texts)} <= {self._key(last_key)}"))[0][0])
+        last = self._key(each.text for each in last_key)
+        return bool((await self._session.query(f"SELECT {self._key(map(str, key))} <= {last}"))[0][0])
 
     async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
         ((xid, now_us),) = await self._session.query(_NOW)
@@ -87,7 +92,7 @@ class Snapshot:
             async for rows, is_end in self._rows(part):
                 self._events.now_us = wall_ms() * 1000
                 for row in rows:
-                    progress = self._after(part.table, row)
+                    progress = self._after(part, row)
                     if is_end and row is rows[-1]:
                         marker, progress = self._end_of(part, marker)
                     change = Change("r", part.table.relation.oid, None, row)
@@ -98,14 +103,14 @@ class Snapshot:
                     yield records
                     records = []
 
-    def _after(self, table: Table, row: Row) -> Progress:
-        key = {table.relation.columns[at].name: row[at] for at in table.identity}
-        return Progress(self.position, 0, table.relation.oid, key or None, self._progress.only)
+    def _after(self, part: _Part, row: Row) -> Progress:
+        key = tuple(KeyPart(order, name, row[at]) for order, name, at in part.key)
+        return Progress(self.position, 0, part.table.relation.oid, key, self._progress.only)
 
     def _end_of(self, part: _Part, marker: str) -> tuple[str, Progress]:
         if part is self._parts[-1]:
             return "last", Progress(self.position)
-        progress = Progress(self.position, 0, part.table.relation.oid + 1, None, self._progress.only)
+        progress = Progress(self.position, 0, part.table.relation.oid + 1, (), self._progress.only)
         return (marker if marker == "first" else "last_in_data_collection"), progress
 
     async def _rows(self, part: _Part) -> AsyncIterator[tuple[list[Row], bool]]:
@@ -136,13 +141,17 @@ class Snapshot:
         relation = Relation(oid, published.schema, published.name, published.identity, columns)
         table = await catalog.table(self._session, relation)
         conditions = [published.row_filter or "true"]
-        key, last_key = [columns[at].name for at in table.identity], self._progress.last_key
-        if oid == self._progress.table_oid and last_key and list(last_key) == key:
+        orders, last_key = {each[0]: each[5] for each in found}, self._progress.last_key
+        key = [(orders[columns[at].name], columns[at].name, at) for at in table.identity]
+        has_same_order = [each.order for each in last_key] == [order for order, _, _ in key]
+        if oid == self._progress.table_oid and last_key and has_same_order:
             casts = {each[0]: f"::{each[3]}" + (f" COLLATE {each[4]}" if each[4] else "") for each in found}
-            self._casts = {each: casts[each] for each in key}
-            conditions.append(f"({', '.join(map(identifier, key))}) > {self._key(last_key)}")
+            self._casts = {name: casts[name] for _, name, _ in key}
+            last = self._key(each.text for each in last_key)
+            conditions.append(f"({', '.join(map(identifier, self._casts))}) > {last}")
         rows = f"FROM {_rows_of(published)} WHERE ({') AND ('.join(conditions)})"
-        return _Part(table, rows, is_undivided=not key and size <= _UNDIVIDED_BYTES_MAX)
+        return _Part(table, rows, is_undivided=not key and size <= _UNDIVIDED_BYTES_MAX, key=key)
 
-    def _key(self, texts: dict[str, str]) -> str:
-        return f"({', '.join(literal(str(texts[name])) + cast for name, cast in self._casts.items())})"
+    def _key(self, texts: Iterable[str]) -> str:
+        casted = (literal(text) + cast for text, cast in zip(texts, self._casts.values(), strict=True))
+        return f"({', '.join(casted)})"

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import AsyncGenerator
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from typing import Final
 
 from ottla import __version__
@@ -18,7 +18,7 @@ from ottla.connect.connectors.postgres.publication import add_new_tables, ensure
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import check_no_gap, confirmed_lsn, create_slot
 from ottla.connect.connectors.postgres.snapshot import Snapshot
-from ottla.connect.connectors.postgres.stream import Stream
+from ottla.connect.connectors.postgres.stream import SnapshotNeeded, Stream
 
 _Batches = AsyncGenerator[list[SourceRecord], None]
 _LISTING_INTERVAL_MS: Final = 60_000
@@ -52,7 +52,8 @@ class PostgresSource(Source, CaptureKeys):
         """After an error, all begins again at the offset of the last record."""
         while True:
             batches, self._batches = self._batches or self._capture(), None
-            if (records := await anext(batches, None)) is not None:
+            with suppress(SnapshotNeeded):
+                records = await anext(batches)
                 self._batches = batches
                 return records
 
@@ -61,13 +62,11 @@ class PostgresSource(Source, CaptureKeys):
             await self._batches.aclose()
 
     async def _capture(self) -> _Batches:
-        """It ends when new tables need a snapshot."""
+        """Raises SnapshotNeeded."""
         async with aclosing(await Session.connect(self.libpq_options())) as session:
             progress = await self._stored_progress(session)
             has_offset = self.task.offset(self._events.partition) is not None
-            joined = await ensure_publication(session, self, has_offset=has_offset)
-            if progress is not None:
-                progress = await self._with_tables(progress, joined)
+            await ensure_publication(session, self, has_offset=has_offset)
             if progress is None or progress.table_oid is not None:
                 reader = session if progress or self.snapshot_mode == "initial" else None
                 position = await create_slot(self, is_temporary=progress is not None, reader=reader)
@@ -83,26 +82,17 @@ class PostgresSource(Source, CaptureKeys):
             async for batch in batches:
                 yield batch
                 if is_filtered and abs(wall_ms() - listed_ms) >= _LISTING_INTERVAL_MS:
-                    joined, listed_ms = await self._add_new_tables(), wall_ms()
-                    if (await self._with_tables(stream.progress, joined)).table_oid is not None:
-                        return
+                    await self._add_new_tables()
+                    listed_ms = wall_ms()
 
-    async def _with_tables(self, progress: Progress, joined: list[int]) -> Progress:
-        """Note in the offset that tables need a snapshot, because the slot lacks their earlier changes."""
-        planned = progress.with_tables(joined) if self.snapshot_mode == "initial" else progress
-        if planned != progress:
-            await self.task.advance(self._events.partition, planned.offset())
-        return planned
-
-    async def _add_new_tables(self) -> list[int]:
+    async def _add_new_tables(self) -> None:
         """A table that is dropped and created again has left the publication. The others need not wait."""
         try:
             async with aclosing(await Session.connect(self.libpq_options())) as session:
                 await session.query("SET lock_timeout = '1s'")
-                return await add_new_tables(session, self, has_offset=True)
+                await add_new_tables(session, self, has_offset=True)
         except ConnectError as error:
             _log.warning("New tables may be missing in the publication %s: %s", self.publication_name, error)
-            return []
 
     async def _stored_progress(self, session: Session) -> Progress | None:
         """Return None at the first start."""

@@ -17,12 +17,14 @@ from ottla.connect.connectors.postgres.pgoutput import (
     Begin,
     Change,
     Commit,
+    LogicalMessage,
     Origin,
     Relation,
     lsn_text,
     parse,
 )
 from ottla.connect.connectors.postgres.progress import Progress
+from ottla.connect.connectors.postgres.publication import joined_tables
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 from ottla.connect.connectors.postgres.tables import Table
@@ -36,6 +38,10 @@ _TIMEOUT: Final = "SELECT setting::int / 1000.0::float8 FROM pg_settings WHERE n
 """Within this time even a busy server responds, because it would otherwise end the connection itself."""
 _UNREAD_MS_MAX: Final = 30_000
 """A server can't shut down while it has changes for a connection that is alive, but not read."""
+
+
+class SnapshotNeeded(Exception):
+    """Tables have joined the publication, and the slot lacks their earlier changes. The offset lists them."""
 
 
 class Stream:
@@ -64,21 +70,25 @@ class Stream:
         self._origin: Origin | None = None
         self._previous_commit_lsn: int | None = None
         self._changes = self._advanced_ms = self._heartbeat_ms = 0
-        self._is_at_end = False
+        self._joined: list[int] = []
+        self._is_at_end = self._needs_snapshot = False
         self._silent_s = self._timeout_s = 0.0
         self._unread_since_ms: int | None = None
         self._catalog_session: Session | None = None
 
     async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
+        """Raises SnapshotNeeded."""
         keys = self._keys
         async with aclosing(
             await Session.connect(keys.libpq_options(), is_replication=True)
         ) as self._session:
             ((self._timeout_s,),) = await self._session.query(_TIMEOUT)
+            wants_messages = self._session.has_logical_messages and keys.snapshot_mode == "initial"
+            messages = ", messages 'true'" if wants_messages else ""
             await self._session.start_copy(
                 f"START_REPLICATION SLOT {identifier(keys.slot_name)} "
                 f"LOGICAL {lsn_text(self._start.position)} "
-                f"(proto_version '1', publication_names {literal(identifier(keys.publication_name))})"
+                f"(proto_version '1', publication_names {literal(identifier(keys.publication_name))}{messages})"
             )
             confirming = asyncio.create_task(self._confirm_regularly())
             try:
@@ -90,6 +100,9 @@ class Stream:
                     self._unread_since_ms = None
             finally:
                 confirming.cancel()
+        if self._needs_snapshot:
+            await self._task.advance(self._events.partition, self.progress.offset())
+            raise SnapshotNeeded
 
     async def _next_batch(self) -> list[SourceRecord]:
         messages = await self._session.read(self._keys.max_batch_size, _WAIT_S)
@@ -131,7 +144,7 @@ class Stream:
         if wants_reply:
             self._send_status(0)  # a shutdown waits until all is confirmed, unless the reply confirms nothing
 
-    async def _on_message(self, message: Begin | Commit | Origin | Relation) -> None:
+    async def _on_message(self, message: Begin | Commit | Origin | LogicalMessage | Relation) -> None:
         match message:
             case Begin():
                 self._transaction, self._origin, self._changes = message, None, 0
@@ -139,8 +152,12 @@ class Stream:
             case Commit():
                 self._transaction, self._previous_commit_lsn = None, message.end_lsn
                 self._pass(message.end_lsn)
+                if self._joined:
+                    self._plan_snapshot()
             case Origin():
                 self._origin = message
+            case LogicalMessage() if self._transaction is not None:
+                self._joined += joined_tables(message, self._keys)
             case Relation() if self._keys.captures_table(message.schema, message.name):
                 if self._catalog_session is None:
                     self._catalog_session = await Session.connect(self._keys.libpq_options())
@@ -148,6 +165,12 @@ class Stream:
                 self._tables[message.oid] = await self._catalog.table(self._catalog_session, message)
             case Relation():
                 self._tables[message.oid] = None
+
+    def _plan_snapshot(self) -> None:
+        planned, self._joined = self.progress.with_tables(self._joined), []
+        if planned != self.progress:
+            self.progress = planned
+            self._is_at_end = self._needs_snapshot = True
 
     def _pass(self, position: int) -> None:
         if self._snapshot is not None and position >= self._snapshot.position:

@@ -132,15 +132,14 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
     try:
         if address.dialect == "mysql":
             return sa.create_engine(url, connect_args=_mysql_arguments(address, is_source), **options)
-        from ottla.connect.connectors.sql import postgres_session  # psycopg is optional
+        from ottla.connect.connectors.sql import hanging, postgres_session  # psycopg is optional
     except ModuleNotFoundError as error:
         extra = "mysql" if address.dialect == "mysql" else "postgres"
         raise ConnectError(f"The package {error.name} is missing. Run: {install_command(extra)}") from None
     arguments = connection_options(address.options)
-    timeout_s = int(arguments.pop("socket_timeout", 0))
+    timeout_s = int(arguments.pop("socket_timeout")) if "socket_timeout" in arguments else None
     engine = sa.create_engine(url, connect_args=arguments, use_native_hstore=False, **options)
-    if timeout_s:
-        sa.event.listen(engine, "do_connect", lambda *each: postgres_session.connect(timeout_s, each[-1]))
+    sa.event.listen(engine, "do_connect", lambda *each: hanging.WatchedConnection.open(each[-1], timeout_s))
     prepare = postgres_session.prepare_source if is_source else postgres_session.prepare_sink
     sa.event.listen(engine, "connect", lambda connection, _: prepare(connection))
     return engine

@@ -1,6 +1,5 @@
 """Prepares psycopg's connections for the source and the sink."""
 
-from collections.abc import Generator
 from typing import Any, Final
 
 import psycopg
@@ -8,8 +7,6 @@ from psycopg.abc import AdaptContext, Buffer
 from psycopg.adapt import Loader
 from psycopg.pq import Format
 from psycopg.types.string import TextLoader
-
-from ottla.client.ports import wall_ms
 
 _AS_TEXT: Final = (
     *("json", "jsonb", "uuid", "interval", "inet", "cidr", "timetz", "record"),
@@ -36,36 +33,6 @@ class _TemporalLoader(Loader):
             return self._load(data)
         except psycopg.DataError:
             return bytes(data).decode()
-
-
-class _TimedConnection(psycopg.Connection[Any]):
-    """libpq has no timeout for responses, and TCP does not notice a server or proxy that hangs."""
-
-    timeout_s: int
-
-    def wait(self, gen: Any, *arguments: Any, **options: Any) -> Any:
-        return super().wait(self._timed(gen), *arguments, **options)
-
-    def _timed(self, steps: Generator[Any, Any, Any]) -> Generator[Any, Any, Any]:
-        """Psycopg resumes it regularly, with a true value if the socket is ready."""
-        ready, ready_ms = None, wall_ms()
-        while True:
-            try:
-                awaited = steps.send(ready)
-            except StopIteration as end:
-                return end.value
-            if ready := (yield awaited):
-                ready_ms = wall_ms()
-            elif abs(wall_ms() - ready_ms) > self.timeout_s * 1000:
-                self.close()
-                raise psycopg.errors.ConnectionTimeout
-
-
-def connect(timeout_s: int, arguments: dict[str, Any]) -> psycopg.Connection[Any]:
-    """Return a connection that is closed when the server is silent for this time."""
-    connection = _TimedConnection.connect(**arguments)
-    connection.timeout_s = timeout_s
-    return connection
 
 
 def prepare_source(connection: psycopg.Connection[Any]) -> None:

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
+from math import inf
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -34,6 +35,10 @@ _UNKNOWN_ELEMENTS: Final = (
     postgresql.CITEXT,
     postgresql.HSTORE,
 )
+_LAST_ISSUED_ID: Final = """
+    SELECT pg_sequence_last_value(name::regclass) FROM pg_get_serial_sequence(:table, :id) AS name
+    WHERE has_sequence_privilege(name, 'SELECT, USAGE') AND NOT pg_is_in_recovery()
+"""
 _CLOCKS: Final = {
     "postgresql": "SELECT extract(epoch FROM clock_timestamp())",
     "mysql": "SELECT unix_timestamp(now(6))",
@@ -53,7 +58,8 @@ class TableReader:
         self.due_s = 0.0
         self.barrier: Barrier | None = None
         self._warned_s = 0.0
-        self._reported_id: int | None = None
+        self._below: tuple[int, Any] | None = None
+        """The offset and the highest id, when that id was below the offset."""
         self._order: Order | None = None
         self._topic = keys.topic_prefix + ("" if table is None else table.name)
         self._from: Any
@@ -124,24 +130,32 @@ class TableReader:
             delay_ms = 0
         position = connection.scalar(self._select(sa.func.max(order.terms[0])).where(*conditions))
         if position is None:
-            self._warn_of_lower_ids(connection, order, offset)
+            self._check_lower_ids(connection, order, offset)
             return None
         self._warned_s = now_s + delay_ms / 1000
         return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
 
-    def _warn_of_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
-        """It is no error, because the newest rows may just be deleted. A query may leave out what is read."""
-        last_id: Any = offset.get("incrementing")
-        if self._table is None or order.timestamp_names or last_id in (None, self._reported_id):
+    def _check_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
+        """The newest rows may just be deleted, but then neither the highest id grows nor its sequence falls.
+
+        A query or a view may leave out what is read.
+        """
+        last_id = offset.get("incrementing")
+        if self._table is None or order.timestamp_names or last_id is None:
             return
         highest = connection.scalar(self._select(sa.func.max(order.terms[0])))
-        if isinstance(highest, int | Decimal) and highest < last_id:
-            self._reported_id = last_id
-            _log.warning(
-                "All ids of %s are below the offset. If they have begun again, new rows are missed: stop the "
-                "connector, and delete the offset of that table.",
-                self.name,
-            )
+        highest = -inf if highest is None else highest
+        if not isinstance(highest, int | float | Decimal) or highest >= last_id:
+            self._below = None
+            return
+        earlier = self._below[1] if self._below and self._below[0] == last_id else None
+        self._below, advice = (last_id, highest), "Stop the connector, and delete the offset of that table."
+        has_grown = earlier is not None and highest > earlier and not _is_view(connection, self._table)
+        if has_grown or (highest > -inf and _last_issued_id(connection, self._table, order) < last_id):
+            raise ConnectError(f"Its ids have begun again below the offset, so rows are missed. {advice}")
+        if highest > -inf and earlier is None:
+            text = "All ids of %s are below the offset. If they have begun again, rows are missed. Then: %s"
+            _log.warning(text, self.name, advice)
 
     def _check_timestamps(self, connection: sa.Connection, order: Order) -> None:
         unreadable = order.unreadable()
@@ -220,6 +234,22 @@ def _value(names: list[str], row: Sequence[Any], conversions: list[tuple[str, An
             with suppress(*WRONG_VALUE):
                 value[name] = convert(value[name])
     return value
+
+
+def _is_view(connection: sa.Connection, table: TableName) -> bool:
+    inspector = sa.inspect(connection)
+    names = inspector.get_view_names(table.schema)
+    if connection.dialect.name == "postgresql":
+        names += inspector.get_materialized_view_names(table.schema)
+    return table.name in names
+
+
+def _last_issued_id(connection: sa.Connection, table: TableName, order: Order) -> float:
+    """Return the last value of the sequence of the id, or infinity if the database does not show one."""
+    if connection.dialect.name != "postgresql":
+        return inf
+    last = connection.scalar(sa.text(_LAST_ISSUED_ID), {"table": table.quoted(), "id": order.id_name})
+    return inf if last is None else last
 
 
 def _clock(connection: sa.Connection) -> datetime:

@@ -1,0 +1,91 @@
+"""Tells a server of PostgreSQL that hangs from one that is slow.
+
+libpq has no timeout for responses, and TCP does not notice a server or proxy that hangs. A fixed timeout
+would end slow statements too. So after a silence, a second connection asks what the first one's process does.
+"""
+
+import os
+import select
+import socket
+from collections.abc import Generator, Mapping
+from contextlib import closing, suppress
+from typing import Any, Final, Self
+
+import psycopg
+
+from ottla.client.ports import wall_ms
+
+SILENCE_S: float = 60
+_QUESTION_S: Final = 10
+_IS_WORKING: Final = """
+    SELECT FROM pg_stat_activity
+    WHERE coalesce(wait_event, '') NOT IN ('ClientRead', 'ClientWrite') AND pid <> pg_backend_pid()
+        AND CASE WHEN pg_backend_pid() = %(own_pid)s THEN pid = %(pid)s
+            ELSE usename = session_user AND application_name = current_setting('application_name') END
+"""
+"""A pooler invents the ids of processes. Behind it, each process with our user and name counts."""
+
+
+class Backend:
+    """The process that serves a connection."""
+
+    def __init__(self, connection: psycopg.BaseConnection[Any], arguments: Mapping[str, Any]) -> None:
+        info = connection.info
+        self.pid = info.backend_pid
+        address = {"host": info.host, "hostaddr": info.hostaddr, "port": info.port}
+        self._arguments = {name: each for name, each in arguments.items() if name != "replication"} | address
+
+    def is_working(self) -> bool:
+        """Return False if it is gone or waits for its client, or if its server does not respond. It blocks."""
+        try:
+            with closing(WatchedConnection.open(self._arguments, _QUESTION_S)) as connection:
+                pids = {"pid": self.pid, "own_pid": connection.info.backend_pid}
+                return connection.execute(_IS_WORKING, pids).rowcount > 0
+        except psycopg.Error as error:  # a refusal, such as for too many connections, is a sign of life
+            return error.sqlstate is not None or "FATAL" in str(error)
+
+
+class WatchedConnection(psycopg.Connection[Any]):
+    """A connection that closes itself when its server hangs."""
+
+    _timeout_s: int | None
+    _backend: Backend
+
+    @classmethod
+    def open(cls, arguments: Mapping[str, Any], timeout_s: int | None) -> Self:
+        """With `timeout_s`, each silence of that length counts as a hang. With 0, none does."""
+        connection = cls.connect(**arguments)
+        connection._timeout_s, connection._backend = timeout_s, Backend(connection, arguments)
+        return connection
+
+    def wait(self, gen: Any, *arguments: Any, **options: Any) -> Any:
+        return super().wait(gen if self._timeout_s == 0 else self._watched(gen), *arguments, **options)
+
+    def _watched(self, steps: Generator[Any, Any, Any]) -> Generator[Any, Any, Any]:
+        """Psycopg resumes it regularly, with a true value if the socket is ready."""
+        ready, ready_ms = None, wall_ms()
+        while True:
+            try:
+                awaited = steps.send(ready)
+            except StopIteration as end:
+                return end.value
+            if not (ready := (yield awaited)):
+                if abs(wall_ms() - ready_ms) < (self._timeout_s or SILENCE_S) * 1000:
+                    continue
+                if self._timeout_s or not (self._backend.is_working() or has_input(self.fileno())):
+                    self.close()
+                    raise psycopg.errors.ConnectionTimeout
+            ready_ms = wall_ms()
+
+
+def has_input(descriptor: int) -> bool:
+    """Return whether a socket has data. The response may have arrived during `is_working`."""
+    poll = select.poll()
+    poll.register(descriptor, select.POLLIN)
+    return bool(poll.poll(0))
+
+
+def disconnect(descriptor: int) -> None:
+    """Make all calls that wait for a socket fail. The socket stays open for its owner to close."""
+    with socket.socket(fileno=os.dup(descriptor)) as copy, suppress(OSError):  # it is disconnected already
+        copy.shutdown(socket.SHUT_RDWR)
