@@ -42,7 +42,12 @@ def test_the_examples_of_the_page_about_http_work() -> None:
     with (
         WebServer() as server,
         SourceDriver(WebhookSource, {**source_keys, "port": port}) as source,
-        posting(port, b'{"bed": 7, "alarm": "SpO2"}', {"Authorization": "Bearer change-me-to-a-random-text"}, "/alarms"),
+        posting(
+            port,
+            b'{"bed": 7, "alarm": "SpO2"}',
+            {"Authorization": "Bearer change-me-to-a-random-text"},
+            "/alarms",
+        ),
     ):
         (record,) = source.read(1)
         url = str(sink_keys["http.api.url"]).replace("https://pager.example", server.url)

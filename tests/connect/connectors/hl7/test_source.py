@@ -206,3 +206,11 @@ def test_a_large_message_is_stored_like_a_small_one() -> None:
 def test_a_name_is_read_in_all_character_sets_of_its_message(name: str, codec: str) -> None:
     data = f"MSH|^~\\&{'|' * 16}{name}\rPID|||||鷗外\r".encode(codec)
     assert Message.parse(data).get("PID-5") == "鷗外"
+
+
+@pytest.mark.parametrize("part", [b"~", b"^", b"&", b"|", b"\rNTE", b"\nNTE|"])
+def test_a_message_with_too_many_parts_is_refused_before_it_is_converted(part: bytes) -> None:
+    with feed(message_max_parts=500) as adt:
+        reply = read_frame(adt.send(frame(admission() + b"NTE|" + part * 500)))
+    assert b"MSA|AR|1" in reply
+    assert b"message.max.parts" in reply

@@ -84,7 +84,10 @@ def test_a_wrong_request_is_refused_to_its_sender(
     ("named", "headers"),
     [
         ({"bearer_token": SECRET}, {"Authorization": f"bearer {SECRET}"}),
-        ({"connection_user": "a", "connection_password": SECRET}, {"Authorization": str(Credentials("a", SECRET).authorization)}),
+        (
+            {"connection_user": "a", "connection_password": SECRET},
+            {"Authorization": str(Credentials("a", SECRET).authorization)},
+        ),
         ({"hmac_secret": "s"}, {"X-Hub-Signature-256": SIGNATURE}),
     ],
 )
@@ -94,9 +97,17 @@ def test_the_right_login_is_accepted(port: int, named: dict[str, object], header
 
 
 @pytest.mark.parametrize(
-    ("named", "text"), [({"ssl_client_auth": "required"}, "keystore"), ({"bearer_token": "tök"}, "ASCII"), ({"bearer_token": SECRET[1:]}, "16 characters"), ({"connection_user": "a", "connection_password": SECRET[1:]}, "16 characters"),]
+    ("named", "text"),
+    [
+        ({"ssl_client_auth": "required"}, "keystore"),
+        ({"bearer_token": "tök"}, "ASCII"),
+        ({"bearer_token": SECRET[1:]}, "16 characters"),
+        ({"connection_user": "a", "connection_password": SECRET[1:]}, "16 characters"),
+    ],
 )
-def test_a_login_that_is_weak_or_can_not_work_opens_no_port(port: int, named: dict[str, object], text: str) -> None:
+def test_a_login_that_is_weak_or_can_not_work_opens_no_port(
+    port: int, named: dict[str, object], text: str
+) -> None:
     with pytest.raises(ConfigException, match=text), webhook(port, **named):
         pass
 

@@ -170,7 +170,9 @@ def test_a_new_row_below_the_offset_fails_the_task(db: Sqlite) -> None:
 def test_a_row_may_return_to_a_view(db: Sqlite) -> None:
     db.execute(TABLE, "create view shown as select * from results where changed > '2000'")
     db.execute(f"insert into results values (4, '{NOON}'), (5, '{NOON}')")
-    with source_of(db, "incrementing", table_whitelist="shown", incrementing_column_name="id", validate_non_null=False) as source:
+    with source_of(
+        db, "incrementing", table_whitelist="shown", incrementing_column_name="id", validate_non_null=False
+    ) as source:
         assert ids(source) == [4, 5]
         for change in ("changed = '1999-01-01'", f"changed = '{NOON}' where id = 4"):
             db.execute(f"update results set {change}")

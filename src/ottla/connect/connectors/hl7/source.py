@@ -60,6 +60,8 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
     """A message with the same bytes as one within this time is acknowledged, but not written. 0: none is."""
     message_max_bytes: int = setting(default=1_048_576, at_least=1024, at_most=2**28)
     """A larger message is refused. So is one whose record is too large for Kafka."""
+    message_max_parts: int = setting(default=50_000, at_least=100)
+    """A message with more delimiters and line ends is refused, as other senders wait for its converter."""
     max_connections: int = setting(default=100, at_least=1, type="INT")
     """A further connection replaces the one that has waited longest, among those with an accepted message
     or among those without, whichever are more."""
@@ -170,6 +172,8 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
 
     def _read(self, data: bytes) -> tuple[Message, SourceRecord]:
         message = Message.parse(data, self.encoding)
+        if len(data) > self.message_max_parts and _count_parts(message) > self.message_max_parts:
+            raise Hl7Error(f"The message has more parts than message.max.parts={self.message_max_parts}.")
         type_ = f"{message.get('MSH-9.1')}^{message.get('MSH-9.2')}".removesuffix("^")
         return message, SourceRecord(
             topic=self.topic,
@@ -209,3 +213,7 @@ class MllpSource(Source, PatientKey, TlsServerKeys):
             self._logged_ms = now_ms
             text = "%s has refused a message from %s (%d so far): %s"
             _log.warning(text, self._name, connection.peer, self._refused_count, error)
+
+
+def _count_parts(message: Message) -> int:
+    return len(message.segments) + sum(map(message.to_text().count, message.delimiters.characters[:5]))

@@ -13,7 +13,7 @@ class KeyPart(NamedTuple):
     """One column of the key of a row."""
 
     order: str
-    """The number of the column, the category of its type, and its collation. A renaming does not change it."""
+    """The column's number, category of type, and collation. A renaming does not change them."""
     name: str
     text: str
 

@@ -105,7 +105,7 @@ async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: boo
     """
     name = keys.publication_name
     if await session.query(_HAS_ALL_TABLES, name) != [(False,)]:
-        return []
+        return
     before = await published_tables(session, keys)
     members = {*await session.query(_MEMBERS, name), *((each.schema, each.name) for each in before)}
     if new := [each for each in await _captured_tables(session, keys) if each not in members]:
@@ -125,7 +125,7 @@ async def add_new_tables(session: Session, keys: CaptureKeys, *, has_offset: boo
 
 
 def joined_tables(message: LogicalMessage, keys: CaptureKeys) -> list[int]:
-    """Return the oids of the captured tables in a message of `add_new_tables`, and none for other messages."""
+    """Return the oids of the captured tables if `add_new_tables` has written the message."""
     if message.prefix == _JOINED.encode():
         with suppress(ValueError, msgspec.DecodeError):  # each user of the database can write such a message
             name, tables = msgspec.json.decode(message.content, type=tuple[str, list[tuple[int, str, str]]])

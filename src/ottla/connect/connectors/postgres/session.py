@@ -58,7 +58,8 @@ class Session:
             arguments["replication"] = "database"
         try:
             return cls(
-                await psycopg.AsyncConnection.connect(autocommit=True, prepare_threshold=None, **arguments), arguments
+                await psycopg.AsyncConnection.connect(autocommit=True, prepare_threshold=None, **arguments),
+                arguments,
             )
         except psycopg.Error as error:
             raise connection_error(error) from None

@@ -54,7 +54,7 @@ class Snapshot:
         self._session, self.position, self._keys, self._events = session, position, keys, events
         self._parts: list[_Part] = []
         self._casts: dict[str, str] = {}
-        """For the key of the table that was interrupted: what gives a literal the order of each column, by name."""
+        """For each column of the interrupted table's key: what gives a literal the order of that column."""
 
     async def prepare(self, catalog: Catalog, progress: Progress) -> None:
         """Lock the remaining tables against changes of their columns, and describe them."""

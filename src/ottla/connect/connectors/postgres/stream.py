@@ -88,7 +88,8 @@ class Stream:
             await self._session.start_copy(
                 f"START_REPLICATION SLOT {identifier(keys.slot_name)} "
                 f"LOGICAL {lsn_text(self._start.position)} "
-                f"(proto_version '1', publication_names {literal(identifier(keys.publication_name))}{messages})"
+                f"(proto_version '1'{messages}, "
+                f"publication_names {literal(identifier(keys.publication_name))})"
             )
             confirming = asyncio.create_task(self._confirm_regularly())
             try:

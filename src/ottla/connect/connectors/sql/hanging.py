@@ -36,7 +36,7 @@ class Backend:
         self._arguments = {name: each for name, each in arguments.items() if name != "replication"} | address
 
     def is_working(self) -> bool:
-        """Return False if it is gone or waits for its client, or if its server does not respond. It blocks."""
+        """Return False if it is gone or waits for its client, or if its server is silent. It blocks."""
         try:
             with closing(WatchedConnection.open(self._arguments, _QUESTION_S)) as connection:
                 pids = {"pid": self.pid, "own_pid": connection.info.backend_pid}
@@ -48,18 +48,18 @@ class Backend:
 class WatchedConnection(psycopg.Connection[Any]):
     """A connection that closes itself when its server hangs."""
 
-    _timeout_s: int | None
-    _backend: Backend
+    timeout_s: int | None
+    backend: Backend
 
     @classmethod
     def open(cls, arguments: Mapping[str, Any], timeout_s: int | None) -> Self:
         """With `timeout_s`, each silence of that length counts as a hang. With 0, none does."""
         connection = cls.connect(**arguments)
-        connection._timeout_s, connection._backend = timeout_s, Backend(connection, arguments)
+        connection.timeout_s, connection.backend = timeout_s, Backend(connection, arguments)
         return connection
 
     def wait(self, gen: Any, *arguments: Any, **options: Any) -> Any:
-        return super().wait(gen if self._timeout_s == 0 else self._watched(gen), *arguments, **options)
+        return super().wait(gen if self.timeout_s == 0 else self._watched(gen), *arguments, **options)
 
     def _watched(self, steps: Generator[Any, Any, Any]) -> Generator[Any, Any, Any]:
         """Psycopg resumes it regularly, with a true value if the socket is ready."""
@@ -70,9 +70,9 @@ class WatchedConnection(psycopg.Connection[Any]):
             except StopIteration as end:
                 return end.value
             if not (ready := (yield awaited)):
-                if abs(wall_ms() - ready_ms) < (self._timeout_s or SILENCE_S) * 1000:
+                if abs(wall_ms() - ready_ms) < (self.timeout_s or SILENCE_S) * 1000:
                     continue
-                if self._timeout_s or not (self._backend.is_working() or has_input(self.fileno())):
+                if self.timeout_s or not (self.backend.is_working() or has_input(self.fileno())):
                     self.close()
                     raise psycopg.errors.ConnectionTimeout
             ready_ms = wall_ms()
