@@ -10,6 +10,7 @@ x-node: &node
 
 x-variables: &variables
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:SSL,CLUSTER:SSL,CLIENTS:SASL_SSL
+  KAFKA_OTTLA_METRICS_LISTENER: "" # it has neither TLS nor a login
   KAFKA_SSL_CLIENT_AUTH: required
   KAFKA_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/authority.pem
   KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer

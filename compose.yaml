@@ -1,5 +1,6 @@
 # Three controllers and three brokers. Clients on this machine connect to localhost:29092, 39092 and 49092,
-# containers to broker-1:19092, broker-2:19092 and broker-3:19092.
+# containers to broker-1:19092, broker-2:19092 and broker-3:19092. Each node has /metrics at port 9404, for
+# containers only: see monitoring/.
 #
 # Without volumes, `docker-compose down` deletes the data; `stop` and `start` keep it. Add compose.durable.yaml to
 # keep it in volumes.
@@ -13,6 +14,7 @@ x-variables: &variables
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@controller-1:9093,2@controller-2:9093,3@controller-3:9093
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
+  KAFKA_OTTLA_METRICS_LISTENER: ":9404"
 
 x-controller: &controller
   <<: *variables

@@ -79,7 +79,7 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers",
         "needs(*tools): run only if these tools are installed"
         " (kafka, kafka-VERSION, peer-NAME,"
-        " java, kcat, go, node, docker, frameworks, krb5kdc, gssapi, rocksdict)",
+        " java, kcat, go, node, docker, frameworks, krb5kdc, prometheus, gssapi, rocksdict)",
     )
     config.addinivalue_line("markers", "integration: run by `make integration`, not by `make test`")
     config.addinivalue_line("markers", "proof: takes long, run only by `make proof`")

@@ -28,6 +28,7 @@ RUN_PAGES = [
     "docs/listeners.md",
     "docs/growing.md",
     "docs/guarantees.md",
+    "docs/watching.md",
 ]
 TRANSLATED = {
     "README.md": "README.es.md",
@@ -40,6 +41,7 @@ TRANSLATED = {
     "docs/guarantees.md": "docs/guarantees.es.md",
     "docs/groups.md": "docs/groups.es.md",
     "docs/security.md": "docs/security.es.md",
+    "docs/watching.md": "docs/watching.es.md",
 }
 RUN_BY_OTHER_TESTS = {
     "docs/connectors-tutorial.md",
@@ -66,17 +68,19 @@ def checkout(directory: Path) -> Path:
 
 def with_free_ports() -> Callable[[str], str]:
     """Return a function that replaces the ports used in the pages with free ones."""
-    used = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8081", "8083")
+    used = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8081", "8083", "9404", "9405", "9406")
     ports = dict(zip(used, consecutive_free_ports(len(used)), strict=True))
 
     def adapt(text: str) -> str:
-        text = text.replace("make start", 'make start ARGS="--port 9092 --registry-port 8081"')
+        text = text.replace(
+            "make start", 'make start ARGS="--port 9092 --registry-port 8081 --metrics-port 9404"'
+        )
         text = re.sub(
             "ottla schemas.*?(?= \\|\\||$)", r"\g<0> --url localhost:8081", text, flags=re.MULTILINE
         )
         text = text.replace("connect start", "connect start --port 8083 --bootstrap-server localhost:9092")
         text = re.sub("ottla connect (apply |(?=--))", r"\g<0>--url localhost:8083 ", text)
-        return re.sub(r"\b(9[01]9[2-5]|8081|8083)\b", lambda port: ports[port[0]], text)
+        return re.sub(r"\b(9[01]9[2-5]|8081|8083|940[4-6])\b", lambda port: ports[port[0]], text)
 
     return adapt
 

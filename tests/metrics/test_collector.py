@@ -1,6 +1,7 @@
 """A client measures itself and reports the values of each period."""
 
 from ottla.metrics.collector import Collector, Metric
+from ottla.metrics.sensors import Rates
 
 
 def test_average_and_maximum_are_those_of_one_period() -> None:
@@ -29,3 +30,10 @@ def test_a_share_is_the_part_of_the_period() -> None:
     metrics.spend("poll.idle.ratio.avg", 0.5)
     assert metrics.report(2, deltas=True) == [Metric("poll.idle.ratio.avg", 0.25)]
     assert metrics.report(2, deltas=True) == [Metric("poll.idle.ratio.avg", 0)]
+
+
+def test_a_rate_covers_the_time_since_the_start_of_the_previous_window() -> None:
+    rates = Rates(0)
+    assert rates.per_second(10, 50) == [5]
+    assert rates.per_second(30, 60) == [2]
+    assert rates.per_second(60, 60) == [0]

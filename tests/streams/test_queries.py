@@ -14,6 +14,8 @@ from ottla.client import Admin, Producer, RecordMetadata
 from ottla.streams import App, QueryFailed, Table, TimeWindows, Topic, Windowed
 from tests.client.running import run
 from tests.support.oracle.ports import free_ports
+from tests.support.scraping import Scrape
+from tests.support.waiting import wait_until_async
 
 BEATS = "ana", "luis", "eva", "juan", "rosa", "pía/ñ", "{ana}", ""
 MINUTE = timedelta(minutes=1)
@@ -54,6 +56,21 @@ def get(port: int, path: str) -> str:
     except HTTPError as error:
         error.close()  # it holds the connection
         raise
+
+
+def test_prometheus_gets_the_metrics_of_a_process_at_its_application_server(bootstrap: str) -> None:
+    async def work() -> None:
+        monitor, (port,) = Monitor(bootstrap), free_ports(1)
+        await monitor.send()
+
+        async def puts() -> float:
+            scrape = await asyncio.to_thread(Scrape, f"localhost:{port}")
+            return scrape.total("kafka_streams_stream_state_metrics_put_total", store="totals")
+
+        async with monitor.app(port, state_store="memory")[0]:
+            await wait_until_async(puts, equals=len(BEATS))
+
+    run(work)
 
 
 def test_a_key_is_found_from_every_process_and_over_http(bootstrap: str) -> None:

@@ -1,6 +1,7 @@
 """Totals, rates and latencies. As in Java, rates and latencies cover the last 30 to 60 seconds."""
 
 from collections import Counter
+from itertools import zip_longest
 from math import inf, nan
 from typing import Final, NamedTuple
 
@@ -80,3 +81,20 @@ class Sensors:
 
 def _with_suffixes(name: MetricName, **values: float) -> dict[MetricName, float]:
     return {name._replace(name=f"{name.name}-{suffix}"): value for suffix, value in values.items()}
+
+
+class Rates:
+    """Turns totals, which were 0 at the start, into rates."""
+
+    def __init__(self, start_s: float) -> None:
+        self._previous: tuple[float, tuple[float, ...]] = start_s, ()
+        self._current: tuple[float, tuple[float, ...]] = start_s, ()
+        """The start of a window, and the totals at that time."""
+
+    def per_second(self, now_s: float, *totals: float) -> list[float]:
+        """Return the increase of each total since the start of the previous window."""
+        if now_s >= self._current[0] + _WINDOW_S:
+            self._previous, self._current = self._current, (now_s, totals)
+        start_s, earlier = self._previous
+        elapsed_s = max(now_s - start_s, _ELAPSED_S_MIN)
+        return [(total - before) / elapsed_s for total, before in zip_longest(totals, earlier, fillvalue=0.0)]

@@ -33,6 +33,13 @@ class Unreachable(Disconnected):
     """The node does not accept connections."""
 
 
+class Traffic:
+    """Totals of one or more channels. Requests without a response do not count."""
+
+    def __init__(self) -> None:
+        self.requests = self.responses = self.sent_bytes = self.received_bytes = 0
+
+
 class Channel(asyncio.BufferedProtocol):
     """A connection to `host:port`. Requests are sent in the order of the calls."""
 
@@ -56,6 +63,8 @@ class Channel(asyncio.BufferedProtocol):
         self.closed = self._is_retired = False
         self.on_response: Callable[[float], None] | None = None
         """Called with the time in ms between each request and its response."""
+        self.traffic: Traffic | None = None
+        """Counts from the moment at which it is set."""
         self.valid_until_s = math.inf
         """When this connection must log in again or be replaced, because its login expires (KIP-368)."""
 
@@ -159,6 +168,9 @@ class Channel(asyncio.BufferedProtocol):
         frame = self.connection.request(request, self._last_token, version)
         future = self._waiting[self._last_token] = asyncio.get_running_loop().create_future()
         self._transport.write(frame)
+        if self.traffic is not None:
+            self.traffic.requests += 1
+            self.traffic.sent_bytes += len(frame)
         return future
 
     def send_oneway(self, request: Message, *, version: int | None = None) -> None:
@@ -223,6 +235,9 @@ class Channel(asyncio.BufferedProtocol):
         except (ProtocolError, UnsupportedVersion) as error:
             self._break(Disconnected(f"{self.host}:{self.port} sent an invalid response: {error}"))
             return
+        if self.traffic is not None:
+            self.traffic.responses += len(received)
+            self.traffic.received_bytes += nbytes
         for token, response in received:
             if token is OPENED:
                 self._finish_opening(None)

@@ -239,7 +239,9 @@ class Runner:
     async def _serve_queries(self, stack: AsyncExitStack, locator: Locator) -> None:
         self.router = Router(self._topology, self._settings, locator, self.endpoint, self.replicas)
         if self.endpoint is not None:
-            server = QueryServer(self._topology, self._settings, self.endpoint, self.router)
+            server = QueryServer(
+                self._topology, self._settings, self.endpoint, self.router, self.metrics.values
+            )
             await stack.enter_async_context(server.running())
 
     def _start_maintenance(self, background: Background, cluster: Cluster, manager: TaskManager) -> None:

@@ -700,4 +700,7 @@ OWN_EFFECTS: Final[Effects] = {
     "system/e2e/test_failover.py::test_without_detection_a_dead_broker_leads_until_its_session_times_out": (
         "ottla.dead.process.detection.enable",
     ),
+    "server/node/monitoring/test_endpoint.py::test_a_running_node_is_healthy_and_ready": (
+        "ottla.metrics.listener",
+    ),
 }

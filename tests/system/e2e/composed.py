@@ -110,7 +110,10 @@ class ComposedCluster:
 
 
 def _ports(service: Any) -> list[str]:
-    return [found["port"] for found in _ADDRESS.finditer(service["environment"].get("KAFKA_LISTENERS", ""))]
+    listeners = [
+        service["environment"].get(f"KAFKA_{key}", "") for key in ("LISTENERS", "OTTLA_METRICS_LISTENER")
+    ]
+    return [found["port"] for found in _ADDRESS.finditer(",".join(listeners))]
 
 
 @contextmanager

@@ -22,6 +22,8 @@ on first use. With FILE, run the node that this properties file configures, like
                          bootstrap.servers=HOST:PORT when clients can connect
   --registry-port PORT   the port of the schema registry, which starts at its first request, or none.
                          It is 8081 if PORT is 9092, and else none
+  --metrics-port PORT    the port of /metrics, /health and /ready, or none. Further nodes use the next ports.
+                         It is 9404 if PORT is 9092 and there is no --secure, and else none
   --secure               encrypt all connections, and require a login. DIRECTORY/client.properties is the
                          configuration for clients
   --temporary            use a new directory, and delete it when the node stops
@@ -30,7 +32,7 @@ on first use. With FILE, run the node that this properties file configures, like
   --env                  also read properties from KAFKA_* variables, like Kafka's image
   --log-format FORMAT    text (Kafka's pattern, the default) or json
 """
-_VALUED = ("--dir", "--port", "--registry-port", "--nodes", "--override", "--log-format")
+_VALUED = ("--dir", "--port", "--registry-port", "--metrics-port", "--nodes", "--override", "--log-format")
 _NODES_MAX = 9
 
 
@@ -47,6 +49,7 @@ class StartArguments:
         self.port = 9092
         self.registry_port: int | None = None
         """0 opens no port. None leaves the choice to the other arguments."""
+        self.metrics_port: int | None = None
         self.nodes = 1
         self.temporary = self.secure = self.environment = self.help = False
         self.overrides: list[str] = []
@@ -132,9 +135,9 @@ def _set_option(given: StartArguments, name: str, value: str) -> None:
                 raise UsageError(f"--port takes a number up to 65535, not '{value}'.")
             given.port = int(value)
         case "--registry-port":
-            if value != "none" and not (value.isdecimal() and 0 < int(value) <= 65_535):
-                raise UsageError(f"--registry-port takes a number from 1 to 65535 or none, not '{value}'.")
-            given.registry_port = 0 if value == "none" else int(value)
+            given.registry_port = _port_or_none(name, value)
+        case "--metrics-port":
+            given.metrics_port = _port_or_none(name, value)
         case "--nodes":
             if not value.isdecimal() or not 1 <= int(value) <= _NODES_MAX:
                 raise UsageError(f"--nodes takes a number from 1 to {_NODES_MAX}, not '{value}'.")
@@ -145,11 +148,19 @@ def _set_option(given: StartArguments, name: str, value: str) -> None:
             given.log_format = value
 
 
+def _port_or_none(name: str, value: str) -> int:
+    if value != "none" and not (value.isdecimal() and 0 < int(value) <= 65_535):
+        raise UsageError(f"{name} takes a number from 1 to 65535 or none, not '{value}'.")
+    return 0 if value == "none" else int(value)
+
+
 def _check(given: StartArguments) -> None:
     if given.properties_file is not None and (given.directory is not None or given.temporary):
         raise UsageError("The directory is the file's: log.dirs.")
     if given.properties_file is not None and given.registry_port:
         raise UsageError("With FILE, the registry is a command of its own: registry.")
+    if given.properties_file is not None and given.metrics_port is not None:
+        raise UsageError("With FILE, the port for metrics is the file's: ottla.metrics.listener.")
     if given.temporary and given.directory is not None:
         raise UsageError("--temporary takes no directory.")
     if given.secure and (given.properties_file is not None or given.nodes > 1):
@@ -182,7 +193,12 @@ def _start(given: StartArguments) -> None:
         config = node_config(with_overrides(properties, given.overrides))
         run_node(config, on_started=on_started, properties_file=given.properties_file)
         return
-    from ottla.server.node.quick_start import alone_properties, choose_ports, format_on_first_use
+    from ottla.server.node.quick_start import (
+        alone_properties,
+        choose_ports,
+        format_on_first_use,
+        metrics_properties,
+    )
 
     directory = _directory(given)
     try:
@@ -196,10 +212,11 @@ def _start(given: StartArguments) -> None:
                 given.overrides,
                 given.log_format,
                 lambda addresses: _open_services(given, addresses, directory),
+                metrics_port=_metrics_port(given),
             )
             return
         ports = choose_ports(given.port)
-        properties = alone_properties(directory, ports)
+        properties = alone_properties(directory, ports) | metrics_properties(_metrics_port(given))
         if given.secure:
             properties |= _secure(directory, ports)
         properties |= environment
@@ -226,6 +243,12 @@ def _open_services(given: StartArguments, brokers: list[str], directory: str) ->
         arguments += [f"--command-config={directory}/{CLIENT_FILE}"]
         arguments += [f"--override=ssl.keystore.location={directory}/{KEYS_FILE}"]
     return f"  schemas  {url}\n" if serve_on_demand("registry", port, arguments) else ""
+
+
+def _metrics_port(given: StartArguments) -> int:
+    """Return the port of the first node, or 0. It has no login, so a secure node opens it only on request."""
+    is_plain = given.port == 9092 and not given.environment and not given.secure
+    return 9404 * is_plain if given.metrics_port is None else given.metrics_port
 
 
 def _secure(directory: str, ports: "Ports") -> dict[str, str]:
@@ -289,6 +312,9 @@ def _addresses(node: "Node") -> list[str]:
 
 def _print_welcome(node: "Node", services: str) -> None:
     """Print addresses and hints for a user at a terminal."""
+    from ottla.server.node.quick_start import metrics_line
+
+    services += metrics_line([node.config])
     _print(
         f"{_ready_line(node)}\n{services}  data     {', '.join(node.config.log_dirs)}\n  stop     Ctrl-C\n"
     )

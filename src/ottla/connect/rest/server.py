@@ -17,6 +17,7 @@ from ottla.connect.rest import (
     health,
     lifecycle,
     loggers,
+    metrics,
     offsets,
     overview,
     plugins,
@@ -58,6 +59,7 @@ _PATHS: Final[dict[str, _Handler]] = {
     "GET /connector-plugins": plugins.list_plugins,
     "GET /connector-plugins/{plugin}/config": plugins.list_keys,
     "PUT /connector-plugins/{plugin}/config/validate": plugins.validate,
+    "GET /metrics": metrics.get_metrics,
     "GET /ottla/overview": overview.get_overview,
     "POST /ottla/connectors/{name}/replay": dead_letters.replay,
 }

@@ -1,5 +1,6 @@
 """All paths of the REST interface. A response shows each change that any instance has acknowledged before."""
 
+from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -11,6 +12,7 @@ from msgspec import json
 from ottla.registry.config import RegistryConfig
 from ottla.registry.rest import config, schemas, subjects
 from ottla.registry.rest.call import Call
+from ottla.registry.rest.metrics import get_metrics
 from ottla.registry.store import Store
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.subjects.registering import Registrar
@@ -79,7 +81,19 @@ _OTHERS: Final[dict[str, Handler]] = {
 
 
 def routes(store: Store, settings: RegistryConfig) -> list[Route]:
-    registrar = Registrar(store.state)
+    registrar, responses = Registrar(store.state), Counter[tuple[str, int]]()
+
+    async def respond_and_count(name: str, handler: Handler, request: Request) -> Response:
+        status: int = HTTPStatus.INTERNAL_SERVER_ERROR
+        try:
+            response = await respond(handler, name in _UNCHANGING, request)
+            status = response.status
+        except HttpError as error:
+            status = error.status
+            raise
+        finally:
+            responses[name, int(status)] += 1
+        return response
 
     async def respond(handler: Handler, is_unchanging: bool, request: Request) -> Response:
         try:
@@ -95,11 +109,9 @@ def routes(store: Store, settings: RegistryConfig) -> list[Route]:
         )
 
     return [
-        Route(
-            name.split()[0], name.split()[1], partial(respond, handler, name in _UNCHANGING), name == "GET /"
-        )
+        Route(name.split()[0], name.split()[1], partial(respond_and_count, name, handler), name == "GET /")
         for name, handler in (_UNCHANGING | _OTHERS).items()
-    ]
+    ] + [Route("GET", "/metrics", partial(get_metrics, store, responses))]
 
 
 async def _result(handler: Handler, call: Call, is_unchanging: bool) -> object:

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from ottla.protocol.config_exception import ConfigException, RequirementFailed
 from ottla.protocol.ip_addresses import java_text
-from ottla.protocol.quorum_addresses import is_host, quorum_voters
+from ottla.protocol.quorum_addresses import HostPort, is_host, quorum_voters
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.group_checks import check_groups
 from ottla.server.config.listeners import PROTOCOL_MAP, WILDCARD, Listeners, inter_broker_listener
@@ -32,6 +32,7 @@ def check_values(values: BrokerValues, listeners: Listeners) -> None:
     _check_advertised(listeners)
     inter_broker_listener(values, listeners.protocols)
     _check_network(values)
+    metrics_listener(values)
 
 
 def _require(condition: bool, text: str) -> None:
@@ -41,6 +42,20 @@ def _require(condition: bool, text: str) -> None:
 
 def log_dirs(values: BrokerValues) -> tuple[str, ...]:
     return values.words("log.dirs" if values.value("log.dirs") is not None else "log.dir")
+
+
+def metrics_listener(values: BrokerValues) -> HostPort | None:
+    """Return `ottla.metrics.listener`, or None if it is empty. Raises ConfigException."""
+    text = values.text("ottla.metrics.listener")
+    if not text:
+        return None
+    host, colon, port = text.removeprefix("http://").rpartition(":")
+    host = host.removeprefix("[").removesuffix("]")
+    if not (colon and is_host(host) and port.isdecimal() and len(port) <= 5 and 0 < int(port) <= 65_535):
+        raise ConfigException(
+            f"ottla.metrics.listener must be HOST:PORT, such as localhost:9404 or :9404, not '{text}'."
+        )
+    return HostPort(host, int(port))
 
 
 def log_roll_ms(values: BrokerValues) -> int:

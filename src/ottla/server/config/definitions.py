@@ -107,6 +107,7 @@ OWN_BROKER: Final = Definitions(
     (
         ("ottla.audit.log.file", "STRING", "", "MEDIUM", None, "read-only"),
         ("ottla.dead.process.detection.enable", "BOOLEAN", "true", "MEDIUM", None, "read-only"),
+        ("ottla.metrics.listener", "STRING", "", "MEDIUM", None, "read-only"),
     )
 )
 """Keys that only Ottla has. Each enables or disables a difference from Kafka's behaviour."""

@@ -367,7 +367,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "share.coordinator.append.linger.ms",
         "internal.metadata.max.batch.size.in.bytes",
     ),
-    "there are no metrics yet": (
+    "metrics are read over HTTP, see ottla.metrics.listener": (
         "controller.performance.always.log.threshold.ms",
         "controller.performance.sample.period.ms",
         "kafka.metrics.polling.interval.secs",
@@ -376,8 +376,8 @@ BROKER_IGNORED: Final[Reasons] = {
         "metrics.num.samples",
         "metrics.recording.level",
         "metrics.sample.window.ms",
-        "telemetry.max.bytes",
     ),
+    "client metrics are not collected yet": ("telemetry.max.bytes",),
     "not supported yet": (
         "replica.socket.receive.buffer.bytes",
         "socket.connection.setup.timeout.max.ms",

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from ottla.net.dialer import Dialer
 from ottla.protocol.ports import Disk, Entropy
-from ottla.server.config.broker_checks import connections_per_ip
+from ottla.server.config.broker_checks import connections_per_ip, metrics_listener
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listeners import inter_broker_listener
@@ -19,6 +19,7 @@ from ottla.server.node.config import NodeConfig
 from ottla.server.node.config_settings import client_quotas, quota_windows
 from ottla.server.node.controller_server import ControllerServer, build_controller
 from ottla.server.node.host_addresses import HostAddresses
+from ottla.server.node.metrics_listener import MetricsListener
 from ottla.server.node.peer_security import peer_security
 from ottla.server.node.quorum_replica import QuorumReplica, build_replica
 from ottla.server.node.server_security import server_security
@@ -66,6 +67,8 @@ class Node:
         self.controller: ControllerServer | None = None
         self.broker: BrokerServer | None = None
         self.services: Services | None = None
+        self.has_started = self.is_stopping = False
+        self._metrics_listener: MetricsListener | None = None
         self.response_memory = ResponseMemory(platform.clock, self.deadlines)
         self.acceptor = Acceptor(
             platform.clock,
@@ -86,9 +89,12 @@ class Node:
     async def start(self) -> None:
         """Start the node. When this returns, the node is ready for clients.
 
-        Raises StorageError, OSError, RegistrationFailed.
+        Raises StorageError, OSError, PortTaken, RegistrationFailed.
         """
         config, platform = self.config, self.platform
+        if (address := metrics_listener(config.values)) is not None:
+            self._metrics_listener = MetricsListener(self, address)
+            await self._metrics_listener.open()  # first, so that /health succeeds while long logs load
         found = prepare_log_directories(
             platform.disk,
             platform.entropy,
@@ -133,6 +139,7 @@ class Node:
             await self.broker.start()
         if self.controller is not None:
             self.controller.announce()
+        self.has_started = True
         _log.info("[KafkaRaftServer nodeId=%d] Kafka Server started", config.node_id)
 
     async def listen(self, listener: Listener, apis: Mapping[int, Api], services: Services) -> None:
@@ -160,10 +167,13 @@ class Node:
 
     async def stop(self) -> None:
         """Stop in order: hand over partitions, close the logs, leave the quorum."""
+        self.is_stopping = True
         has_quorum = self.broker is None or await self.broker.stop()
         if self.replica is not None:
             await self.replica.stop(_HANDOVER_TIMEOUT_MS if has_quorum else 0)
         await self.acceptor.close()
+        if self._metrics_listener is not None:
+            await self._metrics_listener.close()
         await self.tasks.cancel()
         await self.dialer.close()
         self.deadlines.close()
@@ -174,5 +184,7 @@ class Node:
         self.deadlines.close()
         self.tasks.drop()
         self.acceptor.drop()
+        if self._metrics_listener is not None:
+            self._metrics_listener.drop()
         if self.replica is not None:
             self.replica.driver.drop()

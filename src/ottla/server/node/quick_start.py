@@ -1,15 +1,19 @@
 """A single node without configuration, formatted on first use."""
 
+import logging
 import os
+from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.uuid import uuid_text
+from ottla.server.config.broker_checks import metrics_listener
 from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
 from ottla.server.node.config import NodeConfig
 from ottla.server.node.node import Platform
 from ottla.server.node.ports import free_port, is_free
 
+_log = logging.getLogger("kafka.server.KafkaRaftServer")
 _NEAR: Final = 100
 ALONE: Final = {
     "offsets.topic.replication.factor": "1",
@@ -61,6 +65,24 @@ def choose_ports(port: int) -> Ports:
         if is_free(controller):
             return Ports(port, controller)
     raise ConfigException(f"No port near {port} is free for the controller. Choose another with --port.")
+
+
+def metrics_properties(port: int) -> dict[str, str]:
+    """Return the configuration for metrics at `port`. None for 0, and with a warning if the port is taken."""
+    if not port:
+        return {}
+    if port > 65_535 or not is_free(port):
+        _log.warning("Metrics can't be served at port %d. Choose another with --metrics-port.", port)
+        return {}
+    return {"ottla.metrics.listener": f"localhost:{port}"}
+
+
+def metrics_line(configs: Iterable[NodeConfig]) -> str:
+    """Return the addresses of the nodes' metrics as a line for the user, or nothing if there are none."""
+    urls = []
+    for host, port in filter(None, (metrics_listener(each.values) for each in configs)):
+        urls.append(f"http://{f'[{host}]' if ':' in host else host or 'localhost'}:{port}/metrics")
+    return f"  metrics  {' '.join(urls)}\n" if urls else ""
 
 
 def is_formatted(config: NodeConfig, platform: Platform) -> bool:

@@ -46,7 +46,7 @@ class QuorumReplica:
     """Starts before the controller and the broker of the node, and stops after them."""
 
     def __init__(self, driver: QuorumDriver, metadata: NodeMetadata, peers: QuorumPeers) -> None:
-        self.driver, self.metadata, self._peers = driver, metadata, peers
+        self.driver, self.metadata, self.peers = driver, metadata, peers
 
     def start(self) -> None:
         """Join the quorum."""
@@ -58,7 +58,7 @@ class QuorumReplica:
         self.driver.when_left().read(left.set_result)
         self.driver.step(ShutdownRequested(within_ms))
         await left
-        self._peers.close()
+        self.peers.close()
         self.driver.close()
         self.driver.log.close()
 

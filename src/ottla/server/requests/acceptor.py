@@ -62,6 +62,8 @@ class Acceptor:
         """The name of the listener between brokers. None if clients have no other listener."""
         self.rates = ConnectionRates(windows)
         self._connections: OrderedDict[int, Connection] = OrderedDict()
+        self.by_listener: dict[str, set[Connection]] = {}
+        """The open connections, by the name of their listener."""
         self._clients: dict[Connection, None] = {}
         self._servers: dict[asyncio.AbstractServer | TlsListener, Listener] = {}
         self._accepted = 0
@@ -83,6 +85,7 @@ class Acceptor:
 
         `tls` returns the context for a new connection. None if the listener is not encrypted.
         """
+        self.by_listener.setdefault(listener.name, set())
         on_open = partial(self._opened, listener, pipeline)
         create = partial(self._accept, pipeline, on_open)
         if self._sweep is None and self._idle_max_ms >= 0:
@@ -162,6 +165,7 @@ class Acceptor:
     def _opened(self, listener: Listener, pipeline: Pipeline, connection: Connection) -> None:
         connection.last_active_ms = self._clock.mono_ms()
         self._connections[connection.identity] = connection
+        self.by_listener[listener.name].add(connection)
         if self._closed:
             connection.transport.abort()
             return
@@ -211,6 +215,8 @@ class Acceptor:
     def _forget(self, connection: Connection) -> None:
         self._connections.pop(connection.identity, None)
         self._clients.pop(connection, None)
+        for connections in self.by_listener.values():
+            connections.discard(connection)
         self.limits.remove(connection)
         self._controller_limits.remove(connection)
         self._sockets.remove(connection)

@@ -1,17 +1,19 @@
 """Answers queries over HTTP: `GET /word-counts/hello` returns the value of a key as JSON."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from http import HTTPStatus
 from typing import Any, Final
 
 from ottla.client.serde import Serde
+from ottla.metrics.sensors import MetricName
 from ottla.protocol.authorization import Operation
 from ottla.protocol.config_exception import ConfigException
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.key_query import KeyQuery, Result
+from ottla.streams.queries.metrics import families
 from ottla.streams.queries.paths import read_flag, read_key, read_query
 from ottla.streams.queries.results import BYTES, NO_VALUE, encode_result, result_as_json
 from ottla.streams.queries.retries import retry
@@ -27,6 +29,7 @@ from ottla.streams.topology import Topology
 from ottla.web.errors import HttpError, unavailable
 from ottla.web.listeners import ListenFailed
 from ottla.web.messages import Request, Response
+from ottla.web.metrics import metrics_response
 from ottla.web.routes import Route
 
 _RETRY_MS: Final = 1_000
@@ -45,8 +48,14 @@ class QueryServer:
     """Answers queries for all keys. Its router asks other processes for those that this one lacks."""
 
     def __init__(
-        self, topology: Topology, settings: StreamsSettings, endpoint: Endpoint, router: Router
+        self,
+        topology: Topology,
+        settings: StreamsSettings,
+        endpoint: Endpoint,
+        router: Router,
+        metrics: Callable[[], dict[MetricName, float]],
     ) -> None:
+        self._metrics = metrics
         self._endpoint, self._router, self._settings = endpoint, router, settings
         self._topology, self._formats = topology, table_formats(topology)
 
@@ -56,15 +65,18 @@ class QueryServer:
         from ottla.web.server import serving  # imports aiohttp
 
         service = query_service(self._settings, self._endpoint)
+        routes = [Route("GET", "/{store}/{key}", self._respond), Route("GET", "/metrics", self._get_metrics)]
         async with AsyncExitStack() as stack:
             try:
-                await stack.enter_async_context(
-                    serving(service, [Route("GET", "/{store}/{key}", self._respond)])
-                )
+                await stack.enter_async_context(serving(service, routes))
             except ConfigException as error:
                 advice = " Choose another application_server." if isinstance(error, ListenFailed) else ""
                 raise UnusableSetting(f"Queries can't be answered. {error}{advice}") from None
             yield
+
+    async def _get_metrics(self, request: Request) -> Response:
+        await request.user.require(Operation.DESCRIBE, None)  # they name topics
+        return metrics_response(families(self._topology.application_id, self._metrics()))
 
     async def _respond(self, request: Request) -> Response:
         name, parameters = request.parts["store"], dict(request.parameters)

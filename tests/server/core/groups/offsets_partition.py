@@ -25,6 +25,7 @@ from ottla.server.core.metadata.partitions import (
 from ottla.server.core.metadata.replay import apply
 from ottla.server.core.replication.follower import FollowerReplica
 from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr
+from ottla.server.core.replication.topic_traffic import TopicTraffic
 from ottla.server.core.state_machine.decision import Command
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.coordinators.coordinators import Coordinators
@@ -143,6 +144,9 @@ class Surroundings:
 
     def __init__(self, host: CoordinatorHost) -> None:
         self.deadlines, self.now = host.deadlines, host.clock.now
+
+    def traffic_of(self, topic: str) -> TopicTraffic:
+        return TopicTraffic()
 
     def disk_failed(self, partition: Partition, doing: str, error: OSError) -> None:
         pass

@@ -11,6 +11,7 @@ from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.record import MetadataRecord, ReplayError
 
 if TYPE_CHECKING:
+    from ottla.protocol.wire.message import Message
     from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
 
 NO_LEADER: Final = -1
@@ -57,6 +58,11 @@ class PartitionRegistration(NamedTuple):
             if broker == replica:
                 return directory
         return None
+
+
+def is_unclean_election(record: Message) -> bool:
+    """Return whether a new record of the controller elects a leader that may lack committed records."""
+    return getattr(record, "leader_recovery_state", None) == LeaderRecoveryState.RECOVERING
 
 
 def partition_of(record: PartitionRecord) -> PartitionRegistration:

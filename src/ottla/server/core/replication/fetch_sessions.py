@@ -12,6 +12,7 @@ from typing import Protocol
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.log.read_plan import Slice
+from ottla.server.core.replication.topic_traffic import TopicTraffic
 
 INVALID_SESSION = 0
 INITIAL_EPOCH = 0
@@ -75,6 +76,8 @@ class FetchResult:
     """Producer id and first offset of each aborted transaction, or None unless the reader asks for them."""
     is_throttled: bool = False
     """Whether the records count against the leader's replication throttle."""
+    traffic: TopicTraffic | None = None
+    """The counters of the topic, if there are records for a consumer."""
 
     @property
     def is_urgent(self) -> bool:

@@ -75,6 +75,10 @@ class PersistentMap(Generic[K, V]):
         keys: list[Any] = [key for key, value in self._map.items() if condition(value)]
         return sorted(keys)
 
+    def unordered(self) -> Iterable[V]:
+        """Return the values in an order that differs between processes. Only for sums and counts."""
+        return self._map.values()
+
 
 def _by_key(item: tuple[Any, Any]) -> Any:
     return item[0]

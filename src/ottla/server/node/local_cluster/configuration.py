@@ -13,6 +13,7 @@ from ottla.server.node.config import node_config, with_overrides
 from ottla.server.node.config_files import file_properties
 from ottla.server.node.formatting import format_node
 from ottla.server.node.ports import free_port, is_free
+from ottla.server.node.quick_start import metrics_properties
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import METADATA_PARTITION_DIRECTORY, load_log_directories
 from ottla.server.runtime.disk.local_disk import LocalDisk
@@ -43,10 +44,12 @@ class LocalNode(NamedTuple):
         return self.folder / "pid"
 
 
-def local_nodes(directory: Path, count: int, port: int, overrides: Sequence[str]) -> list[LocalNode]:
+def local_nodes(
+    directory: Path, count: int, port: int, overrides: Sequence[str], *, metrics_port: int = 0
+) -> list[LocalNode]:
     """Return nodes 1 to `count`. Clients use `port` and the following ones, or any free ports for 0.
 
-    Raises ConfigException.
+    Metrics use `metrics_port` and the following ones, or none for 0. Raises ConfigException.
     """
     if (directory / "meta.properties").exists():
         raise ConfigException(f"{directory} holds the data of a single node. Choose another --dir.")
@@ -88,6 +91,7 @@ def local_nodes(directory: Path, count: int, port: int, overrides: Sequence[str]
                     "share.coordinator.state.topic.replication.factor": str(min(count, _REPLICAS_MAX)),
                     "share.coordinator.state.topic.min.isr": str(min(count, _REPLICAS_MAX - 1)),
                     "group.initial.rebalance.delay.ms": "0",
+                    **metrics_properties(metrics_port and metrics_port + node_id - 1),
                 },
                 overrides,
             ),

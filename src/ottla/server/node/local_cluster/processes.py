@@ -9,7 +9,9 @@ from pathlib import Path
 
 from ottla.net.channel import Channel, Disconnected
 from ottla.ottla_command import ottla_command
+from ottla.server.node.config import node_config
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
+from ottla.server.node.quick_start import metrics_line
 from ottla.server.node.stop_signals import on_stop_signal
 
 _ASK_AGAIN_S = 0.05
@@ -20,13 +22,20 @@ OnReady = Callable[[list[str]], str]
 
 
 def run_cluster(
-    directory: str, count: int, port: int, overrides: Sequence[str], log_format: str, on_ready: OnReady
+    directory: str,
+    count: int,
+    port: int,
+    overrides: Sequence[str],
+    log_format: str,
+    on_ready: OnReady,
+    *,
+    metrics_port: int,
 ) -> None:
     """Run the nodes until a signal stops them or the last one ends.
 
     Raises ConfigException, StorageError, OSError.
     """
-    nodes = local_nodes(Path(directory), count, port, overrides)
+    nodes = local_nodes(Path(directory), count, port, overrides, metrics_port=metrics_port)
     prepare(nodes)
     asyncio.run(_run(nodes, log_format, on_ready))
 
@@ -96,7 +105,7 @@ async def _print_address(nodes: Sequence[LocalNode], on_ready: OnReady) -> None:
     for node in nodes:
         await _until_served(node.port)
     served = ",".join(f"localhost:{node.port}" for node in nodes)
-    services = on_ready(served.split(","))
+    services = on_ready(served.split(",")) + metrics_line(node_config(node.settings) for node in nodes)
     _print_line(f"{len(nodes)} nodes are ready: Kafka clients connect to {served}")
     _print_line(f"{services}  data     {nodes[0].folder.parent}\n  stop     Ctrl-C")
 

@@ -32,7 +32,7 @@ from ottla.server.requests.fast.template import AFTER_CORRELATION, MARKED, Respo
 from ottla.server.requests.receive_buffers import SIZE_BYTES
 from ottla.server.requests.request_metrics import REQUESTS_PER_TIMING
 from ottla.server.requests.waiting_responses import ResponseFrame
-from ottla.server.runtime.partitions.fetching import PendingFetch
+from ottla.server.runtime.partitions.fetching import PendingFetch, count_sent
 from ottla.server.runtime.partitions.partition import Partition
 
 _SESSIONS_FROM, _FLEXIBLE_FROM = 7, 12
@@ -140,6 +140,9 @@ class RepeatedFetch:
         if found.length < self._least_bytes:
             requested.fetch_offset = offset
             return self._wait(correlation)
+        traffic = self.partition.traffic
+        traffic.fetches += 1
+        traffic.bytes_out += found.length
         return self._encode(correlation, high_watermark, stable, log.log_start_offset, found)
 
     def _wait(self, correlation: bytes) -> ResponseFrame | Deferred[ResponseFrame]:
@@ -167,6 +170,7 @@ class RepeatedFetch:
         return self._context.authorize_topic(Operation.READ, requested.topic, requested.topic_id)
 
     def _respond(self, correlation: bytes, results: list[FetchResult]) -> Bytes:
+        count_sent(results)
         (result,) = results
         if result.is_urgent or result.aborted:
             context = self._context.for_repeat(int.from_bytes(correlation, "big", signed=True))

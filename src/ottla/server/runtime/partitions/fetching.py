@@ -194,6 +194,7 @@ class PendingFetch:
         partition, error = self._find(requested.topic, requested.topic_id, requested.partition)
         if partition is None:
             return FetchResult(requested, error)
+        partition.traffic.fetches += has_arrived
         session, params = self._session, self._params
         if session is not None and requested.watched is not partition:
             self._watch_for(session, requested, partition)
@@ -239,6 +240,7 @@ class PendingFetch:
                 result.aborted = log.aborted_transactions(offset, found.next_offset)
             if found.length:
                 result.slice, result.size = found, found.length
+                result.traffic = partition.traffic if self._params.follower is None else None
         except OffsetOutOfRange:
             result.error = ErrorCode.OFFSET_OUT_OF_RANGE
         except OSError as error:
@@ -254,6 +256,14 @@ class PendingFetch:
                 damage,
             )
             result.error = ErrorCode.CORRUPT_MESSAGE
+            partition.traffic.failed_fetches += 1
+
+
+def count_sent(results: Sequence[FetchResult]) -> None:
+    """Count the records that a response has for a consumer."""
+    for result in results:
+        if result.traffic is not None:
+            result.traffic.bytes_out += result.size
 
 
 def _record_progress(

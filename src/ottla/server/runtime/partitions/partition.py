@@ -17,6 +17,7 @@ from ottla.server.core.replication.fetch_plan import epoch_error
 from ottla.server.core.replication.fetch_sessions import FetchSession
 from ottla.server.core.replication.follower import FollowerReplica
 from ottla.server.core.replication.leader import Effect, Event, LeaderReplica, ProposeIsr
+from ottla.server.core.replication.topic_traffic import TopicTraffic
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
@@ -31,6 +32,7 @@ class Host(Protocol):
     deadlines: Deadlines
 
     def now(self) -> Now: ...
+    def traffic_of(self, topic: str) -> TopicTraffic: ...
     def disk_failed(self, partition: "Partition", operation: str, error: OSError) -> None:
         """Report that an operation on the partition's files failed. `operation` describes the operation."""
 
@@ -58,6 +60,7 @@ class Partition:
         "replica",
         "topic_id",
         "topic_partition",
+        "traffic",
     )
 
     def __init__(
@@ -71,6 +74,8 @@ class Partition:
         """`replica` follows no leader until the metadata is applied."""
         self.topic_partition, self.topic_id, self.log = topic_partition, topic_id, log
         self._host = host
+        self.traffic = host.traffic_of(topic_partition.topic)
+        """Shared by all partitions of the topic."""
         self.is_offline = False
         self._acks = AckWaiters(replica.high_watermark)
         self._deferreds: dict[Ticket, Deferred[ErrorCode]] = {}
@@ -150,6 +155,10 @@ class Partition:
         except OSError as error:
             self.disk_failed("appending records to", error)
             raise
+        traffic = self.traffic
+        traffic.produces += 1
+        traffic.records_in += appended[1] - appended[0] + 1  # the offsets; reading them by name is slower
+        traffic.bytes_in += len(data)
         self._appended(leader, now)
         return appended
 
@@ -165,6 +174,10 @@ class Partition:
             self.disk_failed("appending records to", error)
             raise
         if offsets:
+            traffic = self.traffic
+            traffic.produces += len(offsets)
+            traffic.records_in += self.log.log_end_offset - offsets[0]
+            traffic.bytes_in += sum(map(len, batches[: len(offsets)]))
             self._appended(leader, now)
         return offsets
 

@@ -16,6 +16,7 @@ from ottla.server.core.replication.config import ReplicationConfig
 from ottla.server.core.replication.follower import FollowerReplica
 from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr, StateChanged
 from ottla.server.core.replication.throttle import Throttle, is_throttled, throttles
+from ottla.server.core.replication.topic_traffic import TopicTraffic
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.partitions.log_directories import LogDirectories
@@ -54,6 +55,10 @@ class Partitions:
         self._names: dict[bytes, str] = {}
         self._out_of_reach: set[TopicPartition] = set()
         """Partitions whose logs are in a failed log directory."""
+        self.traffic: dict[str, TopicTraffic] = {}
+        """By the name of each topic with a partition on this broker."""
+        self.traffic_of_removed = TopicTraffic()
+        """Keeps the sums of the broker from decreasing when a topic leaves it."""
         self.throttles = throttles(config)
         self.last_fetch_ms: dict[int, int] = {}
         """Monotonic time of the last fetch of each follower."""
@@ -245,11 +250,16 @@ class Partitions:
         if not partitions:
             self._by_name.pop(topic.name, None)
             self._names.pop(topic.id, None)
+            if topic.name in self.traffic:
+                self.traffic_of_removed = self.traffic_of_removed.plus(self.traffic.pop(topic.name))
 
     # For partitions (`Host`)
 
     def now(self) -> Now:
         return self._clock.now()
+
+    def traffic_of(self, topic: str) -> TopicTraffic:
+        return self.traffic.get(topic) or self.traffic.setdefault(topic, TopicTraffic())
 
     def disk_failed(self, partition: Partition, operation: str, error: OSError) -> None:
         self._on_disk_failure(partition, operation, error)

@@ -14,6 +14,7 @@ from ottla.server.core.controller.sessions import Soft
 from ottla.server.core.controller.settings import ControllerConfig
 from ottla.server.core.controller.state import ControllerState
 from ottla.server.core.metadata.loader import LoadedMetadata
+from ottla.server.core.metadata.partitions import is_unclean_election
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.raft.batches import data_batch
 from ottla.server.core.raft.effects import Refused
@@ -33,8 +34,15 @@ _REFUSAL_CHARACTERS_MAX = 1_000
 class _EpochLog:
     """The metadata log, written as the leader of one epoch."""
 
-    def __init__(self, driver: QuorumDriver, epoch: int, clock: Clock) -> None:
+    def __init__(
+        self,
+        driver: QuorumDriver,
+        epoch: int,
+        clock: Clock,
+        on_append: Callable[[Sequence[MetadataRecord]], None],
+    ) -> None:
         self._driver, self._epoch, self._clock = driver, epoch, clock
+        self._on_append = on_append
 
     @property
     def committed_end(self) -> int:
@@ -51,6 +59,7 @@ class _EpochLog:
         placed = self._driver.propose(self._epoch, (data_batch(values, self._clock.now().wall_ms),))
         if isinstance(placed, Refused):
             raise ApiError(ErrorCode.NOT_CONTROLLER)
+        self._on_append(records)
         return placed.end_offset
 
 
@@ -69,6 +78,7 @@ class ActiveController:
         self._bootstrap = bootstrap
         self._runner: MachineRunner[ControllerState, Soft, MetadataRecord] | None = None
         self._claimed_epoch: int | None = None
+        self.unclean_elections = 0
         self._refusals = LimitedLog(_log, "%s more events failed", lines_max=200, period_ms=60_000)
 
     @property
@@ -93,7 +103,7 @@ class ActiveController:
         self._claimed_epoch = epoch
         self._runner = MachineRunner(
             ControllerMachine(self._entropy, self.config),
-            _EpochLog(driver, epoch, self._clock),
+            _EpochLog(driver, epoch, self._clock, self._count_unclean_elections),
             state=ControllerState.of(loaded, end),
             soft=Soft(),
             timers={},
@@ -126,6 +136,9 @@ class ActiveController:
         runner, self._runner = self._runner, None
         if runner is not None:
             runner.close(ErrorCode.NOT_CONTROLLER)
+
+    def _count_unclean_elections(self, records: Sequence[MetadataRecord]) -> None:
+        self.unclean_elections += sum(is_unclean_election(record.message) for record in records)
 
     def _log_line(self, line: str) -> None:
         if isinstance(line, RefusalLine):

@@ -42,6 +42,7 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 from ottla.server.runtime.quorum.metadata_log import MetadataLog
+from ottla.server.runtime.quorum.quorum_counts import QuorumCounts
 
 
 class QuorumListener(Protocol):
@@ -78,6 +79,7 @@ class QuorumDriver:
         self._send, self._clock, self._deadlines = send, clock, deadlines
         self._on_failure = on_failure
         self.listener: QuorumListener | None = None
+        self.counts = QuorumCounts()
         self._events: list[Event] = []
         self._stepping = False
         self._last_ticket = 0
@@ -164,8 +166,8 @@ class QuorumDriver:
         match effect:
             case PersistQuorumState(content):
                 log.write_quorum_state(content)
-            case Append(epoch, _, _, data):
-                log.append(data, epoch)
+            case Append():
+                self._append(effect)
             case SyncLog():
                 log.sync_later(self._synced)
             case TruncateTo(offset):
@@ -173,6 +175,7 @@ class QuorumDriver:
             case Accepted() | Refused():
                 self._accepted[effect.ticket] = effect
             case HighWatermarkAdvanced(offset):
+                self.counts.count_commit(offset, self._clock.mono_ms())
                 listener.committed(offset)
             case LoadSnapshot(snapshot):
                 listener.load_snapshot(snapshot)
@@ -181,6 +184,7 @@ class QuorumDriver:
             case BecameLeader(epoch):
                 listener.became_leader(epoch)
             case LostLeadership(epoch):
+                self.counts.forget_uncommitted()
                 listener.lost_leadership(epoch)
             case Send():
                 self._send(effect)
@@ -208,6 +212,12 @@ class QuorumDriver:
                 self._leaving.settle(in_order)
             case _:
                 assert_never(effect)
+
+    def _append(self, effect: Append) -> None:
+        self.log.append(effect.data, effect.epoch)
+        records = effect.end_offset - effect.base_offset
+        is_leader = self.core.leader_id == self.core.replica.node_id
+        self.counts.count_append(records, effect.end_offset, self._clock.mono_ms(), is_leader=is_leader)
 
     def _synced(self, error: OSError | None) -> None:
         if error is not None:

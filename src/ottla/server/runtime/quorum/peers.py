@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from ottla.net.channel import Channel, Disconnected, ResponseTimedOut, Unreachable
+from ottla.net.channel import Channel, Disconnected, ResponseTimedOut, Traffic, Unreachable
 from ottla.net.dialer import Dialer
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.message import Message
@@ -33,6 +33,7 @@ class QuorumPeers:
         self._timeout_s, self._dialer = timeout_ms / 1000, dialer
         self._tasks, self._on_outcome = tasks, on_outcome
         self._idle: dict[Node, Channel] = {}
+        self.traffic = Traffic()
 
     def send(self, effect: Send) -> None:
         self._tasks.start(self._request(effect))
@@ -64,6 +65,7 @@ class QuorumPeers:
                 channel = await self._dialer.connect(
                     self._listener, peer.host, peer.port, self._client_id, timeout_s=self._timeout_s
                 )
+                channel.traffic = self.traffic
             response: Message = await channel.request(request, timeout_s=self._timeout_s)
         except BaseException:
             if channel is not None:

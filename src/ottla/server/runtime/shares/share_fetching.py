@@ -116,6 +116,7 @@ class PendingShareFetch:
                     params.member_id, records, wanted, params.batch_size, is_strict=params.is_strict
                 )
                 wanted -= sum(batch.last - batch.first + 1 for batch in records.acquired)
+                leader.partition.traffic.bytes_out += records.size
             has_records = records is not None and bool(records.acquired)
             results.append(ShareFetched(leader.key, leader.failure, records if has_records else None))
         return results

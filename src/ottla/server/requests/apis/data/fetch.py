@@ -37,7 +37,7 @@ from ottla.server.requests.data.fetch_params import (
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
 from ottla.server.requests.data.useless_sessions import is_useless
 from ottla.server.requests.fast.repeated_fetch import remember
-from ottla.server.runtime.partitions.fetching import PendingFetch
+from ottla.server.runtime.partitions.fetching import PendingFetch, count_sent
 
 __all__ = ["fetch", "remember"]
 
@@ -83,6 +83,7 @@ def fetch(
             results = [result for result in results if result.is_unsent]
         if session is not None:
             session.record_sent(results)
+        count_sent(results)
         return build_fetch_response(
             context, INVALID_SESSION if session is None else session.session_id, results
         )

@@ -198,6 +198,9 @@ def _append(
         header = None if checked is None else checked.header_of(data)
         appended = partition.append(records, now, Origin.CLIENT, request.acks, header=header)
     except AppendRefused as refused:
+        # As in Kafka, a batch that is too large or corrupt does not count as a failure of the topic.
+        partition.traffic.produces += 1
+        partition.traffic.failed_produces += refused.error not in _BEFORE_VALIDATION
         return _refused_by_log(data.index, partition, refused)
     except OSError:
         return _error_result(data.index, ErrorCode.KAFKA_STORAGE_ERROR, None)

@@ -1,0 +1,16 @@
+# Prometheus for the cluster of compose.yaml. It must run in the network of these containers: see docs/watching.md.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files: [alerts.yml]
+
+scrape_configs:
+  - job_name: ottla
+    static_configs:
+      - targets: [controller-1:9404, controller-2:9404, controller-3:9404, broker-1:9404, broker-2:9404, broker-3:9404]
+
+  # Add the services that you run. The console has the lag of groups.
+  # - job_name: ottla-services
+  #   static_configs:
+  #     - targets: [console:8080, connect:8083, registry:8081]

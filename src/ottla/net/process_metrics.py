@@ -1,0 +1,35 @@
+"""What this process uses, under the names of Prometheus' own clients. Most of it is only known on Linux."""
+
+import os
+import resource
+from contextlib import suppress
+
+from ottla.metrics.prometheus import Family, counter, gauge
+
+
+def process_families() -> list[Family]:
+    """Return processor time, memory and file descriptors."""
+    times, (descriptors_max, _) = os.times(), resource.getrlimit(resource.RLIMIT_NOFILE)
+    families = [
+        counter("process_cpu_seconds_total", "Processor time of the process.", times.user + times.system),
+        gauge("process_max_fds", "The limit of open files and sockets.", descriptors_max),
+    ]
+    with suppress(OSError):  # there is no /proc
+        size = int(_read("statm").split()[1]) * resource.getpagesize()
+        families.append(gauge("process_resident_memory_bytes", "Memory of the process.", size))
+        descriptors = os.listdir("/proc/self/fd")  # noqa: PTH208  nodes do not import pathlib
+        families.append(gauge("process_open_fds", "Open files and sockets.", len(descriptors)))
+    return families
+
+
+def disk_traffic() -> dict[str, int]:
+    """Return `read_bytes` and `write_bytes`, or nothing if the system does not count them."""
+    with suppress(OSError):
+        totals = dict(line.split(": ") for line in _read("io").splitlines())
+        return {name: int(totals[name]) for name in ("read_bytes", "write_bytes") if name in totals}
+    return {}
+
+
+def _read(name: str) -> str:
+    with open(f"/proc/self/{name}", encoding="ascii") as file:  # noqa: PTH123  nodes do not import pathlib
+        return file.read()

@@ -1,0 +1,58 @@
+"""Opens `ottla.metrics.listener`. The code that serves it is imported at the first connection."""
+
+import asyncio
+import os
+from typing import TYPE_CHECKING, Final
+
+from ottla.net.listening import stop_listening
+from ottla.protocol.quorum_addresses import HostPort
+from ottla.server.node.ports import PortTaken
+from ottla.server.requests.listener import bind_hosts
+
+if TYPE_CHECKING:
+    from ottla.server.node.monitoring.endpoint import Endpoint
+    from ottla.server.node.node import Node
+
+_HEAD_BYTES_MAX: Final = 8 * 1024
+_BACKLOG: Final = 16
+
+
+class MetricsListener:
+    """The port for `/metrics`, `/health` and `/ready`."""
+
+    def __init__(self, node: "Node", address: HostPort) -> None:
+        self._node, self._address = node, address
+        self._opened = node.platform.clock.now()
+        self._server: asyncio.Server | None = None
+        self._endpoint: Endpoint | None = None
+
+    async def open(self) -> None:
+        """Raises PortTaken."""
+        host, port = self._address
+        try:
+            self._server = await asyncio.start_server(
+                self._accept, bind_hosts(host), port, limit=_HEAD_BYTES_MAX, backlog=_BACKLOG
+            )
+        except OSError as error:
+            code = error.errno or 0
+            reason = os.strerror(code) if code > 0 else f"the host {host} is not known"
+            raise PortTaken(
+                f"Can't serve metrics at {host or '0.0.0.0'}:{port}: {reason}. Change ottla.metrics.listener."
+            ) from error
+
+    async def close(self) -> None:
+        """Stop listening. Connections end with the tasks of the node."""
+        if self._server is not None:
+            await stop_listening(self._server)
+
+    def drop(self) -> None:
+        """Stop listening immediately."""
+        if self._server is not None:
+            self._server.close()
+
+    def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        if self._endpoint is None:
+            from ottla.server.node.monitoring.endpoint import Endpoint
+
+            self._endpoint = Endpoint(self._node, self._address.host, self._opened)
+        self._endpoint.accept(reader, writer)

@@ -1,0 +1,27 @@
+"""Metrics of log directories."""
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+
+from ottla.metrics.prometheus import Family, gauge
+from ottla.protocol.ports import Disk
+from ottla.server.runtime.partitions.log_directory import LogDirectory
+
+
+def space(disk: Disk, paths: Iterable[str]) -> list[Family]:
+    """Return the size and the free space of the volume of each directory. It may block."""
+    totals, usables = [], []
+    for path in paths:
+        with suppress(OSError):  # `failures` shows a directory that has failed
+            total, usable = disk.usage(path)
+            totals.append(({"directory": path}, total))
+            usables.append(({"directory": path}, usable))
+    return [
+        gauge("ottla_disk_total_bytes", "Size of the volume of a directory.", totals),
+        gauge("ottla_disk_usable_bytes", "Free space on the volume of a directory.", usables),
+    ]
+
+
+def failures(directories: Sequence[LogDirectory]) -> list[Family]:
+    offline = sum(each.offline for each in directories)
+    return [gauge("kafka_log_logmanager_offlinelogdirectorycount", "Failed log directories.", offline)]

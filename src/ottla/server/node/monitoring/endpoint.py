@@ -1,0 +1,112 @@
+"""Answers `/metrics`, `/health` and `/ready`. A client of this port costs only itself."""
+
+import asyncio
+from collections import Counter
+from contextlib import suppress
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Final
+
+from ottla.metrics.prometheus import CONTENT_TYPE
+from ottla.protocol.now import Now
+from ottla.server.node.monitoring.http import Request, Response, is_local, parse_request, text_response
+from ottla.server.node.monitoring.readiness import reason_not_ready
+
+if TYPE_CHECKING:
+    from ottla.server.node.monitoring.scrapes import Scrapes
+    from ottla.server.node.node import Node
+
+CONNECTIONS_MAX: Final = 16
+"""They use file descriptors of the reserve, and each may keep one response in memory."""
+_CONNECTION_S_MAX: Final = 30
+
+
+@dataclass(eq=False)
+class _Client:
+    address: str
+    writer: asyncio.StreamWriter
+    has_asked: bool = False
+
+
+class Endpoint:
+    """The connections to `ottla.metrics.listener`."""
+
+    def __init__(self, node: "Node", host: str, started: Now) -> None:
+        self._node, self._is_local, self._started = node, is_local(host), started
+        self._clients: dict[_Client, asyncio.Task[None]] = {}
+        """Oldest first."""
+        self._scrapes: Scrapes | None = None
+
+    def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Serve a new connection. At the limit, it replaces another one."""
+        if len(self._clients) >= CONNECTIONS_MAX:
+            self._close(self._least_deserving())
+        client = _Client((writer.get_extra_info("peername") or ("",))[0], writer)
+        task = self._clients[client] = self._node.tasks.start_for_client(self._serve(client, reader))
+        task.add_done_callback(lambda _: self._close(client))
+
+    def _least_deserving(self) -> _Client:
+        """Return the oldest client of the address with the most connections, a silent one if possible."""
+        counts = Counter(each.address for each in self._clients)
+        return min(self._clients, key=lambda each: (-counts[each.address], each.has_asked))
+
+    def _close(self, client: _Client) -> None:
+        if (task := self._clients.pop(client, None)) is not None:
+            task.cancel()
+            client.writer.transport.abort()
+
+    async def _serve(self, client: _Client, reader: asyncio.StreamReader) -> None:
+        with suppress(OSError, asyncio.IncompleteReadError):  # the client has left, or its time is over
+            async with asyncio.timeout(_CONNECTION_S_MAX):
+                request = await _read_request(reader)
+                client.has_asked = True
+                response = await self._respond(request)
+                has_body = request is None or request.method != "HEAD"
+                await _write(client.writer, [response.head(), *(response.body if has_body else ())])
+
+    async def _respond(self, request: Request | None) -> Response:
+        if request is None:
+            return text_response(HTTPStatus.BAD_REQUEST, "This port takes short requests in plain HTTP/1.1.")
+        if self._is_local and request.host is not None and not is_local(request.host):
+            # A foreign web page can point its own name to this machine (DNS rebinding).
+            return text_response(HTTPStatus.FORBIDDEN, "Use localhost in the address.")
+        if request.method not in ("GET", "HEAD"):
+            return text_response(HTTPStatus.METHOD_NOT_ALLOWED, "Use GET.")
+        match request.path.removesuffix("/"):
+            case "/metrics":
+                return await self._metrics()
+            case "/health":
+                return text_response(HTTPStatus.OK, "The node is running.")
+            case "/ready":
+                reason = reason_not_ready(self._node)
+                status = HTTPStatus.OK if reason is None else HTTPStatus.SERVICE_UNAVAILABLE
+                return text_response(status, reason or "The node is ready.")
+        return text_response(HTTPStatus.NOT_FOUND, "This port has /metrics, /health and /ready.")
+
+    async def _metrics(self) -> Response:
+        if self._scrapes is None:
+            from ottla.server.node.monitoring.scrapes import Scrapes  # probes alone do not need it
+
+            self._scrapes = Scrapes(self._node, self._started)
+        body = await self._scrapes.next_body()
+        if body is None:
+            text = "The metrics can't be collected. The log of the node has the reason."
+            return text_response(HTTPStatus.INTERNAL_SERVER_ERROR, text)
+        return Response(HTTPStatus.OK, body, CONTENT_TYPE)
+
+
+async def _read_request(reader: asyncio.StreamReader) -> Request | None:
+    try:
+        return parse_request(await reader.readuntil(b"\r\n\r\n"))
+    except asyncio.LimitOverrunError:
+        return None
+
+
+async def _write(writer: asyncio.StreamWriter, pieces: list[bytes]) -> None:
+    writer.transport.set_write_buffer_limits(0)  # so `drain` waits until the kernel has all bytes
+    for piece in pieces:
+        if writer.is_closing():
+            return
+        writer.write(piece)
+        await writer.drain()
+        await asyncio.sleep(0)

@@ -1,0 +1,45 @@
+"""Measures how busy the event loop is, and how long it makes ready work wait."""
+
+import asyncio
+from bisect import bisect_left
+from time import thread_time
+from typing import Final
+
+from ottla.metrics.prometheus import Family, Histogram, gauge, histogram
+from ottla.metrics.sensors import Rates
+from ottla.server.runtime.loop.clock import Clock
+
+_TICK_S: Final = 0.1
+_BOUNDS_S: Final = (0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
+_IDLE_NAMES: Final = (
+    "kafka_network_socketserver_networkprocessoravgidle_percent",
+    "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+)
+"""One thread does the work of both of Kafka's thread pools."""
+
+
+class EventLoopMeter:
+    """Created at the first scrape, so that a node without scrapes has no timer for it."""
+
+    def __init__(self, clock: Clock, started_s: float) -> None:
+        self._mono_s, self._rates = clock.mono_s, Rates(started_s)
+        self._lags, self._lag_sum_s = [0] * (len(_BOUNDS_S) + 1), 0.0
+
+    async def measure_lag(self) -> None:
+        """Count how late a timer is, ten times per second."""
+        while True:
+            due_s = self._mono_s() + _TICK_S
+            await asyncio.sleep(_TICK_S)
+            lag_s = max(self._mono_s() - due_s, 0.0)
+            self._lags[bisect_left(_BOUNDS_S, lag_s)] += 1
+            self._lag_sum_s += lag_s
+
+    def families(self) -> list[Family]:
+        """Must be called in the thread of the event loop."""
+        (busy,) = self._rates.per_second(self._mono_s(), thread_time())
+        idle_text = "Share of the last 30 to 60 seconds in which the event loop used no processor, 0 to 1."
+        lags = Histogram(_BOUNDS_S, list(self._lags), self._lag_sum_s)
+        return [
+            *(gauge(name, idle_text, max(1 - busy, 0.0)) for name in _IDLE_NAMES),
+            histogram("ottla_event_loop_lag_seconds", "How late the event loop runs a timer.", [({}, lags)]),
+        ]

@@ -1,0 +1,49 @@
+"""The part of HTTP/1.1 that a scrape and a probe need: one GET or HEAD per connection."""
+
+import re
+from http import HTTPStatus
+from typing import Final, NamedTuple
+
+_REQUEST_LINE: Final = re.compile(r"([A-Z]+) (/[^ ?]*)\S* HTTP/1\.[01]\r\n")
+_HOST: Final = re.compile(r"\r\nhost:[ \t]*(\S*)", re.IGNORECASE)
+_LOCAL_HOST: Final = re.compile(r"(localhost|127(\.\d+){3}|\[?::1]?)(:\d+)?", re.IGNORECASE)
+
+
+class Request(NamedTuple):
+    """The head of a request."""
+
+    method: str
+    path: str
+    host: str | None
+
+
+class Response(NamedTuple):
+    """A response. Its body is in pieces, so that it is never copied as a whole."""
+
+    status: HTTPStatus
+    body: list[bytes]
+    content_type: str = "text/plain; charset=utf-8"
+
+    def head(self) -> bytes:
+        return (
+            f"HTTP/1.1 {self.status.value} {self.status.phrase}\r\n"
+            f"Content-Type: {self.content_type}\r\nContent-Length: {sum(map(len, self.body))}\r\n"
+            "Allow: GET, HEAD\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
+            "Connection: close\r\n\r\n"
+        ).encode()
+
+
+def parse_request(head: bytes) -> Request | None:
+    """Return the request, or None if `head` is not HTTP."""
+    text = head.decode("latin-1")
+    line, host = _REQUEST_LINE.match(text), _HOST.search(text)
+    return None if line is None else Request(line[1], line[2], host[1] if host else None)
+
+
+def text_response(status: HTTPStatus, sentence: str) -> Response:
+    return Response(status, [f"{sentence}\n".encode()])
+
+
+def is_local(host: str) -> bool:
+    """Return whether `host`, with or without a port, can only mean this machine."""
+    return _LOCAL_HOST.fullmatch(host) is not None

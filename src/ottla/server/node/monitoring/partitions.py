@@ -1,0 +1,71 @@
+"""Metrics of each partition of a broker, and their counts. As in Kafka, a follower reports 0 for the ISR."""
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+
+from ottla.metrics.prometheus import Family, Labels, gauge
+from ottla.server.node.monitoring.slices import Slices
+from ottla.server.requests.broker import Broker
+from ottla.server.runtime.partitions.partition import Partition
+
+
+async def families(broker: Broker, slices: Slices) -> list[Family]:
+    partitions, replicas = list(broker.partitions), partial(_replication_factor, broker)
+    leaders = under_replicated = under_min_isr = 0
+    async for some in slices.batches(partitions):
+        for partition in some:
+            if partition.leader is not None:
+                leaders += 1
+                under_replicated += len(partition.leader.isr) < replicas(partition)
+                under_min_isr += _is_under_min_isr(partition)
+    manager, each = "kafka_server_replicamanager_", partial(_samples, partitions)
+    return [
+        gauge(f"{manager}partitioncount", "Replicas on this broker.", len(partitions)),
+        gauge(f"{manager}leadercount", "Partitions that this broker leads.", leaders),
+        gauge(
+            f"{manager}underreplicatedpartitions",
+            "Partitions of this leader with a replica that is not in sync.",
+            under_replicated,
+        ),
+        gauge(
+            f"{manager}underminisrpartitioncount",
+            "Partitions of this leader that refuse writes with acks=all.",
+            under_min_isr,
+        ),
+        gauge("kafka_cluster_partition_replicascount", "The replication factor.", each(replicas)),
+        gauge("kafka_cluster_partition_atminisr", "1 at exactly min.insync.replicas.", each(_is_at_min_isr)),
+        gauge("kafka_cluster_partition_underminisr", "1 below min.insync.replicas.", each(_is_under_min_isr)),
+        gauge(
+            "kafka_cluster_partition_laststableoffsetlag",
+            "Records that open transactions hide from read_committed consumers.",
+            each(_hidden_records),
+        ),
+        gauge("kafka_log_log_size", "Bytes of a replica.", each(lambda partition: partition.log.size)),
+    ]
+
+
+def _samples(
+    partitions: Sequence[Partition], read: Callable[[Partition], int]
+) -> Iterator[tuple[Labels, float]]:
+    for partition in partitions:
+        if not partition.is_offline and not partition.log.is_deleted:
+            topic, index = partition.topic_partition
+            yield {"topic": topic, "partition": index}, read(partition)
+
+
+def _replication_factor(broker: Broker, partition: Partition) -> int:
+    """Replicas that a reassignment is adding do not count."""
+    state = None if partition.leader is None else broker.image.topics.partition(*partition.topic_partition)
+    return 0 if state is None else len(state.replicas) - len(state.adding_replicas)
+
+
+def _is_at_min_isr(partition: Partition) -> bool:
+    return partition.leader is not None and len(partition.leader.isr) == partition.leader.min_isr
+
+
+def _is_under_min_isr(partition: Partition) -> bool:
+    return partition.leader is not None and not partition.leader.has_enough_in_sync_replicas
+
+
+def _hidden_records(partition: Partition) -> int:
+    return 0 if partition.leader is None else partition.high_watermark - partition.last_stable_offset

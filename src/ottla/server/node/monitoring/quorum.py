@@ -1,0 +1,83 @@
+"""Metrics of the metadata quorum, which every node has, and of the controller."""
+
+from math import nan
+
+from ottla.metrics.prometheus import Family, counter, gauge
+from ottla.metrics.sensors import Rates
+from ottla.server.core.metadata.partitions import NO_LEADER
+from ottla.server.core.raft.replica import Replica
+from ottla.server.core.raft.roles.candidate import Candidate
+from ottla.server.core.raft.roles.follower import Follower
+from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.node.monitoring.slices import Slices
+from ottla.server.node.quorum_replica import QuorumReplica
+from ottla.server.requests.controller import Controller
+
+_RAFT, _CHANNEL = "kafka_server_raftmetrics_", "kafka_server_raftchannelmetrics_"
+_CONTROLLER = "kafka_controller_kafkacontroller_"
+
+
+def replica_families(replica: QuorumReplica, rates: Rates, now_s: float) -> list[Family]:
+    counts, traffic = replica.driver.counts, replica.peers.traffic
+    appended, fetched, commits, commit_ms = rates.per_second(
+        now_s, counts.appended_records, counts.fetched_records, counts.commits, counts.commit_time_ms
+    )
+    return [
+        *_state(replica.driver.core.replica),
+        gauge(f"{_RAFT}append_records_rate", "Records per second that the leader writes.", appended),
+        gauge(f"{_RAFT}fetch_records_rate", "Records per second from the leader.", fetched),
+        gauge(
+            f"{_RAFT}commit_latency_avg",
+            "Milliseconds from the leader's append to its commit.",
+            commit_ms / commits if commits else nan,
+        ),
+        counter(f"{_CHANNEL}request_total", "Requests to the quorum.", traffic.requests),
+        counter(f"{_CHANNEL}response_total", "Responses from the quorum.", traffic.responses),
+        counter(f"{_CHANNEL}outgoing_byte_total", "Bytes of requests to the quorum.", traffic.sent_bytes),
+        counter(f"{_CHANNEL}incoming_byte_total", "Bytes of its responses.", traffic.received_bytes),
+    ]
+
+
+def _state(replica: Replica) -> list[Family]:
+    state = replica.state
+    is_observer = isinstance(state, Follower) and not replica.is_voter
+    role = "observer" if is_observer else type(state).__name__.lower()
+    voted = (
+        replica.identity.key if isinstance(state, Leader | Candidate) else state.election_state().voted_key
+    )
+    return [
+        gauge(f"{_RAFT}current_state", "Always 1. The label is the role.", [({"current_state": role}, 1)]),
+        gauge(f"{_RAFT}current_epoch", "The epoch of the quorum.", state.epoch),
+        gauge(f"{_RAFT}current_leader", "The id of the leader, or -1.", _or_unknown(state.leader_id)),
+        gauge(
+            f"{_RAFT}current_vote", "The vote of this node, or -1.", -1 if voted is None else voted.node_id
+        ),
+        gauge(f"{_RAFT}high_watermark", "The committed offset, or -1.", _or_unknown(replica.high_watermark)),
+        gauge(f"{_RAFT}log_end_offset", "The end of the metadata log.", replica.log.end_offset),
+        gauge(f"{_RAFT}number_of_voters", "Voters of the quorum.", len(replica.voter_set.ids)),
+    ]
+
+
+def _or_unknown(value: int | None) -> int:
+    return -1 if value is None else value
+
+
+async def controller_families(controller: Controller, slices: Slices) -> list[Family]:
+    """Like Kafka's, standby controllers also report what their metadata says."""
+    image, active = controller.image, controller.active_controller
+    partitions = (each for topic in image.topics.topics.unordered() for each in topic.partitions.unordered())
+    offline = 0
+    async for some in slices.batches(partitions):
+        offline += sum(each.leader == NO_LEADER for each in some)
+    fenced = [each.fenced for each in image.brokers.brokers.unordered()]
+    return [
+        gauge(f"{_CONTROLLER}activecontrollercount", "1 on the active controller.", active.is_active),
+        gauge(f"{_CONTROLLER}offlinepartitionscount", "Partitions without a leader.", offline),
+        gauge(f"{_CONTROLLER}activebrokercount", "Brokers that are not fenced.", fenced.count(False)),
+        gauge(f"{_CONTROLLER}fencedbrokercount", "Brokers that are fenced.", fenced.count(True)),
+        counter(
+            "kafka_controller_controllerstats_uncleanleaderelections_total",
+            "Elections by this controller of a leader that may lack committed records.",
+            active.unclean_elections,
+        ),
+    ]

@@ -1,0 +1,111 @@
+"""Collects all metrics of a node. Requests share a scrape, so more of them do not cause more work."""
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING, Final
+
+from ottla import __version__
+from ottla.metrics.prometheus import Family, gauge, lines
+from ottla.metrics.sensors import Rates
+from ottla.net.process_metrics import disk_traffic, process_families
+from ottla.protocol.now import Now
+from ottla.server.node.monitoring import disks, partitions, quorum, requests, topics, transactions
+from ottla.server.node.monitoring.event_loop import EventLoopMeter
+from ottla.server.node.monitoring.readiness import reason_not_ready
+from ottla.server.node.monitoring.slices import Slices
+
+if TYPE_CHECKING:
+    from ottla.server.node.node import Node
+
+_log = logging.getLogger("ottla.server")
+_REST_PER_WORK: Final = 9
+"""Scrapes get about a tenth of the node's time at most."""
+_REST_S_MIN: Final = 0.05
+_REST_S_MAX: Final = 5.0
+"""Half of the time that Prometheus waits for a response by default."""
+_PIECE_BYTES: Final = 64 * 1024
+
+
+class Scrapes:
+    """Runs one scrape at a time, with a rest after each."""
+
+    def __init__(self, node: "Node", started: Now) -> None:
+        self._node, self._clock, self._started = node, node.platform.clock, started
+        self._event_loop = EventLoopMeter(self._clock, started.mono_ms / 1000)
+        self._quorum_rates = Rates(started.mono_ms / 1000)
+        self._turn = asyncio.Lock()
+        self._next: asyncio.Task[list[bytes] | None] | None = None
+        """The scrape that has not begun yet."""
+        self._rests_until_s = 0.0
+        node.tasks.start_for_client(self._event_loop.measure_lag())
+
+    async def next_body(self) -> list[bytes] | None:
+        """Return the text of a scrape that begins after this call, in pieces. None if it has failed."""
+        if self._next is None:
+            self._next = self._node.tasks.start_for_client(self._scrape())
+        return await asyncio.shield(self._next)
+
+    async def _scrape(self) -> list[bytes] | None:
+        async with self._turn:
+            await asyncio.sleep(max(0.0, self._rests_until_s - self._clock.mono_s()))
+            self._next, slices = None, Slices(self._clock)
+            try:
+                return await _text(await self._families(slices), slices)
+            except Exception:  # noqa: BLE001  a bug costs this scrape, not the node
+                _log.exception("Unexpected error while collecting metrics")
+                return None
+            finally:
+                rest_s = min(_REST_S_MIN + _REST_PER_WORK * slices.used_s, _REST_S_MAX)
+                self._rests_until_s = self._clock.mono_s() + rest_s
+
+    async def _families(self, slices: Slices) -> list[Family]:
+        node = self._node
+        families = await asyncio.to_thread(self._read_system)
+        families += [*self._identity(), *self._event_loop.families(), requests.connections(node.acceptor)]
+        if node.replica is not None:
+            families += quorum.replica_families(node.replica, self._quorum_rates, self._clock.mono_s())
+        if node.services is None:
+            return families
+        families += requests.families(node.services.request_metrics)
+        if (controller := node.services.controller) is not None:
+            families += await quorum.controller_families(controller, slices)
+        if (broker := node.services.broker) is not None:
+            families += await topics.families(broker.partitions, slices)
+            families += await partitions.families(broker, slices)
+            families += await transactions.families(broker, self._clock.now().wall_ms, slices)
+            families += disks.failures(broker.directories.all())
+        return families
+
+    def _read_system(self) -> list[Family]:
+        """Runs in a thread, because a sick disk may take long to answer."""
+        config = self._node.config
+        paths = (*(config.log_dirs if "broker" in config.roles else ()), config.metadata_log_dir)
+        families = [*process_families(), *disks.space(self._node.platform.disk, dict.fromkeys(paths))]
+        for name, total in disk_traffic().items():
+            text = "Bytes that the process has moved between memory and disk."
+            families.append(gauge(f"kafka_server_kafkaserver_linux_disk_{name}", text, total))
+        return families
+
+    def _identity(self) -> list[Family]:
+        config, services = self._node.config, self._node.services
+        labels: dict[str, str | int] = {
+            "node_id": config.node_id,
+            "roles": ",".join(sorted(config.roles)),
+            "cluster_id": "" if services is None else services.cluster_id,
+            "version": __version__,
+        }
+        return [
+            gauge("ottla_node_info", "Always 1. The labels describe the node.", [(labels, 1)]),
+            gauge("ottla_node_ready", "1 if /ready succeeds.", reason_not_ready(self._node) is None),
+            gauge("process_start_time_seconds", "When the node started.", self._started.wall_ms / 1000),
+        ]
+
+
+async def _text(families: list[Family], slices: Slices) -> list[bytes]:
+    pieces, piece = [], bytearray()
+    async for some in slices.batches(lines(families)):
+        piece += "".join(some).encode()
+        if len(piece) >= _PIECE_BYTES:
+            pieces.append(bytes(piece))
+            piece.clear()
+    return [*pieces, bytes(piece)]

@@ -1,0 +1,33 @@
+"""Divides the work of a scrape, so that clients are served in between."""
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable
+from itertools import islice
+from typing import Final, TypeVar
+
+from ottla.server.runtime.loop.clock import Clock
+
+Item = TypeVar("Item")
+_SLICE_S: Final = 0.001
+"""A request needs several iterations of the event loop, and each of them may have one slice."""
+_ITEMS_PER_CHECK: Final = 64
+
+
+class Slices:
+    """The time of one scrape."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._mono_s = clock.mono_s
+        self._ends_s = self._mono_s() + _SLICE_S
+        self.used_s = 0.0
+        """A little less than the time of all slices so far."""
+
+    async def batches(self, items: Iterable[Item]) -> AsyncIterator[list[Item]]:
+        """Yield a few items at a time, and pause after each slice. `items` must not change meanwhile."""
+        remaining = iter(items)
+        while batch := list(islice(remaining, _ITEMS_PER_CHECK)):
+            yield batch
+            if self._mono_s() >= self._ends_s:
+                self.used_s += _SLICE_S
+                await asyncio.sleep(0)
+                self._ends_s = self._mono_s() + _SLICE_S

@@ -1,0 +1,38 @@
+"""Metrics of the writes and reads of each topic, and their sums without the label `topic`."""
+
+from collections.abc import Iterator, Mapping
+from functools import reduce
+from typing import Final
+
+from ottla.metrics.prometheus import Family, Labels, counter
+from ottla.server.core.replication.topic_traffic import TopicTraffic
+from ottla.server.node.monitoring.slices import Slices
+from ottla.server.runtime.partitions.partitions import Partitions
+
+_METRICS: Final = (
+    ("bytesin", "bytes_in", "Bytes of batches that the broker has appended as leader."),
+    ("bytesout", "bytes_out", "Bytes of batches for consumers, without replication."),
+    ("messagesin", "records_in", "Records that the broker has appended as leader."),
+    ("totalproducerequests", "produces", "Writes. A request counts once for each partition."),
+    ("totalfetchrequests", "fetches", "Reads of consumers and followers, once for each partition."),
+    ("failedproducerequests", "failed_produces", "Writes that the leader has refused."),
+    ("failedfetchrequests", "failed_fetches", "Reads that have met a damaged log."),
+)
+
+
+async def families(partitions: Partitions, slices: Slices) -> list[Family]:
+    by_topic, total = partitions.traffic.copy(), partitions.traffic_of_removed
+    async for some in slices.batches(by_topic.values()):
+        total = reduce(TopicTraffic.plus, some, total)
+    return [
+        counter(f"kafka_server_brokertopicmetrics_{name}_total", text, _samples(field, total, by_topic))
+        for name, field, text in _METRICS
+    ]
+
+
+def _samples(
+    field: str, total: TopicTraffic, by_topic: Mapping[str, TopicTraffic]
+) -> Iterator[tuple[Labels, float]]:
+    yield {}, getattr(total, field)
+    for topic, traffic in by_topic.items():
+        yield {"topic": topic}, getattr(traffic, field)

@@ -1,0 +1,25 @@
+"""`GET /metrics` of a worker."""
+
+from pathlib import Path
+
+from ottla.testing import Kafka
+from tests.support.scraping import Scrape
+from tests.system.connect.worker_process import WorkerProcess
+
+
+def test_a_worker_reports_the_state_and_the_records_of_its_tasks(tmp_path: Path, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    (tmp_path / "in").write_text("a\nb\n")
+    with WorkerProcess(tmp_path, kafka.bootstrap, {"offset.storage.file.filename": "o"}).start() as worker:
+        worker.put("in", "FileStreamSource", file=tmp_path / "in", topic=topic)
+        worker.put("out", "FileStreamSink", file=tmp_path / "out", topics=topic)
+
+        def records(name: str, connector: str) -> float | None:
+            return Scrape(worker.url)(f"kafka_connect_{name}_total", connector=connector, task=0)
+
+        worker.expect(lambda: records("source_task_source_record_write", "in"), equals=2)
+        worker.expect(lambda: records("sink_task_sink_record_send", "out"), equals=2)
+        running = "kafka_connect_connector_status", "kafka_connect_connector_task_status"
+        worker.expect(
+            lambda: [Scrape(worker.url).total(each, status="running") for each in running], equals=[2, 2]
+        )

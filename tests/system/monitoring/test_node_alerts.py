@@ -1,0 +1,113 @@
+"""Failures of one node and its clients make their alerts fire."""
+
+import signal
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from ottla.client.blocking import Producer
+from ottla.protocol.errors import ErrorCode
+from tests.support.oracle.ports import free_ports
+from tests.support.repeated import Repeated
+from tests.system.connect.worker_process import WorkerProcess
+from tests.system.e2e.ottla_node import OttlaNode
+from tests.system.e2e.served import Served, serving
+from tests.system.e2e.test_failing_disk import BIG, break_big_files, directories, two_directories
+from tests.system.monitoring.prometheus import Prometheus, watching
+
+pytestmark = [pytest.mark.proof, pytest.mark.needs("prometheus")]
+_OWN_MOUNTS = ["unshare", "--map-root-user", "--mount"]
+
+
+@contextmanager
+def watched(directory: Path, *overrides: str) -> Iterator[tuple[Served, Prometheus]]:
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    with (
+        serving(directory, f"ottla.metrics.listener={address}", *overrides) as node,
+        watching(directory, [address]) as prometheus,
+    ):
+        yield node, prometheus
+
+
+def test_a_failed_log_directory_raises_an_alert(tmp_path: Path) -> None:
+    with watched(tmp_path, *two_directories(tmp_path)) as (node, prometheus):
+        assert node.create("a") == node.create("b") == ErrorCode.NONE
+        (topic,) = directories(node)[str(tmp_path / "two")][1]
+        assert node.produce(topic, BIG) == ErrorCode.NONE
+        prometheus.expect_none_of("OttlaLogDirectoryOffline")
+        break_big_files(node)
+        assert node.produce(topic) == ErrorCode.KAFKA_STORAGE_ERROR
+        prometheus.expect("OttlaLogDirectoryOffline")
+
+
+def test_a_node_that_rarely_gets_the_processor_raises_an_alert(tmp_path: Path) -> None:
+    with watched(tmp_path) as (node, prometheus):
+
+        def freeze() -> None:
+            node.process.send_signal(signal.SIGSTOP)
+            time.sleep(0.3)  # the fault
+            node.process.send_signal(signal.SIGCONT)
+
+        with Repeated(freeze, 0.1):
+            prometheus.expect("OttlaNodeOverloaded")
+        prometheus.expect_none_of("OttlaNodeOverloaded")
+
+
+def test_a_transaction_that_stays_open_raises_an_alert(tmp_path: Path) -> None:
+    with watched(tmp_path) as (node, prometheus):
+        assert node.create("vitals") == ErrorCode.NONE
+        bootstrap = f"127.0.0.1:{node.port}"
+        with (
+            Producer(
+                bootstrap_servers=bootstrap, transactional_id="slow", transaction_timeout_ms=600_000
+            ) as producer,
+            producer.transaction(),
+        ):
+            producer.send("vitals", b"72")
+            prometheus.expect("OttlaTransactionOpenTooLong")
+        prometheus.expect_none_of("OttlaTransactionOpenTooLong")
+
+
+def test_a_task_that_keeps_failing_raises_an_alert(tmp_path: Path) -> None:
+    with serving(tmp_path) as node:
+        assert node.create("vitals") == node.produce("vitals") == ErrorCode.NONE
+        properties = {"offset.storage.file.filename": "o"}
+        with (
+            WorkerProcess(tmp_path, f"127.0.0.1:{node.port}", properties).start() as worker,
+            watching(tmp_path, [], [worker.id]) as prometheus,
+        ):
+            converter = "org.apache.kafka.connect.json.JsonConverter"  # the record is not JSON
+            worker.put(
+                "out", "FileStreamSink", file=tmp_path / "lines", topics="vitals", value_converter=converter
+            )
+            prometheus.expect("OttlaConnectTaskFailed")
+
+
+class _NodeOnSmallDisk(OttlaNode):
+    def command(self) -> list[str]:
+        script = 'mkdir "$0" && mount -t tmpfs -o size=16m none "$0" && exec "$@"'
+        return [*_OWN_MOUNTS, "sh", "-c", script, str(self.directory / "data"), *super().command()]
+
+
+@pytest.mark.needs("unshare")
+def test_a_disk_that_fills_raises_an_alert(tmp_path: Path) -> None:
+    if subprocess.run([*_OWN_MOUNTS, "true"]).returncode:
+        pytest.skip("this user may not mount a small file system")
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    node = _NodeOnSmallDisk(tmp_path, overrides=[f"ottla.metrics.listener={address}"])
+    try:
+        node.start()
+        assert node.process is not None
+        served = Served(node.port, node.process)
+        with watching(tmp_path, [address]) as prometheus:
+            assert served.create("vitals") == ErrorCode.NONE
+            prometheus.expect_none_of("OttlaDiskAlmostFull")
+            for _ in range(15):
+                assert served.produce("vitals", 1_020_000) == ErrorCode.NONE
+            prometheus.expect("OttlaDiskAlmostFull")
+    finally:
+        node.kill()

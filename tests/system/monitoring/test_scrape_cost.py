@@ -1,0 +1,55 @@
+"""Scrapes of a large node do not delay its clients. Run with `-s` to see the figures."""
+
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
+from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
+from tests.support.oracle.ports import free_ports
+from tests.support.scraping import get
+from tests.support.waiting import wait_until
+from tests.system.differential.recorder import Connection
+from tests.system.e2e.served import serving
+
+pytestmark = pytest.mark.proof
+PARTITIONS = 10_000
+
+
+def longest_request_ms(connection: Connection, address: str) -> float:
+    """Send requests one after the other during one scrape."""
+    longest_s = 0.0
+    with ThreadPoolExecutor(1) as threads:
+        scrape = threads.submit(get, address, "/metrics")
+        while not scrape.done():
+            began_s = time.perf_counter()
+            connection.send("api_versions", 0, ApiVersionsRequest())
+            connection.receive("api_versions", 0)
+            longest_s = max(longest_s, time.perf_counter() - began_s)
+    assert scrape.result()[1].count("\nkafka_log_log_size{") == PARTITIONS
+    return round(1000 * longest_s, 1)
+
+
+@pytest.mark.parametrize("topics", [10, PARTITIONS])
+def test_a_scrape_of_10_000_partitions_delays_no_request_by_20_ms(tmp_path: Path, topics: int) -> None:
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    with serving(tmp_path, f"ottla.metrics.listener={address}") as node:
+        new = [
+            CreatableTopic(name=f"t{n}", num_partitions=PARTITIONS // topics, replication_factor=1)
+            for n in range(topics)
+        ]
+        for start in range(0, topics, topics // 10):
+            response = node.ask(
+                CreateTopicsRequest(topics=new[start : start + topics // 10], timeout_ms=60_000), 5
+            )
+            assert {each.error_code for each in response.topics} == {ErrorCode.NONE}
+        all_led = f"\nkafka_server_replicamanager_leadercount {PARTITIONS}\n"
+        wait_until(lambda: all_led in get(address, "/metrics")[1], timeout_s=300, interval_s=1)
+        connection = Connection(node.port)
+        longest_ms = sorted(longest_request_ms(connection, address) for _ in range(9))
+        connection.close()
+    print(f"{topics} topics: the longest request during each scrape took {longest_ms} ms")  # noqa: T201
+    assert longest_ms[len(longest_ms) // 2] <= 20  # other processes can delay single requests

@@ -1,0 +1,64 @@
+"""`ottla start` and its port for metrics."""
+
+import socket
+from pathlib import Path
+
+import pytest
+
+from ottla.cli.commands.start import _metrics_port, parse
+from ottla.server.node.config import node_config
+from ottla.server.node.local_cluster.configuration import local_nodes
+from ottla.server.node.quick_start import metrics_line
+from tests.cli.test_start import refused, started
+from tests.docs.test_pages import consecutive_free_ports
+from tests.support.oracle.ports import free_ports
+from tests.support.scraping import Scrape, get
+from tests.support.waiting import wait_until
+from tests.system.e2e.ottla_node import OttlaNode
+
+
+@pytest.mark.parametrize(
+    ("arguments", "port"),
+    [
+        ("", 9404),
+        ("--nodes 3", 9404),
+        ("--metrics-port none", 0),
+        ("--port 0", 0),
+        ("--secure", 0),
+        ("--env", 0),
+    ],
+)
+def test_only_a_start_with_defaults_opens_the_port_unasked(arguments: str, port: int) -> None:
+    assert _metrics_port(parse(arguments.split())) == port
+
+
+def test_each_node_of_a_local_cluster_gets_the_next_port(tmp_path: Path) -> None:
+    ports = consecutive_free_ports(3)
+    nodes = local_nodes(tmp_path, 3, 0, [], metrics_port=int(ports[0]))
+    urls = " ".join(f"http://localhost:{port}/metrics" for port in ports)
+    assert metrics_line(node_config(node.settings) for node in nodes) == f"  metrics  {urls}\n"
+
+
+def test_a_taken_port_is_a_warning_as_an_option_and_an_error_as_a_property(tmp_path: Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+        with started(["--port", "0", "--metrics-port", str(port)], tmp_path):
+            assert "Choose another with --metrics-port." in (tmp_path / "out").read_text()
+        error = refused(["--port", "0", f"--override=ottla.metrics.listener=127.0.0.1:{port}"], tmp_path)
+    assert f"127.0.0.1:{port}: Address already in use. Change ottla.metrics.listener." in error
+
+
+def test_a_node_that_waits_for_its_quorum_is_healthy_but_not_ready(tmp_path: Path) -> None:
+    port, *absent = free_ports(3)
+    voters = f"1@127.0.0.1:{absent[0]},2@127.0.0.1:{absent[1]}"
+    overrides = [f"ottla.metrics.listener=127.0.0.1:{port}", f"controller.quorum.voters={voters}"]
+    node, address = OttlaNode(tmp_path, overrides=overrides), f"127.0.0.1:{port}"
+    node.launch()
+    try:
+        wait_until(lambda: b"RaftManager" in node.output_since_start, details=node.output.read_text)
+        assert (get(address, "/health")[0], get(address, "/ready")[0]) == (200, 503)
+        assert Scrape(address)("kafka_server_raftmetrics_current_leader") == -1
+        node.stop()
+        assert b"Traceback" not in node.output_since_start
+    finally:
+        node.kill()
