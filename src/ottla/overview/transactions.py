@@ -4,7 +4,8 @@ from typing import Any, NamedTuple
 
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST
-from ottla.client.core.admin.transactions import describe_transaction
+from ottla.client.core.admin.transactions import describe_producers, describe_transaction, list_transactions
+from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.offsets import find_offsets
 from ottla.client.ports import wall_ms
@@ -13,6 +14,9 @@ from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
+
+_OPEN = ("Ongoing", "PrepareCommit", "PrepareAbort")
+_STATE_TOPIC = "__transaction_state"
 
 
 class HeldPartition(NamedTuple):
@@ -46,16 +50,18 @@ class TransactionsState(NamedTuple):
 
 async def fetch_transactions(cluster: Cluster) -> TransactionsState:
     """Find all open transactions, including hanging ones. Raises ApiError, CallTimedOut."""
-    held = await _held_partitions(cluster)
+    brokers = await probe_brokers(cluster)
+    held = await _held_partitions(cluster, brokers)
     transactions: list[OpenTransaction] = []
-    for listed in await all_transactions(cluster):
+    listings = await cluster.call_all(list_transactions(node) for node in sorted(brokers.responding))
+    for listed in (each for listing in listings for each in listing if each.state in _OPEN):
         try:
             described = await cluster.call(describe_transaction(listed.transactional_id))
         except ApiError as error:
             if error.code is ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
                 continue  # it has expired meanwhile
             raise
-        if described.state not in ("Ongoing", "PrepareCommit", "PrepareAbort"):
+        if described.state not in _OPEN:
             continue
         now_ms = wall_ms()
         _, partitions = held.pop(listed.producer_id, (0, ()))
@@ -69,8 +75,8 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
                 tuple(partitions),
             )
         )
-    if held:
-        transactions += await _hanging(cluster, held, wall_ms())
+    if held and _have_all_coordinators_answered(cluster, brokers):
+        transactions += await _hanging(cluster, brokers, held, wall_ms())
     transactions.sort(key=lambda each: -each.duration_ms)
     return TransactionsState(transactions, cluster.address)
 
@@ -91,11 +97,16 @@ def findings(state: TransactionsState) -> list[Finding]:
     return [Finding(Severity.BAD, what, Suggestion(Text("To abort one:"), command))]
 
 
+def _have_all_coordinators_answered(cluster: Cluster, brokers: Brokers) -> bool:
+    shards = [TopicPartition(_STATE_TOPIC, number) for number in cluster.view.partitions_of(_STATE_TOPIC)]
+    return not brokers.silent and all(cluster.view.leader(each) in brokers.responding for each in shards)
+
+
 async def _hanging(
-    cluster: Cluster, held: dict[int, tuple[int, list[HeldPartition]]], now_ms: int
+    cluster: Cluster, brokers: Brokers, held: dict[int, tuple[int, list[HeldPartition]]], now_ms: int
 ) -> list[OpenTransaction]:
     """Return the transactions of `held` that are still open, although no coordinator knows them."""
-    again = await _held_partitions(cluster)
+    again = await _held_partitions(cluster, brokers)
     hanging = []
     for producer_id, (last_ms, partitions) in held.items():
         still_open = {
@@ -108,24 +119,27 @@ async def _hanging(
     return hanging
 
 
-async def _held_partitions(cluster: Cluster) -> dict[int, tuple[int, list[HeldPartition]]]:
-    """Return partitions with open transactions by producer id, with the time of its last record."""
+async def _held_partitions(cluster: Cluster, brokers: Brokers) -> dict[int, tuple[int, list[HeldPartition]]]:
+    """Return partitions with open transactions by producer id, with the time of its last record.
+
+    Partitions are left out if they have no leader that responds, or if the user may not read them.
+    """
     view = await cluster.refresh(None)
-    led = [
-        TopicPartition(topic.name, partition.partition)
-        for topic in view.topics.values()
-        for partition in topic.partitions.values()
-        if partition.leader != NO_LEADER
-    ]
+    led: dict[int, list[TopicPartition]] = {node: [] for node in sorted(brokers.responding)}
+    for topic in view.topics.values():
+        for partition in topic.partitions.values():
+            led.get(partition.leader, []).append(TopicPartition(topic.name, partition.partition))
     open_: dict[TopicPartition, Any] = {
         name: [producer for producer in producers if producer.transaction_start is not None]
-        for name, producers in (await producers_of(cluster, led)).items()
+        for described in await cluster.call_all(describe_producers(*each) for each in led.items())
+        for name, producers in described.items()
+        if not isinstance(producers, ApiError)
     }
     names = [name for name, producers in open_.items() if producers]
-    found = (await find_offsets(cluster, dict.fromkeys(names, LATEST))).results if names else {}
+    ends = await known_offsets(cluster, brokers, names, LATEST)
     held: dict[int, tuple[int, list[HeldPartition]]] = {}
     for name in names:
-        end = found[name].offset if name in found else None
+        end = ends.get(name)
         for producer in open_[name]:
             last_ms, partitions = held.get(producer.producer.id, (0, []))
             start = producer.transaction_start

@@ -3,8 +3,10 @@
 import json
 from functools import cached_property
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 from urllib.parse import quote, urlsplit
+
+import msgspec
 
 from ottla.console.config import ConsoleConfig
 from ottla.overview.text import Text
@@ -18,6 +20,7 @@ from ottla.web.users import Credentials
 if TYPE_CHECKING:
     from ottla.client.schemas import SchemaRegistry
 
+Result = TypeVar("Result")
 _TIMEOUT_S: Final = 5
 _CHANGE_TIMEOUT_S: Final = 60
 _RESPONSE_BYTES_MAX: Final = 2**26
@@ -38,6 +41,13 @@ class RestService:
         self.login = user if user and is_private and not name else Credentials(name, password)
         tls = peer_context(tls_settings(self.keys, prefix))
         self._peers = Peers(tls, response_bytes_max=_RESPONSE_BYTES_MAX)
+
+    async def get(self, shape: type[Result], *parts: object, query: str = "") -> Result:
+        """Raises HttpError."""
+        try:
+            return msgspec.convert(await self.call("GET", *parts, query=query), shape)
+        except msgspec.ValidationError:
+            raise self._unexpected() from None
 
     async def call(self, method: str, *parts: object, query: str = "", body: object = None) -> Any:
         """Return the JSON of the response. `parts` are those of the path. Raises HttpError."""
@@ -63,11 +73,17 @@ class RestService:
             except PeerUnreachable as error:
                 reasons.append(str(error))
             except ValueError:
-                raise HttpError(HTTPStatus.BAD_GATEWAY, Text("{url} has not sent JSON.", url=url)) from None
+                raise self._unexpected() from None
         raise HttpError(HTTPStatus.BAD_GATEWAY, " ".join(reasons))
 
     async def aclose(self) -> None:
         await self._peers.aclose()
+
+    def _unexpected(self) -> HttpError:
+        text = Text(
+            "{url} has sent an unexpected response. Is it the right address?", url=", ".join(self.urls)
+        )
+        return HttpError(HTTPStatus.BAD_GATEWAY, text)
 
 
 class Services:

@@ -1,0 +1,121 @@
+"""Users with passwords (SCRAM), and ACLs."""
+
+from collections.abc import Mapping
+from http import HTTPStatus
+from typing import Final, TypeVar
+
+from ottla.client import passwords
+from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
+from ottla.client.core.admin.scram import MECHANISMS, alter_credentials, describe_credentials
+from ottla.client.core.call import Call
+from ottla.console.rendering.listing import listing
+from ottla.console.visit import Page, Visit
+from ottla.overview.text import Text
+from ottla.protocol import acls
+from ottla.protocol.acls import Acl, AclFilter
+from ottla.protocol.authorization import CLUSTER
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.web.errors import HttpError
+from ottla.web.messages import Response
+
+Result = TypeVar("Result")
+_NAMES: Final = {
+    field: {number: name for number, name in names.items() if name not in ("ANY", "MATCH")}
+    for field, names in (
+        ("resource_type", acls.RESOURCE_TYPE_NAMES),
+        ("pattern_type", acls.PATTERN_TYPE_NAMES),
+        ("operation", acls.OPERATION_NAMES),
+        ("permission_type", acls.PERMISSION_TYPE_NAMES),
+    )
+}
+"""The values of an ACL's numeric fields. Those of filters are left out, so that a deletion hits one ACL."""
+
+
+async def list_users(visit: Visit) -> Response:
+    users, error = await _unless_refused(visit, describe_credentials(), {})
+    rows = listing(visit.query, sorted(users.items()), lambda each: each[0])
+    return visit.render("users.html", listing=rows, error=error, mechanisms=sorted(MECHANISMS, reverse=True))
+
+
+async def list_acls(visit: Visit) -> Response:
+    found, error = await _unless_refused(visit, describe_acls(AclFilter()), [])
+    rows = listing(
+        visit.query,
+        sorted(map(_named, found), key=lambda each: (each["principal"], *each.values())),
+        lambda each: " ".join(each.values()),
+        principal=lambda each: each["principal"],
+        resource=lambda each: (each["resource_type"], each["resource_name"]),
+    )
+    is_off = error is not None and error.code is ErrorCode.SECURITY_DISABLED
+    return visit.render("acls.html", listing=rows, error=error, is_off=is_off, names=_NAMES)
+
+
+async def set_password(visit: Visit) -> Response:
+    name, mechanism = visit.form["name"].strip(), visit.form["mechanism"]
+    await visit.audit("user.password", name=name, mechanism=mechanism)
+    await passwords.set_password(
+        visit.cluster,
+        name,
+        visit.form["password"],
+        mechanism="SCRAM-SHA-256" if mechanism == "SCRAM-SHA-256" else "SCRAM-SHA-512",
+    )
+    return visit.redirect(visit.url("access"), Text("The password of {name} is set.", name=name))
+
+
+async def delete_user(visit: Visit) -> Response:
+    name = visit.form["name"]
+    await visit.audit("user.delete", name=name)
+    mechanisms = (await visit.cluster.call(describe_credentials([name]))).get(name)
+    for each in mechanisms if isinstance(mechanisms, dict) else ():  # a request may name a user only once
+        await visit.cluster.call(alter_credentials(name, (), [each]))
+    return visit.redirect(visit.url("access"), Text("The user {name} is deleted. Its ACLs stay.", name=name))
+
+
+async def create_acl(visit: Visit) -> Response:
+    acl = _acl({name: text.strip() for name, text in visit.form.items()})
+    if ":" not in acl.principal:
+        acl = acl._replace(principal=f"User:{acl.principal}")
+    if acl.resource_type == CLUSTER.type:
+        acl = acl._replace(resource_name=CLUSTER.name)
+    await visit.audit("acl.create", **_named(acl))
+    await visit.cluster.call(create_acls([acl]))
+    return visit.redirect(visit.url("access", "acls"), Text("The ACL is created."))
+
+
+async def delete_acl(visit: Visit) -> Response:
+    acl = _acl(visit.form)
+    await visit.audit("acl.delete", **_named(acl))
+    await visit.cluster.call(delete_acls([AclFilter(*acl)]))
+    return visit.redirect(visit.url("access", "acls"), Text("The ACL is deleted."))
+
+
+async def _unless_refused(visit: Visit, call: Call[Result], nothing: Result) -> tuple[Result, ApiError | None]:
+    try:
+        return await visit.cluster.call(call), None
+    except ApiError as error:
+        return nothing, error
+
+
+def _named(acl: Acl) -> dict[str, str]:
+    return {field: _NAMES.get(field, {}).get(value, str(value)) for field, value in acl._asdict().items()}
+
+
+def _acl(form: Mapping[str, str]) -> Acl:
+    """The reverse of `_named`."""
+    numbers = {field: {name: number for number, name in names.items()} for field, names in _NAMES.items()}
+    try:
+        return Acl._make(
+            numbers[field][form[field]] if field in numbers else form[field] for field in Acl._fields
+        )
+    except KeyError:
+        raise HttpError(HTTPStatus.BAD_REQUEST) from None
+
+
+PAGES: Final = [
+    Page("GET", "/access", list_users),
+    Page("POST", "/access/password", set_password),
+    Page("POST", "/access/delete", delete_user),
+    Page("GET", "/access/acls", list_acls),
+    Page("POST", "/access/acls", create_acl),
+    Page("POST", "/access/acls/delete", delete_acl),
+]

@@ -1,0 +1,138 @@
+"""The map: which producers, groups, applications and connectors write and read which topics."""
+
+import asyncio
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from ottla.client.core.admin.groups import GroupType
+from ottla.console.pages.connectors import all_connectors
+from ottla.console.rendering.graphs import Arrow, Box, Drawing, lay_out
+from ottla.console.visit import Page, Visit
+from ottla.console.watching.connectors import fetch_topics
+from ottla.console.watching.snapshot import Snapshot
+from ottla.overview.flows import Application, Writer, fetch_application, fetch_writers
+from ottla.overview.groups import GroupProgress
+from ottla.overview.text import Text
+from ottla.web.errors import HttpError
+from ottla.web.messages import Response
+
+_TOPICS_MAX: Final = 30
+_PARTIES_MAX: Final = 60
+_CONNECT_S: Final = 1
+"""The map appears without connectors if their worker is slower."""
+
+
+class Party(NamedTuple):
+    """A client, or several, with its topics."""
+
+    box: Box
+    reads: Collection[str] = ()
+    writes: Collection[str] = ()
+    is_running: bool = True
+
+    @property
+    def topics(self) -> set[str]:
+        return {*self.reads, *self.writes}
+
+    def matches(self, wanted: str) -> bool:
+        return wanted in self.box.label.casefold()
+
+
+async def show_map(visit: Visit) -> Response:
+    snapshot, wanted = await visit.watcher.snapshot(), visit.query.get("q", "").strip().casefold()
+    parties, internal = await _named_parties(visit, snapshot)
+    parties.sort(key=lambda each: (not each.matches(wanted), not each.is_running))
+    of_wanted = {name for each in parties if each.matches(wanted) for name in each.topics}
+    public = [name for name in snapshot.topics if not name.startswith("_") and name not in internal]
+    matching = [name for name in public if wanted in name.casefold() or name in of_wanted]
+    active = {name for name in matching if visit.watcher.history.latest("rate", name)}
+    matching.sort(key=lambda name: (name not in active, name not in of_wanted))
+    topics = {name: _topic(visit, snapshot, name) for name in sorted(matching[:_TOPICS_MAX])}
+    unexplained = set(topics).difference(*(each.writes for each in parties))
+    producers = _producers(await fetch_writers(visit.cluster, unexplained), unexplained & active)
+    parties = [each for each in (*producers, *parties) if not each.topics.isdisjoint(topics)]
+    is_cut = len(matching) > _TOPICS_MAX or len(parties) > _PARTIES_MAX
+    return visit.render("map.html", drawing=_draw(topics, parties[:_PARTIES_MAX], active), is_cut=is_cut)
+
+
+async def _named_parties(visit: Visit, snapshot: Snapshot) -> tuple[list[Party], set[str]]:
+    """Return connectors and groups, and the internal topics of Streams applications."""
+    streams = [name for name, each in snapshot.groups.items() if each.listing.type is GroupType.STREAMS]
+    described = await asyncio.gather(*(fetch_application(visit.cluster, name) for name in streams[:_PARTIES_MAX]))
+    applications, connectors = dict(zip(streams, described, strict=False)), await _connectors(visit)
+    of_sinks = {f"connect-{each.box.label}" for each in connectors}
+    groups = [_group(visit, each, applications.get(name)) for name, each in snapshot.groups.items() if name not in of_sinks]
+    return [*connectors, *groups], {name for each in described for name in each.internal}
+
+
+def _draw(topics: Mapping[str, Box], parties: Sequence[Party], active: Collection[str]) -> Drawing:
+    boxes: dict[Hashable, Box] = dict(topics.items())
+    arrows = []
+    for at, party in enumerate(parties):
+        boxes[at], flowing = party.box, active if party.is_running else ()
+        arrows += [Arrow(name, at, name in flowing) for name in topics if name in party.reads]
+        arrows += [Arrow(at, name, name in flowing) for name in topics if name in party.writes]
+    return lay_out(boxes, arrows)
+
+
+def _topic(visit: Visit, snapshot: Snapshot, name: str) -> Box:
+    link, rate = visit.url("topics", name, "messages"), visit.watcher.history.latest("rate", name)
+    if any(each.described.leader is None for each in snapshot.topics[name]):
+        return Box("topic failed", name, Text("Offline"), link)
+    return Box("topic", name, Text("{rate} per second", rate=visit.templates.language.number(rate)), link)
+
+
+def _group(visit: Visit, group: GroupProgress, application: Application | None) -> Party:
+    name, lag = group.listing.id, visit.templates.language.number(group.lag)
+    detail = Text("{n} member, lag {lag}|{n} members, lag {lag}", n=len(group.members or ()), lag=lag)
+    box = Box("application" if application else "group", name, detail, visit.url("groups", name))
+    return Party(
+        box, group.topics, application.outputs if application else (), is_running=bool(group.members)
+    )
+
+
+async def _connectors(visit: Visit) -> list[Party]:
+    with suppress(HttpError, TimeoutError):  # the page of connectors shows the reason
+        async with asyncio.timeout(_CONNECT_S):
+            found = (await all_connectors(visit))[:_PARTIES_MAX]
+            topics = await asyncio.gather(
+                *(fetch_topics(visit.watcher.services.connect, each.name) for each in found)
+            )
+        return [
+            Party(
+                Box(
+                    "connector failed" if each.overall_state == "FAILED" else "connector",
+                    each.name,
+                    f"{each.type}, {each.overall_state.lower()}",
+                    visit.url("connectors", each.name),
+                ),
+                reads=used if each.type == "sink" else (),
+                writes=() if each.type == "sink" else used,
+                is_running=each.overall_state == "RUNNING",
+            )
+            for each, used in zip(found, topics, strict=True)
+        ]
+    return []
+
+
+def _producers(writers: Iterable[Writer], active: set[str]) -> list[Party]:
+    """Producers without a name share a box if they write the same topics."""
+    parties, unnamed = [], dict[frozenset[str], list[int]]()
+    for writer in writers:
+        active = active - writer.topics
+        if writer.transactional_id is None:
+            unnamed.setdefault(writer.topics, []).append(writer.producer_id)
+        else:
+            parties.append(
+                Party(Box("producer", writer.transactional_id, Text("transactional")), writes=writer.topics)
+            )
+    for topics, ids in unnamed.items():
+        label = Text("{n} producer|{n} producers", n=len(ids))
+        parties.append(Party(Box("producer", label, f"id {', '.join(map(str, ids[:9]))}"), writes=topics))
+    return parties + [
+        Party(Box("producer", Text("Unknown producers")), writes=[name]) for name in sorted(active)
+    ]
+
+
+PAGES: Final = [Page("GET", "/map", show_map)]

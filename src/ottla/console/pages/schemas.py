@@ -1,0 +1,112 @@
+"""The subjects of the schema registry, their versions, and the differences between these."""
+
+import asyncio
+import json
+from collections.abc import Iterator
+from contextlib import suppress
+from difflib import SequenceMatcher
+from http import HTTPStatus
+from typing import Final
+
+from msgspec import Struct
+
+from ottla.console.rendering.listing import listing
+from ottla.console.visit import Page, Visit
+from ottla.console.watching.services import RestService
+from ottla.overview.text import Text
+from ottla.web.errors import HttpError
+from ottla.web.messages import Response
+
+_COMPARED_LINES_MAX: Final = 5_000
+"""The comparison can take quadratic time."""
+
+
+class Reference(Struct):
+    """A schema that another one imports."""
+
+    name: str
+    subject: str
+    version: int
+
+
+class Version(Struct, rename={"kind": "schemaType"}):
+    """One version of a subject."""
+
+    id: int
+    version: int
+    schema: str
+    kind: str | None = None
+    references: list[Reference] | None = None
+
+    @property
+    def lines(self) -> list[str]:
+        with suppress(ValueError, RecursionError):  # Protobuf is text already
+            return json.dumps(json.loads(self.schema), indent=2, ensure_ascii=False).splitlines()
+        return self.schema.splitlines()
+
+
+async def list_subjects(visit: Visit) -> Response:
+    try:
+        subjects, error = await _registry(visit).get(list[str], "subjects"), None
+    except HttpError as refusal:
+        subjects, error = [], refusal
+    rows = listing(visit.query, sorted(subjects), str)
+    latest = await asyncio.gather(*(_latest(_registry(visit), each) for each in rows.rows))
+    topics = visit.watcher.latest.topics if visit.watcher.latest else {}
+    return visit.render(
+        "schemas.html",
+        listing=rows,
+        latest=dict(zip(rows.rows, latest, strict=True)),
+        topics=topics,
+        error=error,
+    )
+
+
+async def show_subject(visit: Visit) -> Response:
+    """Show a version with its differences to `against`, which is the previous version by default."""
+    subject, registry = visit.parts["subject"], _registry(visit)
+    path = ("subjects", subject, "versions")
+    numbers = await registry.get(list[int], *path)
+    number = visit.whole_number("version", max(numbers, default=1))
+    against = visit.whole_number("against", max((each for each in numbers if each < number), default=0))
+    new = await registry.get(Version, *path, number)
+    old = await registry.get(Version, *path, against) if against else new
+    level = None
+    with suppress(HttpError):
+        level = (await registry.get(dict[str, object], "config", subject, query="defaultToGlobal=true")).get(
+            "compatibilityLevel"
+        )
+    lines = list(differences(old.lines, new.lines))
+    return visit.render(
+        "schema.html", subject=subject, numbers=numbers, shown=new, against=against, lines=lines, level=level
+    )
+
+
+def differences(old: list[str], new: list[str]) -> Iterator[tuple[str, str]]:
+    """Yield the lines of both texts, each with its HTML element: `del`, `ins`, or `span` if both have it."""
+    if old == new or max(len(old), len(new)) > _COMPARED_LINES_MAX:
+        steps = [("equal" if old == new else "replace", 0, len(old), 0, len(new))]
+    else:
+        before, after = ([line.removesuffix(",") for line in each] for each in (old, new))
+        steps = list(SequenceMatcher(None, before, after).get_opcodes())
+    for step, old_start, old_end, new_start, new_end in steps:
+        if step != "equal":
+            yield from (("del", line) for line in old[old_start:old_end])
+        yield from (("span" if step == "equal" else "ins", line) for line in new[new_start:new_end])
+
+
+async def _latest(registry: RestService, subject: str) -> Version | None:
+    with suppress(HttpError):  # it may have been deleted meanwhile
+        return await registry.get(Version, "subjects", subject, "versions", "latest")
+    return None
+
+
+def _registry(visit: Visit) -> RestService:
+    if not (registry := visit.watcher.services.schemas).urls:
+        raise HttpError(
+            HTTPStatus.NOT_FOUND, Text("The console does not know the address of a schema registry.")
+        )
+    return registry
+
+
+PAGES: Final = [Page("GET", "/schemas", list_subjects), Page("GET", "/schemas/{subject}", show_subject)]

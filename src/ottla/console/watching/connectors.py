@@ -1,0 +1,131 @@
+"""The connectors of Kafka Connect, from workers of Ottla or of Apache Kafka."""
+
+import re
+from collections.abc import Mapping
+from http import HTTPStatus
+from typing import Final
+
+from msgspec import Struct, field
+
+from ottla.console.watching.services import RestService
+from ottla.web.errors import HttpError
+
+HIDDEN: Final = "[hidden]"
+_SECRET_KEY: Final = re.compile(
+    r"password|passwd|passphrase|secret|token|credential|jaas|user\.info|header|authorization"
+    r"|(?:private|api|access|account|keystore)[._-]?key|keyfile",
+    re.IGNORECASE,
+)
+_SECRET_VALUE: Final = re.compile(
+    r"://[^/@\s]*:[^@\s]*@|(?:password|pwd|secret|token|key|sig)=", re.IGNORECASE
+)
+_EXCEPTION: Final = re.compile(r"^(?:Caused by: )?(?:\w+\.)+\w*(?:Exception|Error)\b", re.MULTILINE)
+
+
+class Task(Struct):
+    """Only workers of Ottla know the numbers."""
+
+    id: int = -1
+    state: str = "UNASSIGNED"
+    worker_id: str | None = None
+    trace: str | None = None
+    records: int | None = None
+    wrong_records: int | None = None
+    lag: int | None = None
+    last_error: str | None = None
+
+
+class Connector(Struct):
+    """A connector with its tasks."""
+
+    name: str
+    type: str = "unknown"
+    class_name: str | None = field(default=None, name="class")
+    state: str = "UNASSIGNED"
+    trace: str | None = None
+    tasks: list[Task] = []
+
+    @property
+    def overall_state(self) -> str:
+        """Connect calls a connector RUNNING although all its tasks have failed."""
+        return "FAILED" if any(task.state == "FAILED" for task in self.tasks) else self.state
+
+    def total(self, number: str) -> int | None:
+        known = [value for task in self.tasks if (value := getattr(task, number)) is not None]
+        return sum(known) if known else None
+
+
+class _Overview(Struct):
+    connectors: list[Connector]
+
+
+class _Status(Struct):
+    connector: Task = field(default_factory=Task)
+    tasks: list[Task] = []
+    type: str = "unknown"
+
+
+class _Info(Struct):
+    config: dict[str, str | None] = {}
+
+
+class _Expanded(Struct):
+    status: _Status = field(default_factory=_Status)
+    info: _Info = field(default_factory=_Info)
+
+
+class _Topics(Struct):
+    topics: list[str]
+
+
+async def fetch_connectors(connect: RestService, *, hides_content: bool) -> list[Connector]:
+    """Java's errors can quote records, so `hides_content` keeps only their classes. Raises HttpError."""
+    try:
+        return (await connect.get(_Overview, "ottla", "overview")).connectors
+    except HttpError as error:
+        if error.status != HTTPStatus.NOT_FOUND:
+            raise
+    expanded = await connect.get(dict[str, _Expanded], "connectors", query="expand=status&expand=info")
+    for each in expanded.values() if hides_content else ():
+        for task in (each.status.connector, *each.status.tasks):
+            task.trace = task.trace and "\n".join(_EXCEPTION.findall(task.trace))
+    return [
+        Connector(
+            name,
+            each.status.type,
+            class_name=each.info.config.get("connector.class"),
+            state=each.status.connector.state,
+            trace=each.status.connector.trace,
+            tasks=each.status.tasks,
+        )
+        for name, each in sorted(expanded.items())
+    ]
+
+
+async def fetch_config(connect: RestService, name: str) -> dict[str, str | None]:
+    """Return the configuration without secrets, which Java's workers send in clear text. Raises HttpError."""
+    return without_secrets(await connect.get(dict[str, str | None], "connectors", name, "config"))
+
+
+def without_secrets(config: Mapping[str, str | None]) -> dict[str, str | None]:
+    def is_secret(key: str, text: str) -> bool:
+        is_plain = (
+            text.lower() in ("", "true", "false")
+            or re.fullmatch(r"\$\{[^}]*\}", text)
+            or "converter" in key.split(".")[-1]
+        )
+        return not is_plain and bool(_SECRET_KEY.search(key) or _SECRET_VALUE.search(text))
+
+    return {key: HIDDEN if is_secret(key, text or "") else text for key, text in sorted(config.items())}
+
+
+async def fetch_topics(connect: RestService, name: str) -> list[str]:
+    """Return the topics that a connector has used (KIP-558), or none if the worker does not track them."""
+    try:
+        return [
+            topic
+            for each in (await connect.get(dict[str, _Topics], "connectors", name, "topics")).values()
+            for topic in each.topics
+        ]
+    except HttpError:
+        return []

@@ -1,0 +1,89 @@
+"""Finds out who writes which topics. A cluster knows only idempotent producers, and Streams applications."""
+
+import asyncio
+from collections.abc import Collection, Iterable
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.client.core.admin.transactions import describe_producers, list_transactions
+from ottla.client.ports import wall_ms
+from ottla.overview.brokers import FAILURES, call_once
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
+
+_RECENT_MS: Final = 15 * 60_000
+
+
+class Writer(NamedTuple):
+    """A producer that has written recently."""
+
+    producer_id: int
+    transactional_id: str | None
+    topics: frozenset[str]
+
+
+class Application(NamedTuple):
+    """The topics of a Streams application."""
+
+    outputs: frozenset[str] = frozenset()
+    """Empty if its brokers store no description of the topology (KIP-1331)."""
+    internal: frozenset[str] = frozenset()
+
+
+async def fetch_writers(cluster: Cluster, topics: Collection[str]) -> list[Writer]:
+    """Ask the leaders in the view of `cluster`. Topics that the user may not read are left out."""
+    led: dict[int, list[TopicPartition]] = {node: [] for node in cluster.view.nodes}
+    for name in (
+        TopicPartition(topic, number) for topic in topics for number in cluster.view.partitions_of(topic)
+    ):
+        led.get(cluster.view.leader(name), []).append(name)
+    written: dict[int, set[str]] = {}
+    for pairs in await asyncio.gather(*(_recent_writes(cluster, *each) for each in led.items())):
+        for producer_id, topic in pairs:
+            written.setdefault(producer_id, set()).add(topic)
+    listed = await asyncio.gather(*(_transactional_ids(cluster, node, written) for node in led if written))
+    names = {producer_id: name for each in listed for producer_id, name in each.items()}
+    return [Writer(each, names.get(each), frozenset(written[each])) for each in sorted(written)]
+
+
+async def fetch_application(cluster: Cluster, group: str) -> Application:
+    for with_description in (True, False):
+        try:
+            found = await call_once(cluster, describe_streams_group(group, with_description=with_description))
+        except FAILURES:
+            continue
+        internal = {
+            name
+            for each in found.subtopologies
+            for name in (*each.repartition_topics, *each.changelog_topics)
+        }
+        parts = [] if found.description is None else found.description.subtopologies
+        sinks = {node.sink_topic for part in parts for node in part.nodes if node.sink_topic}
+        return Application(frozenset(sinks - internal), frozenset(internal))
+    return Application()
+
+
+async def _recent_writes(
+    cluster: Cluster, node: int, partitions: Iterable[TopicPartition]
+) -> list[tuple[int, str]]:
+    try:
+        found = await call_once(cluster, describe_producers(node, partitions))
+    except FAILURES:
+        return []
+    since_ms = wall_ms() - _RECENT_MS
+    return [
+        (each.producer.id, name.topic)
+        for name, producers in found.items()
+        if not isinstance(producers, ApiError)
+        for each in producers
+        if each.last_timestamp >= since_ms
+    ]
+
+
+async def _transactional_ids(cluster: Cluster, node: int, producer_ids: Iterable[int]) -> dict[int, str]:
+    try:
+        listed = await call_once(cluster, list_transactions(node, producer_ids=producer_ids))
+    except FAILURES:
+        return {}
+    return {each.producer_id: each.transactional_id for each in listed}

@@ -1,0 +1,131 @@
+"""Who may use the console, and what the audit trail says about it."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from ottla.console.config import ConsoleConfig
+from ottla.console.routes import all_pages
+from ottla.console.visit import Page
+from ottla.protocol.config_exception import ConfigException
+from ottla.testing import Kafka
+from tests.console.conftest import Audit
+from tests.support.console import Visitor, console
+from tests.support.guarded import guarded_broker
+
+Guarded = tuple[Kafka, dict[str, str]]
+_PRIVATE = [each for each in all_pages() if not each.is_public]
+
+
+@pytest.fixture(scope="module")
+def guarded() -> Iterator[Guarded]:
+    with guarded_broker() as running:
+        yield running
+
+
+@pytest.fixture
+def stranger(guarded: Guarded, tmp_path: Path) -> Iterator[Visitor]:
+    with console("", {**guarded[1], "audit.file": str(tmp_path / "audit")}) as running:
+        yield running
+
+
+def logged_in(stranger: Visitor, name: str) -> Visitor:
+    visitor = Visitor(stranger.url)
+    assert visitor.post("/login", name=name, password="secret").status == 303
+    return visitor
+
+
+def status_of(visitor: Visitor, page: Page) -> int:
+    path = page.path.replace("{", "").replace("}", "")
+    return (visitor.get if page.method == "GET" else visitor.post)(path).status
+
+
+def allow(root: Visitor, operation: str, topic: str) -> None:
+    acl = {"resource_type": "TOPIC", "pattern_type": "LITERAL", "host": "*", "permission_type": "ALLOW"}
+    assert root.post("/access/acls", **acl, principal="ana", operation=operation, resource_name=topic).status == 303
+
+
+def test_each_page_needs_the_login_of_the_cluster(stranger: Visitor) -> None:
+    assert {status_of(stranger, each) for each in _PRIVATE} == {401}
+
+
+def test_a_user_without_permissions_gets_no_server_error(stranger: Visitor) -> None:
+    ana = logged_in(stranger, "ana")
+    assert [each.path for each in _PRIVATE if status_of(ana, each) >= 500] == []
+
+
+def test_a_user_without_permissions_sees_no_false_problem(stranger: Visitor) -> None:
+    assert "No controller is active" not in logged_in(stranger, "ana").get("/").text
+
+
+def test_a_user_sees_only_the_topics_that_kafka_allows(stranger: Visitor, guarded: Guarded) -> None:
+    own, foreign = guarded[0].topic(), guarded[0].topic()
+    allow(root := logged_in(stranger, "root"), "DESCRIBE", own)
+    assert foreign in root.get("/topics").text
+    ana = logged_in(stranger, "ana")
+    for path in ("/", "/topics", "/map"):
+        assert [name for name in (own, foreign) if name in ana.get(path).html] == [own]
+
+
+def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
+    topic = guarded[0].topic()
+    assert logged_in(stranger, "ana").post(f"/topics/{topic}/delete", name=topic).status == 403
+    assert audit()[-1].items() >= {"user": "ana", "topic": topic, "error": "TOPIC_AUTHORIZATION_FAILED"}.items()
+
+
+def test_a_wrong_password_is_audited_and_soon_limited(stranger: Visitor, audit: Audit) -> None:
+    statuses = [stranger.post("/login", name="ana", password=f"guess-{n}").status for n in range(7)]
+    assert (statuses[0], statuses[-1]) == (403, 429)
+    assert "guess" not in str(audit())
+
+
+def test_a_cookie_is_useless_after_the_logout(stranger: Visitor) -> None:
+    ana = logged_in(stranger, "ana")
+    stranger.cookies = dict(ana.cookies)
+    ana.post("/logout")
+    assert stranger.get("/").status == 401
+
+
+@pytest.mark.parametrize("back", ["//evil.example", "/\\evil.example", "https://evil.example", "/\t/evil.example"])
+def test_a_login_does_not_lead_to_another_site(stranger: Visitor, back: str) -> None:
+    assert stranger.post("/login", name="ana", password="secret", back=back).headers["Location"] == "/"
+
+
+def test_a_read_only_console_refuses_each_change(kafka: Kafka) -> None:
+    with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
+        assert {status_of(visitor, each) for each in _PRIVATE if each.method == "POST"} == {403}
+        assert "Create a topic" not in visitor.get("/topics").text
+
+
+@pytest.mark.parametrize(
+    "headers", [{"Origin": "https://evil.example"}, {"Origin": "null"}, {"Host": "evil.example"}, {"Sec-Fetch-Site": "cross-site"}]
+)
+def test_a_request_of_another_site_is_refused(visitor: Visitor, headers: dict[str, str]) -> None:
+    assert visitor.post("/topics", headers, name="planted").status == 403
+
+
+def test_nothing_changes_if_the_audit_trail_fails(visitor: Visitor, tmp_path: Path) -> None:
+    (tmp_path / "audit").unlink()
+    (tmp_path / "audit").mkdir()
+    assert visitor.post("/topics", name="unaudited").status == 503
+    assert visitor.get("/topics/unaudited").status == 404
+
+
+def test_the_audit_trail_can_be_a_topic(kafka: Kafka) -> None:
+    with console(kafka.bootstrap, {"audit.topic": "_audit"}) as visitor:
+        visitor.post("/access/password", name="eve", password="tell-nobody", mechanism="SCRAM-SHA-256")
+    [entry] = [record.value or b"" for record in kafka.read("_audit")]
+    assert (json.loads(entry)["action"], b"tell-nobody" in entry) == ("user.password", False)
+
+
+def test_all_links_stay_below_the_base_path(kafka: Kafka) -> None:
+    with console(kafka.bootstrap, {"base.path": "/kafka/"}) as visitor:
+        html = visitor.get(f"/topics/{kafka.topic()}/settings").html
+    assert html.count('="/') == html.count('="/kafka/') + html.count('keyshortcuts="/"')
+
+
+def test_a_misspelt_key_stops_the_start() -> None:
+    with pytest.raises(ConfigException, match="no key readonly"):
+        ConsoleConfig.of({"readonly": "true"})

@@ -1,0 +1,24 @@
+"""What the console hides of the configurations that Java's workers send."""
+
+import pytest
+
+from ottla.console.watching.connectors import HIDDEN, without_secrets
+
+
+@pytest.mark.parametrize(
+    "config",
+    [
+        {"database.password": "x"},
+        {"aws.secret.access.key": "x"},
+        {"producer.override.sasl.jaas.config": "x"},
+        {"connection.url": "postgresql://ana:x@db/ward"},
+        {"connection.url": "jdbc:postgresql://db/ward?password=x"},
+    ],
+)
+def test_a_secret_is_hidden(config: dict[str, str]) -> None:
+    assert list(without_secrets(config).values()) == [HIDDEN]
+
+
+def test_variables_and_converters_are_shown() -> None:
+    config = {"database.password": "${file:/secrets:db}", "header.converter": "Simple", "key.converter": "Text"}
+    assert without_secrets(config) == config

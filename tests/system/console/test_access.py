@@ -1,0 +1,42 @@
+"""The login, users and ACLs, in a browser."""
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from tests.support.console import console
+from tests.support.guarded import guarded_broker
+from tests.system.console.browser import check_page
+
+pytestmark = pytest.mark.needs("chromium")
+
+
+def test_an_administrator_logs_in_and_manages_a_user_with_an_acl(page: Page) -> None:
+    with guarded_broker() as (_, keys), console("", keys) as visitor:
+        page.goto(f"{visitor.url}/access")
+        page.get_by_label("Name").fill("root")
+        page.get_by_label("Password").press_sequentially("wrong\n")
+        expect(page.get_by_role("alert")).to_contain_text("is wrong")
+        check_page(page, "login")
+        page.get_by_label("Password").fill("secret")
+        page.keyboard.press("Enter")
+
+        page.get_by_role("button", name="Add a user").click()
+        page.keyboard.type("eve\tsecret\n")
+        expect(page.get_by_role("row", name="eve")).to_contain_text("SCRAM-SHA-512")
+        check_page(page, "users")
+
+        page.get_by_role("link", name="Permissions").click()
+        page.get_by_role("button", name="Add an ACL").click()
+        page.keyboard.type("eve")
+        page.get_by_role("textbox", name="Resource name").press_sequentially("vitals\n")
+        expect(page.get_by_role("row", name="User:eve")).to_contain_text("ALLOW")
+        check_page(page, "acls")
+
+        for tab, nothing in (("ACLs", "There are no ACLs yet."), ("Users", "There are no users yet.")):
+            page.get_by_role("link", name=tab, exact=True).click()
+            page.get_by_role("row").get_by_role("button", name="Delete").click()
+            page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+            expect(page.get_by_text(nothing)).to_be_visible()
+
+        page.get_by_role("button", name="Log out").click()
+        expect(page.get_by_role("heading", name="Log in")).to_be_visible()
