@@ -44,7 +44,10 @@ def status_of(visitor: Visitor, page: Page) -> int:
 
 def allow(root: Visitor, operation: str, topic: str) -> None:
     acl = {"resource_type": "TOPIC", "pattern_type": "LITERAL", "host": "*", "permission_type": "ALLOW"}
-    assert root.post("/access/acls", **acl, principal="ana", operation=operation, resource_name=topic).status == 303
+    assert (
+        root.post("/access/acls", **acl, principal="ana", operation=operation, resource_name=topic).status
+        == 303
+    )
 
 
 def test_each_page_needs_the_login_of_the_cluster(stranger: Visitor) -> None:
@@ -72,7 +75,9 @@ def test_a_user_sees_only_the_topics_that_kafka_allows(stranger: Visitor, guarde
 def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
     topic = guarded[0].topic()
     assert logged_in(stranger, "ana").post(f"/topics/{topic}/delete", name=topic).status == 403
-    assert audit()[-1].items() >= {"user": "ana", "topic": topic, "error": "TOPIC_AUTHORIZATION_FAILED"}.items()
+    assert (
+        audit()[-1].items() >= {"user": "ana", "topic": topic, "error": "TOPIC_AUTHORIZATION_FAILED"}.items()
+    )
 
 
 def test_a_wrong_password_is_audited_and_soon_limited(stranger: Visitor, audit: Audit) -> None:
@@ -88,7 +93,9 @@ def test_a_cookie_is_useless_after_the_logout(stranger: Visitor) -> None:
     assert stranger.get("/").status == 401
 
 
-@pytest.mark.parametrize("back", ["//evil.example", "/\\evil.example", "https://evil.example", "/\t/evil.example"])
+@pytest.mark.parametrize(
+    "back", ["//evil.example", "/\\evil.example", "https://evil.example", "/\t/evil.example"]
+)
 def test_a_login_does_not_lead_to_another_site(stranger: Visitor, back: str) -> None:
     assert stranger.post("/login", name="ana", password="secret", back=back).headers["Location"] == "/"
 
@@ -100,7 +107,13 @@ def test_a_read_only_console_refuses_each_change(kafka: Kafka) -> None:
 
 
 @pytest.mark.parametrize(
-    "headers", [{"Origin": "https://evil.example"}, {"Origin": "null"}, {"Host": "evil.example"}, {"Sec-Fetch-Site": "cross-site"}]
+    "headers",
+    [
+        {"Origin": "https://evil.example"},
+        {"Origin": "null"},
+        {"Host": "evil.example"},
+        {"Sec-Fetch-Site": "cross-site"},
+    ],
 )
 def test_a_request_of_another_site_is_refused(visitor: Visitor, headers: dict[str, str]) -> None:
     assert visitor.post("/topics", headers, name="planted").status == 403

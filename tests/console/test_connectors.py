@@ -20,5 +20,9 @@ def test_a_secret_is_hidden(config: dict[str, str]) -> None:
 
 
 def test_variables_and_converters_are_shown() -> None:
-    config = {"database.password": "${file:/secrets:db}", "header.converter": "Simple", "key.converter": "Text"}
+    config = {
+        "database.password": "${file:/secrets:db}",
+        "header.converter": "Simple",
+        "key.converter": "Text",
+    }
     assert without_secrets(config) == config

@@ -16,8 +16,12 @@ _PAIRS = strategies.sets(strategies.sampled_from([(a, b) for a in range(7) for b
 def test_boxes_lie_inside_the_drawing_and_do_not_overlap(pairs: set[tuple[int, int]]) -> None:
     drawing = lay_out(_BOXES, [Arrow(*each) for each in pairs])
     places = [(x, y) for _, x, y in drawing.boxes]
-    assert all(0 <= x <= drawing.width - BOX_WIDTH and 0 <= y <= drawing.height - BOX_HEIGHT for x, y in places)
-    assert all(one[0] != other[0] or abs(one[1] - other[1]) > BOX_HEIGHT for one, other in combinations(places, 2))
+    assert all(
+        0 <= x <= drawing.width - BOX_WIDTH and 0 <= y <= drawing.height - BOX_HEIGHT for x, y in places
+    )
+    assert all(
+        one[0] != other[0] or abs(one[1] - other[1]) > BOX_HEIGHT for one, other in combinations(places, 2)
+    )
 
 
 @given(_PAIRS)

@@ -68,19 +68,20 @@ def checkout(directory: Path) -> Path:
 
 def with_free_ports() -> Callable[[str], str]:
     """Return a function that replaces the ports used in the pages with free ones."""
-    used = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8081", "8083", "9404", "9405", "9406")
+    used: tuple[str, ...] = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8081", "8083")
+    used += ("9021", "9404", "9405", "9406")
     ports = dict(zip(used, consecutive_free_ports(len(used)), strict=True))
 
     def adapt(text: str) -> str:
         text = text.replace(
-            "make start", 'make start ARGS="--port 9092 --registry-port 8081 --metrics-port 9404"'
+            "make start", 'make start ARGS="--port 9092 --registry-port 8081 --console-port 9021 --metrics-port 9404"'
         )
         text = re.sub(
             "ottla schemas.*?(?= \\|\\||$)", r"\g<0> --url localhost:8081", text, flags=re.MULTILINE
         )
         text = text.replace("connect start", "connect start --port 8083 --bootstrap-server localhost:9092")
         text = re.sub("ottla connect (apply |(?=--))", r"\g<0>--url localhost:8083 ", text)
-        return re.sub(r"\b(9[01]9[2-5]|8081|8083|940[4-6])\b", lambda port: ports[port[0]], text)
+        return re.sub(r"\b(9[01]9[2-5]|8081|8083|9021|940[4-6])\b", lambda port: ports[port[0]], text)
 
     return adapt
 

@@ -15,7 +15,7 @@ from ottla.web.config_values import flag, listeners, names
 from ottla.web.listeners import Listener
 
 DEFAULTS: Final = {
-    "listeners": "http://localhost:8080",
+    "listeners": "http://localhost:9021",
     "base.path": "",
     "host.names": "",
     "kafka.bootstrap.servers": "localhost:9092",

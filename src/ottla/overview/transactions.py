@@ -5,11 +5,8 @@ from typing import Any, NamedTuple
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.admin.transactions import describe_producers, describe_transaction, list_transactions
-from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
-from ottla.client.core.cluster_view import NO_LEADER
-from ottla.client.offsets import find_offsets
 from ottla.client.ports import wall_ms
-from ottla.client.transactions import all_transactions, producers_of
+from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode

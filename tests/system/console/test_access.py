@@ -21,22 +21,23 @@ def test_an_administrator_logs_in_and_manages_a_user_with_an_acl(page: Page) -> 
         page.keyboard.press("Enter")
 
         page.get_by_role("button", name="Add a user").click()
-        page.keyboard.type("eve\tsecret\n")
+        page.get_by_role("textbox", name="Name").fill("eve")
+        page.get_by_role("textbox", name="Password").press_sequentially("secret\n")
         expect(page.get_by_role("row", name="eve")).to_contain_text("SCRAM-SHA-512")
         check_page(page, "users")
 
-        page.get_by_role("link", name="Permissions").click()
+        page.get_by_role("row", name="eve").get_by_role("link").click()
         page.get_by_role("button", name="Add an ACL").click()
         page.keyboard.type("eve")
         page.get_by_role("textbox", name="Resource name").press_sequentially("vitals\n")
         expect(page.get_by_role("row", name="User:eve")).to_contain_text("ALLOW")
         check_page(page, "acls")
 
-        for tab, nothing in (("ACLs", "There are no ACLs yet."), ("Users", "There are no users yet.")):
+        for tab in ("ACLs", "Users"):
             page.get_by_role("link", name=tab, exact=True).click()
-            page.get_by_role("row").get_by_role("button", name="Delete").click()
+            page.get_by_role("row", name="eve").get_by_role("button", name="Delete").click()
             page.get_by_role("dialog").get_by_role("button", name="Delete").click()
-            expect(page.get_by_text(nothing)).to_be_visible()
+            expect(page.get_by_role("row", name="eve")).to_have_count(0)
 
         page.get_by_role("button", name="Log out").click()
         expect(page.get_by_role("heading", name="Log in")).to_be_visible()

@@ -20,8 +20,12 @@ def click(page: Page, name: str) -> None:
     page.get_by_role("button", name=name, exact=True).click()
 
 
-@pytest.mark.parametrize("is_java", [False, pytest.param(True, marks=[pytest.mark.proof, pytest.mark.needs("kafka-4.3.1")])])
-def test_a_connector_is_managed_and_its_dead_letters_are_found(page: Page, kafka: Kafka, tmp_path: Path, is_java: bool) -> None:
+@pytest.mark.parametrize(
+    "is_java", [False, pytest.param(True, marks=[pytest.mark.proof, pytest.mark.needs("kafka-4.3.1")])]
+)
+def test_a_connector_is_managed_and_its_dead_letters_are_found(
+    page: Page, kafka: Kafka, tmp_path: Path, is_java: bool
+) -> None:
     topic, dead = kafka.topic(), kafka.topic()
     kafka.produce(topic, b'{"pulse": 61}', b"{broken")
     config = {
@@ -78,7 +82,9 @@ def test_a_schema_shows_its_differences_to_the_previous_version(page: Page, url:
     fields: list[object] = [{"name": "bed", "type": "int"}]
     for added in ([], [{"name": "ward", "type": "string", "default": "<script>alert(1)</script>"}]):
         schema = json.dumps({"type": "record", "name": "Stay", "fields": [*fields, *added]})
-        assert call(f"{registry}/subjects/ward%2Fstays-value/versions", "POST", {"schema": schema}).status == 200
+        assert (
+            call(f"{registry}/subjects/ward%2Fstays-value/versions", "POST", {"schema": schema}).status == 200
+        )
     page.goto(f"{url}/schemas")
     check_page(page, "schemas")
     page.get_by_role("link", name="ward/stays-value").click()
@@ -94,7 +100,7 @@ def test_an_open_transaction_is_shown_and_aborted(page: Page, url: str, kafka: K
     async def leave_open() -> Producer:
         producer = Producer(bootstrap_servers=kafka.bootstrap, transactional_id="<i>billing</i>")
         await producer.start()
-        await producer.begin_transaction()
+        producer.begin_transaction()
         await producer.send(topic, b"bill")
         return producer
 

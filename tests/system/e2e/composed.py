@@ -37,23 +37,29 @@ class ComposedCluster:
                 merged = self.services.setdefault(name, {"environment": {}})
                 environment = merged["environment"] | service.get("environment", {})
                 self.services[name] = {**merged, **service, "environment": environment}
-        listeners = [(name, port) for name, service in self.services.items() for port in _ports(service)]
+        published = {
+            (name, mapping.split(":")[-1]): mapping.split(":")[-2]
+            for name, service in self.services.items()
+            for mapping in service.get("ports", ())
+        }
+        listeners = {
+            *published,
+            *((name, port) for name, service in self.services.items() for port in _ports(service)),
+        }
         self._ports = dict(zip(listeners, free_ports(len(listeners)), strict=True))
-        for name, service in self.services.items():
-            for mapping in service.get("ports", ()):
-                published, internal = mapping.split(":")
-                self._ports["localhost", published] = self._ports[name, internal]
+        self._ports |= {("localhost", port): self._ports[internal] for internal, port in published.items()}
 
     def address(self, host: str, port: int) -> str:
         """Return the local address of `host:port` in the compose file."""
         return f"127.0.0.1:{self._ports[host, str(port)]}"
 
     def up(self) -> None:
-        """Start all services and wait until each node has started. Commands of other services run first."""
+        """Start all services and wait until each node has started. Commands without ports run first."""
         nodes = [name for name, service in self.services.items() if "command" not in service]
-        for name in self.services.keys() - nodes:
+        servers = [name for name in self.services.keys() - nodes if "ports" in self.services[name]]
+        for name in self.services.keys() - {*nodes, *servers}:
             self._run_command(name)
-        for name in nodes:
+        for name in (*nodes, *servers):
             self.start(name)
         wait_until(lambda: all("Kafka Server started" in self.log(name) for name in nodes))
 
@@ -76,19 +82,22 @@ class ComposedCluster:
     def start(self, name: str) -> None:
         folder = self.directory / name
         (folder / "config").mkdir(parents=True, exist_ok=True)
-        variables = {
-            key: _ADDRESS.sub(
-                lambda found: self.address(found["host"] or name, int(found["port"])),
-                self._on_this_machine(name, str(value).replace("$$", "$")),
-            )
-            for key, value in self.services[name]["environment"].items()
-        }
-        files = {"config": folder / "config/server.properties", "mounted": folder / "none"}
-        options = [f"--{option}={path}" for option, path in files.items()]
-        arguments = [f"{key}={value}" for key, value in variables.items()]
+
+        def localized(value: object) -> str:
+            text = self._on_this_machine(name, str(value).replace("$$", "$"))
+            return _ADDRESS.sub(lambda found: self.address(found["host"] or name, int(found["port"])), text)
+
+        if "command" in self.services[name]:
+            words = list(map(localized, self.services[name]["command"]))
+        else:
+            files = {"config": folder / "config/server.properties", "mounted": folder / "none"}
+            words = ["ottla", "container", *(f"--{option}={path}" for option, path in files.items())]
+            words += [
+                f"{key}={localized(value)}" for key, value in self.services[name]["environment"].items()
+            ]
         with (folder / "log").open("ab") as log:
             self.processes[name] = subprocess.Popen(
-                [sys.executable, "-m", "ottla", "container", *options, *arguments],
+                [sys.executable, "-m", *words],
                 stdout=log,
                 stderr=log,
                 env={**os.environ, "PYTHONPATH": str(ROOT / "src"), "KAFKA_LOG_DIRS": str(folder / "data")},

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.console import Visitor
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 from tests.system.e2e.composed import ComposedCluster, composed
@@ -18,7 +19,7 @@ BROKERS = ("broker-1", "broker-2", "broker-3")
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ComposedCluster]:
-    with composed(tmp_path_factory.mktemp("composed")) as cluster:
+    with composed(tmp_path_factory.mktemp("composed"), "compose.console.yaml") as cluster:
         yield cluster
 
 
@@ -33,6 +34,12 @@ def tool(name: str, *arguments: str, stdin: str = "") -> str:
     )
     assert completed.returncode == 0, completed.stdout + completed.stderr
     return completed.stdout
+
+
+def test_the_console_shows_the_six_nodes(cluster: ComposedCluster) -> None:
+    wait_until(lambda: "The console is ready" in cluster.log("console"))
+    visitor = Visitor(f"http://{cluster.address('localhost', 9021)}")
+    wait_until(lambda: "Brokers 3 of 3 up Controllers 3 of 3 up" in visitor.get("/").text, interval_s=0.5)
 
 
 def test_the_commands_of_the_readme_work_with_the_compose_cluster(cluster: ComposedCluster) -> None:

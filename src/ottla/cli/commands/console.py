@@ -8,7 +8,7 @@ _COMMAND = ServiceCommand(
     name="console",
     title="The console",
     description="Run the web console: topics, messages, groups, connectors and schemas of any Kafka cluster.",
-    port=8080,
+    port=9021,
     client_prefix="kafka.",
     running=lambda properties, sockets: running_console(ConsoleConfig.of(properties), sockets),
 )

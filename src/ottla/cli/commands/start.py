@@ -20,6 +20,8 @@ on first use. With FILE, run the node that this properties file configures, like
   --dir DIRECTORY        the same as DIRECTORY
   --port PORT            the port for clients (9092); 0 selects a free port, and prints
                          bootstrap.servers=HOST:PORT when clients can connect
+  --console-port PORT    the port of the web console, which starts at its first request, or none.
+                         It is 9021 if PORT is 9092, and else none
   --registry-port PORT   the port of the schema registry, which starts at its first request, or none.
                          It is 8081 if PORT is 9092, and else none
   --metrics-port PORT    the port of /metrics, /health and /ready, or none. Further nodes use the next ports.
@@ -32,7 +34,10 @@ on first use. With FILE, run the node that this properties file configures, like
   --env                  also read properties from KAFKA_* variables, like Kafka's image
   --log-format FORMAT    text (Kafka's pattern, the default) or json
 """
-_VALUED = ("--dir", "--port", "--registry-port", "--metrics-port", "--nodes", "--override", "--log-format")
+_VALUED = (
+    *("--dir", "--nodes", "--override", "--log-format"),
+    *("--port", "--console-port", "--registry-port", "--metrics-port"),
+)
 _NODES_MAX = 9
 
 
@@ -47,6 +52,7 @@ class StartArguments:
         self.properties_file: str | None = None
         self.directory: str | None = None
         self.port = 9092
+        self.console_port: int | None = None
         self.registry_port: int | None = None
         """0 opens no port. None leaves the choice to the other arguments."""
         self.metrics_port: int | None = None
@@ -134,6 +140,8 @@ def _set_option(given: StartArguments, name: str, value: str) -> None:
             if not value.isdecimal() or int(value) > 65_535:
                 raise UsageError(f"--port takes a number up to 65535, not '{value}'.")
             given.port = int(value)
+        case "--console-port":
+            given.console_port = _port_or_none(name, value)
         case "--registry-port":
             given.registry_port = _port_or_none(name, value)
         case "--metrics-port":
@@ -228,21 +236,31 @@ def _start(given: StartArguments) -> None:
 
 
 def _open_services(given: StartArguments, brokers: list[str], directory: str) -> str:
-    """Open the port of the schema registry, and return its line for the user."""
+    """Open the ports of the console and the schema registry, and return their lines for the user."""
     is_plain = given.port == 9092 and given.properties_file is None and not given.environment
-    port = 8081 * is_plain if given.registry_port is None else given.registry_port
-    if not port or not brokers:
+    registry_port = 8081 * is_plain if given.registry_port is None else given.registry_port
+    console_port = 9021 * is_plain if given.console_port is None else given.console_port
+    if not (registry_port or console_port) or not brokers:
         return ""
     from ottla.cli.shared.on_demand import serve_on_demand
 
-    url = f"{'https' if given.secure else 'http'}://localhost:{port}"
-    arguments = [f"--bootstrap-server={','.join(brokers)}", f"--override=listeners={url}"]
+    shared = [f"--bootstrap-server={','.join(brokers)}"]
     if given.secure:
         from ottla.server.node.secure_start import CLIENT_FILE, KEYS_FILE
 
-        arguments += [f"--command-config={directory}/{CLIENT_FILE}"]
-        arguments += [f"--override=ssl.keystore.location={directory}/{KEYS_FILE}"]
-    return f"  schemas  {url}\n" if serve_on_demand("registry", port, arguments) else ""
+        shared += [f"--command-config={directory}/{CLIENT_FILE}"]
+        shared += [f"--override=ssl.keystore.location={directory}/{KEYS_FILE}"]
+
+    def serve(command: str, port: int, *more: str) -> str:
+        url = f"{'https' if given.secure else 'http'}://localhost:{port}"
+        arguments = [*shared, f"--override=listeners={url}", *more]
+        return url if port and serve_on_demand(command, port, arguments) else ""
+
+    registry = serve("registry", registry_port)
+    connect = "http://localhost:8083" if is_plain and not given.secure else ""
+    audit = f"--override=audit.file={directory}/console-audit.log"
+    console = serve("console", console_port, f"--registry={registry}", f"--connect={connect}", audit)
+    return "".join(f"  {name}  {url}\n" for name, url in (("console", console), ("schemas", registry)) if url)
 
 
 def _metrics_port(given: StartArguments) -> int:

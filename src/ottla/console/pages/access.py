@@ -89,7 +89,9 @@ async def delete_acl(visit: Visit) -> Response:
     return visit.redirect(visit.url("access", "acls"), Text("The ACL is deleted."))
 
 
-async def _unless_refused(visit: Visit, call: Call[Result], nothing: Result) -> tuple[Result, ApiError | None]:
+async def _unless_refused(
+    visit: Visit, call: Call[Result], nothing: Result
+) -> tuple[Result, ApiError | None]:
     try:
         return await visit.cluster.call(call), None
     except ApiError as error:

@@ -29,7 +29,8 @@ async def log_in(visit: Visit) -> Response:
         if error.status != HTTPStatus.UNAUTHORIZED:
             raise
         if credentials.authorization is not None:  # these attempts are limited
-            await visit.audit("login", name=credentials.name[:100])
+            entry = {"name": credentials.name[:100]}
+            await visit.console.audit.write("ANONYMOUS", visit.request.address, "login.refused", entry)
         raise HttpError(HTTPStatus.FORBIDDEN, Text("The name, the password or the token is wrong.")) from None
     visit.user_name = user_name(credentials)
     await visit.audit("login")

@@ -59,10 +59,16 @@ async def show_map(visit: Visit) -> Response:
 async def _named_parties(visit: Visit, snapshot: Snapshot) -> tuple[list[Party], set[str]]:
     """Return connectors and groups, and the internal topics of Streams applications."""
     streams = [name for name, each in snapshot.groups.items() if each.listing.type is GroupType.STREAMS]
-    described = await asyncio.gather(*(fetch_application(visit.cluster, name) for name in streams[:_PARTIES_MAX]))
+    described = await asyncio.gather(
+        *(fetch_application(visit.cluster, name) for name in streams[:_PARTIES_MAX])
+    )
     applications, connectors = dict(zip(streams, described, strict=False)), await _connectors(visit)
     of_sinks = {f"connect-{each.box.label}" for each in connectors}
-    groups = [_group(visit, each, applications.get(name)) for name, each in snapshot.groups.items() if name not in of_sinks]
+    groups = [
+        _group(visit, each, applications.get(name))
+        for name, each in snapshot.groups.items()
+        if name not in of_sinks
+    ]
     return [*connectors, *groups], {name for each in described for name in each.internal}
 
 

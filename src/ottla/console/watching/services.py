@@ -36,6 +36,15 @@ class RestService:
         self.urls = names(config.properties[f"{prefix}url"])
         """Empty if the service is not configured."""
         self.keys = {key: text for key, text in config.properties.items() if key.startswith(prefix)}
+        if not any(
+            key.startswith(f"{prefix}ssl.") for key in self.keys
+        ):  # trust what the Kafka clients trust
+            trust = {
+                key: text
+                for key, text in config.properties.items()
+                if key.startswith("kafka.ssl.truststore.")
+            }
+            self.keys |= {prefix + key.removeprefix("kafka."): text for key, text in trust.items()}
         name, _, password = self.keys.get(f"{prefix}basic.auth.user.info", "").partition(":")
         is_private = all(map(_is_private, self.urls))
         self.login = user if user and is_private and not name else Credentials(name, password)

@@ -35,13 +35,13 @@ Partitions = Mapping[TopicPartition, DescribedPartition]
 
 async def fetch_cluster(cluster: Cluster) -> ClusterState:
     """Get the state of the cluster. Raises ApiError, CallTimedOut."""
-    described = await cluster.call(describe_cluster(fenced=True))
+    described, is_quorum_hidden = await cluster.call(describe_cluster(fenced=True)), False
     try:
         quorum = await cluster.call(describe_quorum(), _QUORUM_TIMEOUT_MS)
     except CallTimedOut:
         nodes = await nodes_without_quorum(cluster, described.nodes)
     except AuthorizationFailed:
-        nodes = _nodes(described, _HIDDEN_QUORUM, wall_ms())
+        nodes, is_quorum_hidden = _nodes(described, _HIDDEN_QUORUM, wall_ms()), True
     else:
         nodes = _nodes(described, quorum, wall_ms())
     has_quorum = any(node.leads_quorum for node in nodes)
@@ -69,6 +69,7 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
         await _lags(cluster, [node.id for node in described.nodes if node.id not in down], partitions),
         frozenset(moving),
         await _min_isr(cluster, lacking),
+        is_quorum_hidden,
     )
 
 

@@ -54,7 +54,7 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
     controllers = [node for node in state.nodes if "controller" in node.roles]
     down = [node for node in controllers if not node.alive]
     names = all_of(f"{node.id} ({node.address})" for node in down) if down else ""
-    if not any(node.leads_quorum for node in controllers):
+    if not (state.is_quorum_hidden or any(node.leads_quorum for node in controllers)):
         advice = Text("Start controllers until more than half of them run.")
         if down:
             advice = Text("{advice} These do not answer: {names}.", advice=advice, names=names)

@@ -36,6 +36,8 @@ class ClusterState:
     moving: frozenset[TopicPartition] = frozenset()
     min_isr: Mapping[str, int] = field(default_factory=dict)
     """`min.insync.replicas` of topics that lack replicas."""
+    is_quorum_hidden: bool = False
+    """Whether the user lacks the permission to see controllers."""
 
     def led_by(self, broker: int) -> int:
         return sum(each.leader == broker for each in self.partitions.values())
