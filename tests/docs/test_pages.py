@@ -74,7 +74,8 @@ def with_free_ports() -> Callable[[str], str]:
 
     def adapt(text: str) -> str:
         text = text.replace(
-            "make start", 'make start ARGS="--port 9092 --registry-port 8081 --console-port 9021 --metrics-port 9404"'
+            "make start",
+            'make start ARGS="--port 9092 --registry-port 8081 --console-port 9021 --metrics-port 9404"',
         )
         text = re.sub(
             "ottla schemas.*?(?= \\|\\||$)", r"\g<0> --url localhost:8081", text, flags=re.MULTILINE

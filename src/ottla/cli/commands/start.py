@@ -140,12 +140,8 @@ def _set_option(given: StartArguments, name: str, value: str) -> None:
             if not value.isdecimal() or int(value) > 65_535:
                 raise UsageError(f"--port takes a number up to 65535, not '{value}'.")
             given.port = int(value)
-        case "--console-port":
-            given.console_port = _port_or_none(name, value)
-        case "--registry-port":
-            given.registry_port = _port_or_none(name, value)
-        case "--metrics-port":
-            given.metrics_port = _port_or_none(name, value)
+        case "--console-port" | "--registry-port" | "--metrics-port":
+            setattr(given, name[2:].replace("-", "_"), _port_or_none(name, value))
         case "--nodes":
             if not value.isdecimal() or not 1 <= int(value) <= _NODES_MAX:
                 raise UsageError(f"--nodes takes a number from 1 to {_NODES_MAX}, not '{value}'.")
