@@ -46,6 +46,11 @@ class Member(NamedTuple):
     target: tuple[TopicPartition, ...] | None = None
     """Partitions that the member will have after the current rebalance, or None if unknown."""
 
+    @property
+    def name(self) -> str:
+        """The client id, which is optional, or else the member id."""
+        return self.client_id or self.member_id
+
 
 class Position(NamedTuple):
     """Offset of the first unprocessed record. `lag` is None if it follows from the end of the log."""

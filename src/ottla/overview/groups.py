@@ -199,7 +199,7 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
     for name, each in sorted(partitions.items(), key=lambda pair: -(pair[1].lag or 0)):
         if each.lag == 0:
             partitions[name] = each._replace(behind_ms=0)
-        elif each.lag and each.end is not None and loop.time() < deadline_s:
+        elif each.lag and each.behind_ms is None and each.end is not None and loop.time() < deadline_s:
             first = each.end - each.lag  # in a share group, earlier records than this can be open
             partitions[name] = each._replace(
                 behind_ms=await age_of_record(cluster, brokers, name, first, now_ms)

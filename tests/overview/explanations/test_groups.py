@@ -56,7 +56,7 @@ def test_a_member_that_commits_nothing_is_named_with_its_next_record(
         return await explain_cluster(cluster.client)
 
     found = explained(situation, "member-stuck")
-    assert found.answer.startswith("reader on ")
+    assert found.answer.startswith("The member reader on ")
     assert found.suggestions[0].command[-4:] == ("--offset", "2", "--max-messages", "1")
     commands_work(found)
 

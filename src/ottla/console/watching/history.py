@@ -10,8 +10,8 @@ from ottla.overview.topics import PartitionState
 
 SPAN_MS: Final = 15 * 60_000
 _STEP_MS: Final = 4_000
-Measure = Literal["rate", "size", "lag"]
-"""Records per second and bytes, of a topic. Records that a group has not processed."""
+Measure = Literal["rate", "size", "lag", "behind"]
+"""Records per second and bytes, of a topic. Records that a group has not processed, and their age in ms."""
 ALL: Final = ""
 """The name of the sum over all topics or groups."""
 
@@ -36,7 +36,7 @@ class History:
             known = [value for (of, _), value in values.items() if of == measure and not isnan(value)]
             values[measure, ALL] = sum(known) if known or self._last else nan
         if snapshot.groups_gap:
-            values = {key: nan for key in self._series if key[0] == "lag"} | values
+            values = {key: nan for key in self._series if key[0] in ("lag", "behind")} | values
         self._series = {key: self._series.get(key) or array("d") for key in values}
         for key, series in self._series.items():
             series.append(values[key])
@@ -60,6 +60,7 @@ class History:
             yield ("rate", name), self._rate(name, partitions, snapshot.at_ms)
         for name, group in snapshot.groups.items():
             yield ("lag", name), nan if (lag := group.lag) is None else lag
+            yield ("behind", name), nan if (behind_ms := group.behind_ms) is None else behind_ms
 
     def _rate(self, topic: str, partitions: Sequence[PartitionState], at_ms: int) -> float:
         if self._last is None or at_ms <= self._last.at_ms:

@@ -6,12 +6,13 @@ from functools import cached_property
 
 from ottla.client.cluster import Cluster
 from ottla.client.ports import wall_ms
+from ottla.console.watching.groups import GroupTracker
 from ottla.overview import disks
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState
 from ottla.overview.findings import Finding, Severity
-from ottla.overview.groups import GroupProgress, fetch_groups
+from ottla.overview.groups import GroupProgress
 from ottla.overview.topics import PartitionState, by_topic
 
 
@@ -46,9 +47,9 @@ class Snapshot:
         return found
 
 
-async def take_snapshot(cluster: Cluster) -> Snapshot:
+async def take_snapshot(cluster: Cluster, tracker: GroupTracker) -> Snapshot:
     """Raises KafkaError."""
-    groups = await fetch_groups(cluster, None)  # first, because it finds out which brokers respond
+    groups = await tracker.poll(cluster)  # first, because it finds out which brokers respond
     state = await fetch_cluster(cluster)
     found = await disks.fetch_disks(cluster, sorted(groups.brokers.responding))
     topics = await by_topic(cluster, groups.brokers, state.partitions, found)

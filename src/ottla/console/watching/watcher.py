@@ -9,6 +9,7 @@ from typing import Final
 
 from ottla.client.cluster import Cluster
 from ottla.console.config import ConsoleConfig
+from ottla.console.watching.groups import GroupTracker
 from ottla.console.watching.history import SPAN_MS, History
 from ottla.console.watching.services import Services
 from ottla.console.watching.snapshot import Snapshot, take_snapshot
@@ -43,6 +44,7 @@ class Watcher:
         self.cluster = Cluster(settings.addresses, settings, lambda _: None)
         self.services = services
         self.history = History()
+        self.groups = GroupTracker()
         self.latest: Snapshot | None = None
         self.error = ""
         """Why the last poll has failed. `latest` is then out of date."""
@@ -89,7 +91,7 @@ class Watcher:
 
     async def _poll(self) -> None:
         try:
-            self.latest, self.error = await take_snapshot(self.cluster), ""
+            self.latest, self.error = await take_snapshot(self.cluster, self.groups), ""
             self.history.add(self.latest)
         except KafkaError as error:
             self.error = str(error)

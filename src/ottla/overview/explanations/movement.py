@@ -3,11 +3,17 @@
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from ottla.overview.groups import GroupProgress, GroupsState
+from ottla.overview.groups import GroupProgress, GroupsState, Progress
 from ottla.protocol.ids import TopicPartition
 
+SHORT_WATCH_MS: Final = 6_000
+"""Longer than the default of `auto.commit.interval.ms`."""
+LONG_WATCH_MS: Final = 45_000
+"""Longer than the default of `commit.interval.ms` of Streams applications."""
 _WINDOW_MS: Final = 60_000
 """Rates are measured over one to two of these."""
+_Stance = tuple[int, bool]
+"""The position of a group in a partition, and whether a member has the partition."""
 
 
 class Totals(NamedTuple):
@@ -21,45 +27,54 @@ class Totals(NamedTuple):
 class Movement(NamedTuple):
     """How a group has moved while it was watched."""
 
-    waiting_since_ms: Mapping[TopicPartition, tuple[int, int]]
-    """For each partition with a lag: the position of the group, and when it was first seen there."""
+    waiting_since_ms: Mapping[TopicPartition, tuple[_Stance, int]]
+    """For each partition with a lag: how the group stands, and when it was first seen so."""
+    patience_ms: int
+    """How long a member may stand still before it counts as stuck."""
     partitions: int
     """Number of partitions in the totals."""
     first: Totals
     middle: Totals
     last: Totals
 
-    def standstill_ms(self, partition: TopicPartition, position: int, now_ms: int) -> int:
+    def standstill_ms(self, partition: TopicPartition, progress: Progress, now_ms: int) -> int:
         """Return for how long the group has been seen at this position with records waiting."""
-        seen_at, since_ms = self.waiting_since_ms.get(partition, (None, now_ms))
-        return now_ms - since_ms if seen_at == position else 0
+        stance, since_ms = self.waiting_since_ms.get(partition, (None, now_ms))
+        return now_ms - since_ms if stance == _stance(progress) else 0
 
 
 Movements = Mapping[str, Movement]
 """By group."""
 
 
-def moved(before: Movements, state: GroupsState) -> Movements:
+def moved(before: Movements, state: GroupsState, patience_ms: int = SHORT_WATCH_MS) -> Movements:
     """Return the movements after another look at the groups. Groups that are gone are forgotten."""
-    return {each.listing.id: _moved(before.get(each.listing.id), each, state.now_ms) for each in state.groups}
+    return {
+        each.listing.id: _moved(before.get(each.listing.id), each, state.now_ms, patience_ms)
+        for each in state.groups
+    }
 
 
-def _moved(before: Movement | None, group: GroupProgress, now_ms: int) -> Movement:
-    waiting: dict[TopicPartition, tuple[int, int]] = {}
-    count = processed = written = 0
-    for name, each in group.partitions.items():
-        if each.lag is None or each.end is None:
-            continue
-        position = each.end - each.lag
-        count += 1
-        processed += position
-        written += each.end
-        if each.lag:
-            waited_ms = 0 if before is None else before.standstill_ms(name, position, now_ms)
-            waiting[name] = position, now_ms - waited_ms
-    now = Totals(now_ms, processed, written)
-    if before is None or before.partitions != count or processed < before.last.processed:
-        return Movement(waiting, count, now, now, now)
-    if now_ms - before.middle.at_ms >= _WINDOW_MS:
-        return Movement(waiting, count, before.middle, now, now)
-    return Movement(waiting, count, before.first, before.middle, now)
+def _stance(progress: Progress) -> _Stance | None:
+    if not progress.lag or progress.end is None:
+        return None
+    return progress.end - progress.lag, bool(progress.readers)
+
+
+def _moved(before: Movement | None, group: GroupProgress, now_ms: int, patience_ms: int) -> Movement:
+    waiting = {
+        name: (stance, now_ms - (before.standstill_ms(name, each, now_ms) if before else 0))
+        for name, each in group.partitions.items()
+        if group.members and (stance := _stance(each)) is not None
+    }
+    known = [
+        (at.end, at.lag) for at in group.partitions.values() if at.end is not None and at.lag is not None
+    ]
+    now = Totals(now_ms, sum(end - lag for end, lag in known), sum(end for end, _ in known))
+    if before is None or before.partitions != len(known) or now.processed < before.last.processed:
+        window = now, now
+    elif now_ms - before.middle.at_ms >= _WINDOW_MS:
+        window = before.middle, now
+    else:
+        window = before.first, before.middle
+    return Movement(waiting, patience_ms, len(known), *window, now)

@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.client.core.admin.groups import GroupState, GroupType
 from ottla.overview.explanations.explanation import Explanation, command, explain_command
-from ottla.overview.explanations.movement import Movement
+from ottla.overview.explanations.movement import LONG_WATCH_MS, Movement
 from ottla.overview.explanations.rebalances import group_tool, is_rebalancing, members_command, state_of
 from ottla.overview.explanations.transactions import Blocker, explain_blocker
 from ottla.overview.findings import Severity, Suggestion
@@ -15,8 +15,6 @@ from ottla.overview.phrases import duration_text, joined, listed
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
-STANDSTILL_MS: Final = 6_000
-"""Longer than the default of `auto.commit.interval.ms`."""
 LATE_MS: Final = 60_000
 """A record that has waited for a shorter time is no problem: Streams applications commit every 30 s."""
 _SHOWN_PARTITIONS: Final = 5
@@ -42,9 +40,7 @@ class GroupFacts:
 
     def standstill_ms(self, name: TopicPartition) -> int:
         progress = self.group.partitions[name]
-        if self.movement is None or not progress.lag or progress.end is None:
-            return 0
-        return self.movement.standstill_ms(name, progress.end - progress.lag, self.now_ms)
+        return 0 if self.movement is None else self.movement.standstill_ms(name, progress, self.now_ms)
 
 
 def explain_progress(facts: GroupFacts) -> list[Explanation]:
@@ -165,7 +161,7 @@ def _rebalancing(facts: GroupFacts) -> Explanation:
     evidence = [
         Text(
             "{client} on {host} must still give up {partitions}.",
-            client=each.client_id,
+            client=each.name,
             host=each.host.lstrip("/"),
             partitions=listed(held),
         )
@@ -301,33 +297,43 @@ def _blocked(facts: GroupFacts, names: Partitions) -> Explanation:
     )
 
 
-def _stands_still(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
-    standstill_ms = facts.standstill_ms(name)
+def is_stuck(movement: Movement | None, name: TopicPartition, progress: Progress, now_ms: int) -> bool:
+    """Return whether a member has a partition, but has not moved past a record that is late."""
+    if movement is None or not progress.readers:
+        return False
+    standstill_ms = movement.standstill_ms(name, progress, now_ms)
     waited_ms = standstill_ms if progress.behind_ms is None else progress.behind_ms
-    return bool(progress.readers) and standstill_ms >= STANDSTILL_MS and waited_ms >= LATE_MS
+    return standstill_ms >= movement.patience_ms and waited_ms >= LATE_MS
+
+
+def _stands_still(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+    has_other_cause = facts.refusing_shard is not None or is_rebalancing(facts.group)
+    return not has_other_cause and is_stuck(facts.movement, name, progress, facts.now_ms)
 
 
 def _stuck(facts: GroupFacts, names: Partitions) -> Explanation:
     first = facts.group.partitions[names[0]]
     owner = first.readers[0]
+    standstill_ms = min(map(facts.standstill_ms, names))
+    severity = Severity.BAD if standstill_ms >= LONG_WATCH_MS else Severity.RISKY
     answer = Text(
-        "{client} on {host} has {partition} and sends heartbeats, but commits nothing. It may fail on the "
-        "next record again and again, wait for another system, or commit rarely.",
-        client=owner.client_id,
+        "The member {client} on {host} has {partition} and sends heartbeats, but commits nothing. It may "
+        "fail on the next record again and again, wait for another system, or commit rarely.",
+        client=owner.name,
         host=owner.host.lstrip("/"),
         partition=str(names[0]),
     )
     watched = Text(
         "The offset of {partitions} has not moved for at least {duration}.",
         partitions=listed(names),
-        duration=duration_text(min(map(facts.standstill_ms, names))),
+        duration=duration_text(standstill_ms),
     )
     where = "--topic", names[0].topic, "--partition", names[0].partition, "--offset", first.committed
     show = Suggestion(
         Text("Read the log of that member. To see the next record:"),
         command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
     )
-    return _answer(facts, "member-stuck", Severity.BAD, answer, [watched, *_positions(facts, names)], show)
+    return _answer(facts, "member-stuck", severity, answer, [watched, *_positions(facts, names)], show)
 
 
 def _advancing(facts: GroupFacts) -> Explanation:
@@ -397,12 +403,5 @@ _RULES: Final[Sequence[tuple[_Condition, Callable[[GroupFacts, Partitions], Expl
         _unowned,
     ),
     (_waits_for_transaction, _blocked),
-    (
-        lambda facts, name, at: (
-            facts.refusing_shard is None
-            and not is_rebalancing(facts.group)
-            and _stands_still(facts, name, at)
-        ),
-        _stuck,
-    ),
+    (_stands_still, _stuck),
 )

@@ -10,8 +10,8 @@ from ottla.client.core.cluster_view import ClusterView
 from ottla.client.ports import wall_ms
 from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
 from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
-from ottla.overview.explanations.movement import Movements, moved
-from ottla.overview.explanations.progress import STANDSTILL_MS, GroupFacts, explain_progress
+from ottla.overview.explanations.movement import SHORT_WATCH_MS, Movements, moved
+from ottla.overview.explanations.progress import GroupFacts, explain_progress
 from ottla.overview.explanations.rebalances import RECENT_MS, explain_rebalances, fetch_histories
 from ottla.overview.explanations.replica_facts import add_configs, fetch_replica_facts, unhealthy_among
 from ottla.overview.explanations.replicas import describe_replicas, explain_replicas, refuses_writes
@@ -44,8 +44,8 @@ async def watch_groups(cluster: Cluster, name: str | None, topic: str | None = N
     """
     state = await fetch_groups(cluster, name)
     movements, since_ms = moved({}, state), state.now_ms
-    for _ in range(int(STANDSTILL_MS / 1000 / _LOOK_INTERVAL_S) + 1):
-        if state.now_ms - since_ms >= STANDSTILL_MS or not _any_waits(
+    for _ in range(int(SHORT_WATCH_MS / 1000 / _LOOK_INTERVAL_S) + 1):
+        if state.now_ms - since_ms >= SHORT_WATCH_MS or not _any_waits(
             Watched(state, movements), since_ms, topic
         ):
             break
@@ -79,7 +79,7 @@ async def explain_topic(
 
     Without `watched`, it watches the groups first. Raises ApiError, CallTimedOut, NotFound.
     """
-    brokers = await probe_brokers(cluster)
+    brokers = await probe_brokers(cluster) if watched is None else watched.state.brokers
     names = _chosen(await cluster.refresh([topic, _TRANSACTIONS_TOPIC]), topic, partition, cluster.address)
     found, blockers = await _of_partitions(cluster, brokers, names)
     if len(found) == len(blockers):

@@ -55,6 +55,8 @@ class DescribedSubtopology(NamedTuple):
     repartition_topics: Sequence[str]
     """Internal topics that the subtopology reads."""
     changelog_topics: Sequence[str]
+    repartition_sinks: Sequence[str] = ()
+    """Internal topics that the subtopology writes."""
 
 
 class DescribedStreamsGroup(NamedTuple):
@@ -106,6 +108,7 @@ def _subtopology(each: streams_group_describe_response.Subtopology) -> Described
         each.source_topics,
         [topic.name for topic in each.repartition_source_topics],
         [topic.name for topic in each.state_changelog_topics],
+        each.repartition_sink_topics,
     )
 
 

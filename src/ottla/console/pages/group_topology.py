@@ -1,0 +1,126 @@
+"""The topology of a Streams application: one picture of its parts, and one of the steps of each part."""
+
+import re
+from collections.abc import Callable, Hashable, Sequence
+from functools import partial
+from typing import Final
+
+from ottla.client.core.admin.streams_groups import DescribedStreamsGroup, describe_streams_group
+from ottla.console.pages.groups import find_group
+from ottla.console.rendering.graphs import Arrow, Box, Drawing, lay_out
+from ottla.console.visit import Page, Visit
+from ottla.overview.groups import GroupProgress
+from ottla.overview.text import Text
+from ottla.protocol.topology_description import NodeType
+from ottla.protocol.wire.messages.streams_group_describe_response import TopologyDescriptionNode
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.web.messages import Response
+
+_GENERATED: Final = re.compile(r"K(?:STREAM|TABLE)-(.+)-(\d{10})")
+_STEPS_MAX: Final = 500
+"""Applications describe themselves, so the time for a layout needs a limit."""
+Steps = Sequence[TopologyDescriptionNode]
+TopicBoxFactory = Callable[[str], tuple[Hashable, Box]]
+"""Returns the key and the box of a topic."""
+
+
+async def show_topology(visit: Visit) -> Response:
+    row = await find_group(visit)
+    try:
+        described = await visit.cluster.call(describe_streams_group(row.name, with_description=True))
+    except UnsupportedVersion:  # before Apache Kafka 4.4
+        described = await visit.cluster.call(describe_streams_group(row.name))
+    topic_box, parts = partial(_topic_box, visit, row.group), _parts(described)
+    is_too_large = sum(map(len, parts.values())) + len(described.subtopologies) > _STEPS_MAX
+    pictures = {}
+    if not is_too_large:
+        if described.subtopologies and len(parts) != 1:
+            pictures[Text("All parts")] = _whole(described, topic_box)
+        pictures |= {title: _steps(steps, topic_box) for title, steps in parts.items()}
+    return visit.render(
+        "group_topology.html", row=row, pictures=pictures, has_steps=bool(parts), is_too_large=is_too_large
+    )
+
+
+def _parts(described: DescribedStreamsGroup) -> dict[Text, Steps]:
+    if described.description is None:
+        return {}
+    parts: dict[Text, Steps] = {
+        _title(each.subtopology_id): each.nodes for each in described.description.subtopologies
+    }
+    for each in described.description.global_stores:
+        parts[Text("Global store {name}", name=", ".join(each.processor.stores))] = (
+            each.source,
+            each.processor,
+        )
+    return parts
+
+
+def _title(id_: str) -> Text:
+    return Text("Sub-topology {id}", id=id_)
+
+
+def _topic_box(visit: Visit, group: GroupProgress, topic: str) -> tuple[Hashable, Box]:
+    """A description names internal topics without the id of the application."""
+    known = visit.watcher.latest.topics if visit.watcher.latest else {}
+    prefix = f"{group.listing.id}-"
+    name = prefix + topic if topic not in known and prefix + topic in known else topic
+    lags = [at.lag for (of, _), at in group.partitions.items() if of == name and at.lag is not None]
+    detail = (
+        Text("Topic, lag {lag}", lag=visit.templates.language.number(sum(lags))) if lags else Text("Topic")
+    )
+    link = visit.url("topics", name, "messages") if name in known else ""
+    return ("topic", name), Box("topic", name.removeprefix(prefix), detail, link)
+
+
+def _whole(described: DescribedStreamsGroup, topic_box: TopicBoxFactory) -> Drawing:
+    boxes: dict[Hashable, Box] = {}
+    arrows = []
+    steps = (
+        {each.subtopology_id: each.nodes for each in described.description.subtopologies}
+        if described.description
+        else {}
+    )
+    for part in described.subtopologies:
+        tasks = sum(len(each.tasks.active.get(part.id, ())) for each in described.members)
+        boxes[part.id] = Box("application", _title(part.id), Text("{n} task runs|{n} tasks run", n=tasks))
+        for key, box in map(topic_box, (*part.source_topics, *part.repartition_topics)):
+            boxes[key] = box
+            arrows.append(Arrow(key, part.id))
+        sinks = (
+            *part.repartition_sinks,
+            *(each.sink_topic for each in steps.get(part.id, ()) if each.sink_topic),
+        )
+        for key, box in map(topic_box, sinks):
+            boxes[key] = box
+            arrows.append(Arrow(part.id, key))
+    return lay_out(boxes, list(dict.fromkeys(arrows)))
+
+
+def _steps(steps: Steps, topic_box: TopicBoxFactory) -> Drawing:
+    """Sources and sinks are drawn as their topics."""
+    shown = {step.name: _boxes_of(step, topic_box) for step in steps}
+    boxes = {key: box for its in shown.values() for key, box in its.items()}
+    arrows = []
+    for step in steps:
+        targets = [key for name in step.successors for key in shown.get(name, ())]
+        for store in step.stores:
+            boxes["store", store] = Box("store", store, Text("State store"))
+            targets.append(("store", store))
+        arrows += [Arrow(source, target) for source in shown[step.name] for target in targets]
+    return lay_out(boxes, list(dict.fromkeys(arrows)))
+
+
+def _boxes_of(step: TopologyDescriptionNode, topic_box: TopicBoxFactory) -> dict[Hashable, Box]:
+    if step.node_type == NodeType.SOURCE and step.source_topics:
+        return dict(map(topic_box, step.source_topics))
+    if step.sink_topic:
+        key, box = topic_box(step.sink_topic)
+        return {("sink", key): box}
+    if generated := _GENERATED.fullmatch(step.name):
+        detail = Text("Step {number}", number=int(generated[2]))
+        return {step.name: Box("processor", generated[1].lower(), detail)}
+    return {step.name: Box("processor", step.name, Text("Step"))}
+
+
+PAGES: Final = [Page("GET", "/groups/{group}/topology", show_topology)]

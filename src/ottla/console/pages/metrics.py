@@ -1,0 +1,84 @@
+"""The lag of groups for Prometheus, under the names of kafka_exporter and kafka-lag-exporter."""
+
+from collections.abc import Callable, Iterator
+from http import HTTPStatus
+from typing import Final
+
+from ottla.console.visit import Page, Visit
+from ottla.console.watching.snapshot import Snapshot
+from ottla.metrics.prometheus import CONTENT_TYPE, Family, Samples, gauge, lines
+from ottla.overview.groups import Progress
+from ottla.overview.text import Text
+from ottla.overview.topics import PartitionState
+from ottla.web.errors import unavailable
+from ottla.web.messages import Response
+
+
+async def show_metrics(visit: Visit) -> Response:
+    """Old values would hide a growing lag, so the scrape fails while the cluster does not respond."""
+    snapshot = await visit.watcher.snapshot()
+    if error := visit.watcher.error:
+        raise unavailable(
+            Text("No broker at {address} responds. {error}", address=visit.cluster.address, error=error)
+        )
+    return Response(HTTPStatus.OK, "".join(lines(_families(snapshot))).encode(), CONTENT_TYPE)
+
+
+def _families(snapshot: Snapshot) -> Iterator[Family]:
+    groups = snapshot.groups
+    yield gauge(
+        "kafka_consumergroup_lag",
+        "Records that the group has not processed.",
+        _of_groups(snapshot, "consumergroup", lambda at: at.lag),
+    )
+    yield gauge(
+        "kafka_consumergroup_current_offset",
+        "The committed offset of the group.",
+        _of_groups(snapshot, "consumergroup", lambda at: at.committed),
+    )
+    yield gauge(
+        "kafka_consumergroup_group_lag_seconds",
+        "The age of the first record that the group has not processed.",
+        _of_groups(snapshot, "group", lambda at: None if at.behind_ms is None else at.behind_ms / 1000),
+    )
+    yield gauge(
+        "kafka_consumergroup_members",
+        "Members of the group.",
+        (
+            ({"consumergroup": name}, len(each.members))
+            for name, each in groups.items()
+            if each.members is not None
+        ),
+    )
+    yield gauge(
+        "kafka_topic_partition_current_offset",
+        "The offset of the next record.",
+        _of_partitions(snapshot, lambda each: each.end),
+    )
+    yield gauge(
+        "kafka_topic_partition_oldest_offset",
+        "The offset of the oldest record.",
+        _of_partitions(snapshot, lambda each: each.start),
+    )
+    yield gauge(
+        "ottla_console_groups_complete",
+        "1 if all coordinators have listed their groups.",
+        int(not snapshot.groups_gap),
+    )
+
+
+def _of_groups(snapshot: Snapshot, label: str, read: Callable[[Progress], float | None]) -> Samples:
+    for name, group in snapshot.groups.items():
+        for (topic, partition), progress in group.partitions.items():
+            if (value := read(progress)) is not None:
+                yield {label: name, "topic": topic, "partition": partition}, value
+
+
+def _of_partitions(snapshot: Snapshot, read: Callable[[PartitionState], int | None]) -> Samples:
+    for topic, partitions in snapshot.topics.items():
+        for each in partitions:
+            if (value := read(each)) is not None:
+                yield {"topic": topic, "partition": each.topic_partition.partition}, value
+
+
+PAGES: Final = [Page("GET", "/metrics", show_metrics)]

@@ -1,0 +1,21 @@
+"""Follows all groups from poll to poll: their lag in seconds, and whether they move."""
+
+from ottla.client.cluster import Cluster
+from ottla.overview.explanations.movement import LONG_WATCH_MS, moved
+from ottla.overview.explanations.questions import Watched
+from ottla.overview.groups import GroupsState, fetch_groups
+from ottla.overview.lag_times import LagTimes
+
+
+class GroupTracker:
+    """What one user's polls have shown about groups."""
+
+    def __init__(self) -> None:
+        self.watched = Watched(GroupsState([], is_one=False, now_ms=0), {})
+        self._lag_times = LagTimes()
+
+    async def poll(self, cluster: Cluster) -> GroupsState:
+        """Raises KafkaError."""
+        state = await self._lag_times.added_to(cluster, await fetch_groups(cluster, None))
+        self.watched = Watched(state, moved(self.watched.movements, state, LONG_WATCH_MS))
+        return state

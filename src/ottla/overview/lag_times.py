@@ -1,0 +1,134 @@
+"""Keeps the lag of all groups in seconds up to date, at a cost that does not grow with their number.
+
+The lag is the age of the first record that a group has not processed. Its timestamp is read once for each
+position. If there are more positions than time allows, the ends of the last minute give an estimate.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import Iterator, Mapping
+from itertools import zip_longest
+from typing import Final, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.record_times import record_time
+from ottla.overview.brokers import call_once
+from ottla.overview.groups import GroupProgress, GroupsState, Progress
+from ottla.protocol.errors import AuthorizationFailed, KafkaError
+from ottla.protocol.ids import TopicPartition
+
+_READS_MAX: Final = 200
+_READING_S: Final = 0.2
+_SAMPLES: Final = 13
+_SAMPLE_STEP_MS: Final = 4_000
+_DENIED_MS: Final = 600_000
+"""Brokers log each refusal, so a topic that the user may not read is left alone for this time."""
+_Place = tuple[TopicPartition, int]
+"""A partition and an offset."""
+
+
+class _Read(NamedTuple):
+    """The timestamp of the first record at an offset. None if only markers of transactions follow."""
+
+    written_ms: int | None
+    end: int
+
+
+class LagTimes:
+    """Remembers the timestamps at the positions of groups, and recent ends of partitions."""
+
+    def __init__(self) -> None:
+        self._reads: dict[_Place, _Read] = {}
+        self._ends: deque[tuple[int, Mapping[TopicPartition, int]]] = deque(maxlen=_SAMPLES)
+        self._denied_ms: dict[str, int] = {}
+        self._failed: set[_Place] = set()
+
+    async def added_to(self, cluster: Cluster, state: GroupsState) -> GroupsState:
+        """Return the state with `behind_ms` in each partition, as far as it is known."""
+        wanted = dict(_places(state))
+        self._forget(wanted, state.now_ms)
+        await self._read(cluster, state, wanted)
+        ends = {
+            name: at.end
+            for each in state.groups
+            for name, at in each.partitions.items()
+            if at.end is not None
+        }
+        groups = [self._with_ages(each, state.now_ms) for each in state.groups]
+        if not self._ends or abs(state.now_ms - self._ends[-1][0]) >= _SAMPLE_STEP_MS:
+            self._ends.append((state.now_ms, ends))
+        return state._replace(groups=groups)
+
+    def _forget(self, wanted: Mapping[_Place, int], now_ms: int) -> None:
+        """A longer log can have a record after markers. A shorter one was truncated or created again."""
+        self._reads = {
+            place: read
+            for place, read in self._reads.items()
+            if place in wanted
+            and (wanted[place] == read.end or (wanted[place] > read.end and read.written_ms is not None))
+        }
+        self._failed &= wanted.keys()
+        self._denied_ms = {
+            topic: at_ms for topic, at_ms in self._denied_ms.items() if now_ms - at_ms < _DENIED_MS
+        }
+
+    async def _read(self, cluster: Cluster, state: GroupsState, wanted: Mapping[_Place, int]) -> None:
+        """Read first where no estimate is possible, and last where a read has failed."""
+        loop = asyncio.get_running_loop()
+        deadline_s = loop.time() + _READING_S
+        oldest = self._ends[0][1] if self._ends else {}
+        unread = [
+            place for place in wanted if place not in self._reads and place[0].topic not in self._denied_ms
+        ]
+        unread.sort(key=lambda place: (place in self._failed, oldest.get(place[0], place[1] + 1) <= place[1]))
+        for name, offset in unread[:_READS_MAX]:
+            leader = cluster.view.leader(name)
+            if (
+                loop.time() < deadline_s
+                and leader in state.brokers.responding
+                and name.topic not in self._denied_ms
+            ):
+                try:
+                    written_ms = await call_once(cluster, record_time(leader, name, offset))
+                except AuthorizationFailed:
+                    self._denied_ms[name.topic] = state.now_ms
+                except KafkaError:  # the age stays unknown
+                    self._failed.add((name, offset))
+                else:
+                    self._reads[name, offset] = _Read(written_ms, wanted[name, offset])
+
+    def _with_ages(self, group: GroupProgress, now_ms: int) -> GroupProgress:
+        ages = {
+            name: at._replace(behind_ms=self._age_ms(name, at, now_ms))
+            for name, at in group.partitions.items()
+        }
+        return group._replace(partitions=ages)
+
+    def _age_ms(self, name: TopicPartition, progress: Progress, now_ms: int) -> int | None:
+        if not progress.lag or progress.end is None:
+            return 0 if progress.lag == 0 else None
+        offset = progress.end - progress.lag
+        if (read := self._reads.get((name, offset))) is not None:
+            return 0 if read.written_ms is None else max(0, now_ms - read.written_ms)
+        later_ms, later_end = now_ms, progress.end
+        for at_ms, ends in reversed(self._ends):
+            if (end := ends.get(name)) is None:
+                continue
+            if end <= offset:
+                return max(0, now_ms - at_ms - (later_ms - at_ms) * (offset + 1 - end) // (later_end - end))
+            later_ms, later_end = at_ms, end
+        return None
+
+
+def _places(state: GroupsState) -> Iterator[tuple[_Place, int]]:
+    """Yield the positions that have a lag, with their ends: first the largest lag of each group."""
+    by_group = [
+        sorted(
+            ((at.lag, name, at.end) for name, at in each.partitions.items() if at.lag and at.end),
+            reverse=True,
+        )
+        for each in state.groups
+    ]
+    for rank in zip_longest(*filter(None, by_group)):
+        for lag, name, end in filter(None, rank):
+            yield (name, end - lag), end

@@ -1,0 +1,104 @@
+"""Plans new offsets for a group, and applies exactly such a plan."""
+
+from collections.abc import Sequence
+from typing import Literal, NamedTuple
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.groups import GroupType
+from ottla.client.core.admin.offsets import EARLIEST, LATEST
+from ottla.client.core.admin.share_groups import alter_share_offsets
+from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.client.groups import alter_offsets
+from ottla.overview.brokers import Brokers, call_or_none, known_offsets
+from ottla.overview.groups import GroupProgress, fetch_groups
+from ottla.overview.text import Text
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
+
+
+class Target(NamedTuple):
+    """Where to go. `value` is a time in ms since 1970, an offset, or a number of records to skip."""
+
+    kind: Literal["earliest", "latest", "time", "offset", "shift"]
+    value: int = 0
+
+
+class Move(NamedTuple):
+    """The change of one offset. `before` is None if the group has none."""
+
+    partition: TopicPartition
+    before: int | None
+    after: int
+
+
+class Plan(NamedTuple):
+    """The new offsets of a group, and the ends of their partitions."""
+
+    moves: list[Move]
+    ends: dict[TopicPartition, int]
+    left_out: list[TopicPartition]
+    """Partitions without a leader that answers, or without an offset to shift."""
+
+
+async def input_topics(cluster: Cluster, group: GroupProgress) -> list[str]:
+    """Return the topics of a group, except those that a Streams application writes for itself."""
+    described = None
+    if group.listing.type is GroupType.STREAMS:
+        described = await call_or_none(cluster, describe_streams_group(group.listing.id))
+    internal = (
+        {topic for each in described.subtopologies for topic in each.repartition_topics}
+        if described
+        else set()
+    )
+    return [topic for topic in group.topics if topic not in internal]
+
+
+async def plan_reset(
+    cluster: Cluster,
+    brokers: Brokers,
+    group: GroupProgress,
+    partitions: Sequence[TopicPartition],
+    target: Target,
+) -> Plan:
+    """Compute the new offsets. Each lies between the start and the end of its partition."""
+    starts = await known_offsets(cluster, brokers, partitions, EARLIEST)
+    ends = await known_offsets(cluster, brokers, partitions, LATEST)
+    before = {name: at.committed for name, at in group.partitions.items() if at.committed is not None}
+    match target.kind:
+        case "earliest":
+            wanted = starts
+        case "latest":
+            wanted = ends
+        case "offset":
+            wanted = dict.fromkeys(partitions, target.value)
+        case "shift":
+            wanted = {name: offset + target.value for name, offset in before.items()}
+        case "time":
+            found = await known_offsets(cluster, brokers, ends, max(0, target.value))
+            wanted = {name: ends[name] if offset < 0 else offset for name, offset in found.items()}
+    known = wanted.keys() & starts.keys() & ends.keys()
+    moves = [
+        Move(name, before.get(name), max(starts[name], min(wanted[name], ends[name])))
+        for name in sorted(known)
+    ]
+    return Plan(moves, ends, [name for name in partitions if name not in known])
+
+
+async def apply_reset(cluster: Cluster, name: str, moves: Sequence[Move]) -> None:
+    """Set the offsets, unless they have moved since the plan. Raises ApiError, CallTimedOut, NotFound."""
+    (group,) = (await fetch_groups(cluster, name)).groups
+    if group.error is not None:
+        raise ApiError(
+            ErrorCode.INVALID_REQUEST, Text("The coordinator answered: {error}", error=group.error)
+        )
+    if group.members != ():
+        raise ApiError(ErrorCode.NON_EMPTY_GROUP, Text("The group has members. Stop them first."))
+    committed = {partition: at.committed for partition, at in group.partitions.items()}
+    if any(committed.get(each.partition) != each.before for each in moves):
+        text = Text("The offsets of the group have changed since the preview. Make a new preview.")
+        raise ApiError(ErrorCode.INVALID_REQUEST, text)
+    offsets = {each.partition: each.after for each in moves}
+    if group.listing.type is GroupType.SHARE:
+        await cluster.call(alter_share_offsets(name, offsets))
+    else:
+        await alter_offsets(cluster, name, offsets)

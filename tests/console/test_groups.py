@@ -1,0 +1,127 @@
+"""The pages of groups, and the lag for Prometheus."""
+
+import html
+import re
+import time
+from collections.abc import Iterator
+from datetime import UTC, datetime
+
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+
+from ottla.client.blocking import Admin, Consumer, Producer
+from ottla.protocol.ids import TopicPartition
+from ottla.testing import Kafka
+from tests.console.conftest import Audit
+from tests.support.console import Shown, Visitor, console
+
+HOUR_AGO_S = int(time.time()) - 3_600
+
+
+@pytest.fixture
+def admin(kafka: Kafka) -> Iterator[Admin]:
+    with Admin(bootstrap_servers=kafka.bootstrap) as opened:
+        yield opened
+
+
+@pytest.fixture
+def name(kafka: Kafka, admin: Admin) -> str:
+    """A topic with ten messages from an hour ago, one a second, and a group of its name at offset 4."""
+    topic = kafka.topic()
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for second in range(10):
+            producer.enqueue(topic, b"x", timestamp_ms=(HOUR_AGO_S + second) * 1000)
+    admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 4})
+    return topic
+
+
+def plan_of(shown: Shown) -> str:
+    return html.unescape(re.findall(r'name="plan" value="(.*?)"', shown.html)[0])
+
+
+def offset_of(admin: Admin, name: str) -> int:
+    return admin.fetch_group_offsets(name)[TopicPartition(name, 0)].offset
+
+
+def test_a_group_is_found_by_its_topic_with_its_lag_in_messages_and_time(visitor: Visitor, name: str) -> None:
+    assert f"{name} No members 6 60 min 0 Classic" in visitor.get("/groups", q=name).text
+    assert "Nothing matches." in visitor.get("/groups", q=name, kind="Share").text
+    assert "It has no members, and 6 records wait." in visitor.get(f"/topics/{name}/why").text
+
+
+def test_each_target_of_a_reset_stays_within_the_partition(visitor: Visitor, name: str) -> None:
+    seventh = datetime.fromtimestamp(HOUR_AGO_S + 7, UTC).replace(tzinfo=None).isoformat()
+    for query, offset in (
+        ({"to": "earliest"}, 0),
+        ({"to": "latest"}, 10),
+        ({"to": "offset", "offset": "99"}, 10),
+        ({"to": "shift", "shift": "-1"}, 3),
+        ({"to": "shift", "shift": "-9"}, 0),
+        ({"to": "time", "time": seventh}, 7),
+        ({"to": "time", "time": "2999-01-01T00:00"}, 10),
+    ):
+        assert plan_of(visitor.get(f"/groups/{name}/offsets", **query)) == f"{name}:0:4:{offset}", query
+
+
+def test_a_reset_applies_the_preview_although_more_was_written(
+    visitor: Visitor, kafka: Kafka, admin: Admin, audit: Audit, name: str
+) -> None:
+    plan = plan_of(visitor.get(f"/groups/{name}/offsets", to="latest"))
+    kafka.produce(name, b"later")
+    assert visitor.post(f"/groups/{name}/offsets", plan=plan).status == 303
+    assert offset_of(admin, name) == 10
+    (entry,) = audit()
+    assert (entry["action"], entry["offsets"]) == ("group.reset", {f"{name}-0": [4, 10]})
+
+
+def test_a_preview_is_void_once_the_group_has_moved(visitor: Visitor, admin: Admin, name: str) -> None:
+    plan = plan_of(visitor.get(f"/groups/{name}/offsets", to="earliest"))
+    admin.alter_group_offsets(name, {TopicPartition(name, 0): 5})
+    assert "have changed since the preview" in visitor.post(f"/groups/{name}/offsets", plan=plan).text
+    assert offset_of(admin, name) == 5
+
+
+def test_a_group_with_members_is_neither_reset_nor_deleted(visitor: Visitor, kafka: Kafka, name: str) -> None:
+    with Consumer(name, bootstrap_servers=kafka.bootstrap, group_id=name, enable_auto_commit=False) as member:
+        next(member)
+        assert "Stop them first." in visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:4:0").text
+        assert "Stop them first." in visitor.post(f"/groups/{name}/delete", name=name).text
+
+
+def test_bad_input_is_refused_with_advice(visitor: Visitor, name: str) -> None:
+    path = f"/groups/{name}/offsets"
+    assert "Enter a date and a time." in visitor.get(path, to="time", time="noon").text
+    assert "must be a whole number" in visitor.get(path, to="shift", shift="1e9").text
+    assert "no such partition" in visitor.get(path, to="latest", partition=3).text
+    assert [visitor.post(path, plan=plan).status for plan in ("", f"{name}:0:4:-1", f"{name}:9::0")] == [
+        400,
+        400,
+        404,
+    ]
+    assert visitor.get("/groups/nobody").status == visitor.get(f"/groups/{name}/topology").status == 404
+
+
+def test_a_read_only_console_changes_no_group(kafka: Kafka, name: str) -> None:
+    with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
+        assert "Reset offsets" not in visitor.get(f"/groups/{name}").text
+        assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:4:0").status == 403
+
+
+def samples(visitor: Visitor, topic: str) -> dict[str, float]:
+    families = text_string_to_metric_families(visitor.get("/metrics").html)
+    return {
+        each.name: each.value
+        for family in families
+        for each in family.samples
+        if each.labels.get("topic") == topic
+    }
+
+
+def test_prometheus_gets_the_lag_in_records_and_seconds(visitor: Visitor, name: str) -> None:
+    assert samples(visitor, name) == {
+        "kafka_consumergroup_lag": 6,
+        "kafka_consumergroup_current_offset": 4,
+        "kafka_consumergroup_group_lag_seconds": pytest.approx(time.time() - HOUR_AGO_S - 4, abs=30),
+        "kafka_topic_partition_current_offset": 10,
+        "kafka_topic_partition_oldest_offset": 0,
+    }

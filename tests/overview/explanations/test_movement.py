@@ -1,0 +1,29 @@
+"""When a group counts as standing still."""
+
+from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
+from ottla.overview.explanations.movement import Movements, moved
+from ottla.overview.group_coordinator import Member
+from ottla.overview.groups import GroupProgress, GroupsState, Progress
+from tests.overview.states import ORDERS
+
+READER = (Member("m", "reader", "host"),)
+
+
+def standstill_s(*looks: Progress) -> int:
+    """Return the standstill after looks at the group that are a second apart."""
+    movements: Movements = {}
+    for second, progress in enumerate(looks):
+        listing = GroupListing("ward", "consumer", GroupType.CLASSIC, GroupState.STABLE)
+        group = GroupProgress(listing, ("m",), {ORDERS: progress})
+        movements = moved(movements, GroupsState([group], is_one=True, now_ms=second * 1000))
+    return movements["ward"].standstill_ms(ORDERS, looks[-1], (len(looks) - 1) * 1000) // 1000
+
+
+def test_new_records_do_not_end_a_standstill_but_a_commit_does() -> None:
+    assert standstill_s(Progress(2, 5, 3, READER), Progress(2, 6, 4, READER), Progress(2, 7, 5, READER)) == 2
+    assert standstill_s(Progress(2, 5, 3, READER), Progress(2, 5, 3, READER), Progress(3, 5, 2, READER)) == 0
+
+
+def test_the_time_without_records_or_without_a_member_does_not_count() -> None:
+    assert standstill_s(Progress(2, 2, 0, READER), Progress(2, 2, 0, READER), Progress(2, 5, 3, READER)) == 0
+    assert standstill_s(Progress(2, 5, 3, ()), Progress(2, 5, 3, ()), Progress(2, 5, 3, READER)) == 0

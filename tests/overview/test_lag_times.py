@@ -1,0 +1,47 @@
+"""The lag of all groups in seconds."""
+
+import asyncio
+
+import pytest
+
+from ottla.client.groups import alter_offsets
+from ottla.client.producer import Producer
+from ottla.overview import lag_times
+from ottla.overview.groups import fetch_groups
+from ottla.overview.lag_times import LagTimes
+from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
+
+
+async def behind_ms(cluster: SmallCluster, times: LagTimes) -> int | None:
+    (group,) = (await times.added_to(cluster.client, await fetch_groups(cluster.client, None))).groups
+    return group.behind_ms
+
+
+def test_the_marker_of_a_transaction_is_no_lag_but_the_next_record_is() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        settings, times = cluster.members.settings("writer"), LagTimes()
+        async with Producer(transactional_id="t", **settings) as producer, producer.transaction():
+            await producer.send(ORDERS.topic, b"x")
+        await alter_offsets(cluster.client, "ward", {ORDERS: 1})
+        await asyncio.sleep(1)
+        assert await behind_ms(cluster, times) == 0
+        await cluster.produce(1)
+        await asyncio.sleep(2)
+        assert await behind_ms(cluster, times) == pytest.approx(2_000, abs=500)
+
+    in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
+
+
+def test_without_reading_a_record_its_age_follows_from_earlier_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def check(cluster: SmallCluster) -> None:
+        times = LagTimes()
+        await cluster.produce(10)
+        await alter_offsets(cluster.client, "ward", {ORDERS: 5})
+        assert await behind_ms(cluster, times) is None
+        await cluster.produce(10)
+        await alter_offsets(cluster.client, "ward", {ORDERS: 14})
+        await asyncio.sleep(4)
+        assert await behind_ms(cluster, times) == pytest.approx(2_000, abs=500)
+
+    monkeypatch.setattr(lag_times, "_READS_MAX", 0)
+    in_a_cluster(check)
