@@ -107,6 +107,7 @@ async def _groups(cluster: Cluster) -> list[str]:
 _VALUES_AFTER: Final[dict[str, _NameFetcher]] = {
     "--topic": _topics,
     "topics": _topics,
+    "tail": _topics,
     "--group": _groups,
     "groups": _groups,
     "group": _groups,

@@ -3,7 +3,8 @@
 import asyncio
 import json
 import sys
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Any, Final, Generic, TypeVar
 
@@ -51,28 +52,30 @@ def show(overview: Overview[State], arguments: list[str]) -> int:
         return 0
     try:
         options = parse(arguments, named=overview.named)
-        state = asyncio.run(_watch(overview, options))
     except UsageError as error:
         return usage_error(overview.command, error)
-    except (CallTimedOut, Disconnected):
-        sys.stderr.write(
-            f"No broker answers at {options.bootstrap}. "
-            f"To name another: {ottla_command(overview.command, 'HOST:PORT')}\n"
-            f"To find out why: {ottla_command('doctor', options.bootstrap.partition(',')[0])}\n"
-        )
-        return 1
-    except NotFound as error:
-        print(error, "\n".join(map(suggestion_text, error.suggestions)), file=sys.stderr)
-        return 1
-    except UnreadableFile as error:
-        sys.stderr.write(f"ottla {overview.command}: {error.sentence}\n")
-        return 1
-    except (ApiError, ConfigException, Failure, UnsupportedVersion) as error:
-        sys.stderr.write(f"ottla {overview.command}: {error}\n")
-        return 1
+    try:
+        return run_reporting(overview.command, options.bootstrap, _watch(overview, options))
     except KeyboardInterrupt:
         return 0 if options.interval_s is not None else 130
-    return _PROBLEMS if overview.has_problems(state) else 0
+
+
+def run_reporting(command: str, bootstrap: str, work: Coroutine[Any, Any, int]) -> int:
+    """Return the exit code of `work`, or print why it has failed and return 1."""
+    try:
+        return asyncio.run(work)
+    except (CallTimedOut, Disconnected):
+        sys.stderr.write(
+            f"No broker answers at {bootstrap}. To name another: {ottla_command(command, 'HOST:PORT')}\n"
+            f"To find out why: {ottla_command('doctor', bootstrap.partition(',')[0])}\n"
+        )
+    except NotFound as error:
+        print(error, "\n".join(map(suggestion_text, error.suggestions)), file=sys.stderr)
+    except UnreadableFile as error:
+        sys.stderr.write(f"ottla {command}: {error.sentence}\n")
+    except (ApiError, ConfigException, Failure, UnsupportedVersion) as error:
+        sys.stderr.write(f"ottla {command}: {error}\n")
+    return 1
 
 
 def usage_error(command: str, error: UsageError) -> int:
@@ -89,25 +92,30 @@ def suggestion_text(suggestion: Suggestion | None, separator: str = " ") -> str:
     return f"{text}{separator}{ottla_command(*command)}" if command else text
 
 
-async def _watch(overview: Overview[State], options: OverviewOptions) -> State:
+@asynccontextmanager
+async def connected(command: str, bootstrap: str, config: str | None) -> AsyncIterator[Cluster]:
+    """Connect with the properties in the file `config`."""
     from ottla.cli.shared.client_properties import ClientProperties, read_properties
     from ottla.cli.shared.cluster_connection import addresses_of
 
-    properties = _TIMEOUTS | ({} if options.config is None else read_properties(options.config))
-    cluster = Cluster(
-        addresses_of(options.bootstrap), ClientProperties(properties).settings(f"ottla-{overview.command}")
-    )
+    properties = _TIMEOUTS | ({} if config is None else read_properties(config))
+    cluster = Cluster(addresses_of(bootstrap), ClientProperties(properties).settings(f"ottla-{command}"))
     try:
         await cluster.channel(ANYONE)  # fails immediately if no broker listens, while a call would retry
+        yield cluster
+    finally:
+        await cluster.close()
+
+
+async def _watch(overview: Overview[State], options: OverviewOptions) -> int:
+    async with connected(overview.command, options.bootstrap, options.config) as cluster:
         while True:
             state = await overview.fetch_state(cluster, options.name)
             sys.stdout.write(_text(overview, state, options))
             sys.stdout.flush()
             if options.interval_s is None:
-                return state
+                return _PROBLEMS if overview.has_problems(state) else 0
             await asyncio.sleep(options.interval_s)
-    finally:
-        await cluster.close()
 
 
 def _text(overview: Overview[State], state: State, options: OverviewOptions) -> str:

@@ -1,0 +1,110 @@
+"""Finds the matching records in what one fetch has returned for a partition."""
+
+from collections import deque
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.client.core.consumer.record import RawRecord
+from ottla.overview.records.cursor import SPAN_MAX, Range
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import batches
+from ottla.protocol.wire.messages.fetch_response import PartitionData
+
+_DECODED_BYTES_MAX: Final = 2**23
+"""Of one chunk. Compressed batches can be far larger than the response."""
+_RECORD_BYTES: Final = 200
+"""The memory of a record without its content, and as much for each header."""
+
+
+class Chunk(NamedTuple):
+    """The examined records at the near end of a range."""
+
+    hits: deque[RawRecord]
+    """In the order of reading."""
+    rest: Range
+    """What is unread after all hits."""
+
+
+class Sieve(NamedTuple):
+    """What a step looks for."""
+
+    matching: Callable[[list[RawRecord]], list[RawRecord]]
+    limit: int
+    is_committed_only: bool
+
+
+def weight(records: "list[RawRecord] | deque[RawRecord]") -> int:
+    """Return about the bytes that records take in memory."""
+    total = _RECORD_BYTES * len(records)
+    for each in records:
+        total += len(each.key or b"") + len(each.value or b"")
+        for name, value in each.headers:
+            total += _RECORD_BYTES + len(name) + len(value or b"")
+    return total
+
+
+def backwards_offset(unread: Range) -> int:
+    """Return the offset to fetch for the newest records of a range."""
+    return max(unread.low, unread.high - unread.span)
+
+
+def sift_forwards(partition: TopicPartition, data: PartitionData, unread: Range, sieve: Sieve) -> Chunk:
+    """Examine a response for `unread.low`. Raises CorruptBatch, InvalidRecord."""
+    fetched = FetchedPartition(
+        partition, data, unread.low, read_committed=sieve.is_committed_only, check_crcs=True
+    )
+    hits, decoded, next_ms = deque[RawRecord](), 0, unread.next_ms
+    while len(hits) < sieve.limit and decoded < _DECODED_BYTES_MAX and fetched.position < unread.high:
+        if not (records := _below(fetched.next_records(), unread.high)):
+            break
+        hits += sieve.matching(records)
+        decoded, next_ms = decoded + weight(records), records[-1].timestamp
+    return Chunk(hits, Range(min(fetched.position, unread.high), unread.high, next_ms))
+
+
+def sift_backwards(
+    partition: TopicPartition, data: PartitionData, unread: Range, sieve: Sieve, bytes_max: int
+) -> Chunk:
+    """Examine a response for `backwards_offset`. Raises CorruptBatch, InvalidRecord.
+
+    Kafka reads only forwards. If the response ends before `unread.high`, it is useless, and the span shrinks.
+    If it has room left, for example after compaction, the span grows.
+    """
+    offset, headers = backwards_offset(unread), [header for _, header in batches(data.records or b"")]
+    if not headers:
+        return Chunk(deque(), unread)
+    if headers[-1].last_offset + 1 < unread.high:
+        return _with_shorter_span(unread, headers[-1].last_offset + 1 - offset)
+    low = max(unread.low, min(offset, headers[0].base_offset))
+    fetched = FetchedPartition(partition, data, low, read_committed=sieve.is_committed_only, check_crcs=True)
+    hits, decoded, next_ms = deque[RawRecord](maxlen=sieve.limit), 0, unread.next_ms
+    while fetched.position < unread.high:
+        if decoded > _DECODED_BYTES_MAX and fetched.position > headers[0].last_offset + 1:
+            return _with_shorter_span(unread, fetched.position - offset)
+        if not (records := _below(fetched.next_records(), unread.high)):
+            break
+        hits.extendleft(sieve.matching(records))
+        next_ms = next_ms if decoded else records[0].timestamp
+        decoded += weight(records)
+    if len(hits) == sieve.limit:
+        return Chunk(hits, Range(unread.low, hits[-1].offset, hits[-1].timestamp, unread.span))
+    used = sum(each.size for each in headers if each.base_offset < unread.high)
+    room = min(bytes_max // max(used, 1), _DECODED_BYTES_MAX // max(decoded, 1), 16)
+    span = min(SPAN_MAX, _power_of_two(unread.span * max(1, room * 3 // 4)))
+    return Chunk(hits, Range(unread.low, low, next_ms, span))
+
+
+def _with_shorter_span(unread: Range, covered: int) -> Chunk:
+    span = _power_of_two(min(covered, unread.span // 2))
+    return Chunk(deque(), Range(unread.low, unread.high, unread.next_ms, span))
+
+
+def _power_of_two(number: int) -> int:
+    """Round down, to at least 1."""
+    return 1 << (max(number, 1).bit_length() - 1)
+
+
+def _below(records: list[RawRecord], high: int) -> list[RawRecord]:
+    is_within = not records or records[-1].offset < high
+    return records if is_within else [each for each in records if each.offset < high]

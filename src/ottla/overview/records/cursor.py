@@ -1,0 +1,71 @@
+"""What is left to read of a topic. The caller keeps it between steps, so a server needs no state."""
+
+import zlib
+from base64 import urlsafe_b64decode, urlsafe_b64encode
+from typing import Annotated, Final, Self
+
+from msgspec import Meta, MsgspecError, Struct, msgpack
+
+from ottla.overview.text import Text
+
+SPAN_MAX: Final = 2**40
+_BYTES_MAX: Final = 2**23
+_Offset = Annotated[int, Meta(ge=0, le=2**63 - 1)]
+
+
+class Refused(Exception):
+    """The request is invalid. The only argument is a `Text` without the content of a stored record."""
+
+    @property
+    def text(self) -> Text:
+        text: Text = self.args[0]
+        return text
+
+
+class Range(Struct, array_like=True):
+    """The unread offsets of a partition: from `low` to before `high`."""
+
+    low: _Offset
+    high: _Offset
+    next_ms: int | None = None
+    """Estimated timestamp of the next record. The partitions are merged by it."""
+    span: Annotated[int, Meta(ge=1, le=SPAN_MAX)] = 64
+    """How many offsets to fetch when reading backwards. A power of two, which hides the sizes of records."""
+
+    @property
+    def size(self) -> int:
+        return max(0, self.high - self.low)
+
+
+class Cursor(Struct, array_like=True):
+    """The position of a reader in each partition."""
+
+    topic_id: bytes
+    is_backwards: bool
+    is_committed_only: bool
+    ranges: dict[Annotated[int, Meta(ge=0, lt=2**31)], Range]
+    opened_ms: _Offset
+    """A live reader starts at this time in partitions that appear later."""
+    total: _Offset = 0
+    """The number of offsets at the start."""
+
+    @property
+    def remaining(self) -> int:
+        return sum(each.size for each in self.ranges.values())
+
+    @property
+    def progress(self) -> float:
+        """From 0 to 1."""
+        return max(0, 1 - self.remaining / self.total) if self.total else 1
+
+    def to_text(self) -> str:
+        return urlsafe_b64encode(zlib.compress(msgpack.encode(self), 1)).decode()
+
+    @classmethod
+    def from_text(cls, text: str) -> Self:
+        """Raises Refused."""
+        try:
+            data = zlib.decompressobj().decompress(urlsafe_b64decode(text), _BYTES_MAX)
+            return msgpack.decode(data, type=cls)
+        except (ValueError, zlib.error, MsgspecError):
+            raise Refused(Text("The position in the topic is invalid. Start again.")) from None

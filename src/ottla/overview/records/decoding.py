@@ -1,0 +1,209 @@
+"""Recognizes the format of keys, values and headers, and masks them.
+
+Display, search and export get only what this module returns. Of a masked topic, that has no stored bytes,
+no sizes, and no errors that depend on the content.
+"""
+
+import json as standard_json
+import re
+from typing import Any, Final, Literal, NamedTuple
+
+from msgspec import MsgspecError, Raw, json
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
+from ottla.client.serde import RegistryError
+from ottla.overview.records.masking import MASK, Mask, Unmaskable
+from ottla.overview.records.registered import NoSchema, Schemas, tree_of
+from ottla.overview.text import Text
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.message import Message
+
+Format = Literal["JSON", "Avro", "Protobuf", "JSON Schema", "HL7", "text", "binary", "masked"]
+_FORMATS: Final[dict[str, Format]] = {"AVRO": "Avro", "PROTOBUF": "Protobuf", "JSON": "JSON Schema"}
+_JSON_START: Final = re.compile(rb"\s*[\[{]").match
+_HL7_START: Final = re.compile(rb"(\xef\xbb\xbf)?\s*MSH[^\w\s]{3}").match
+_CONTROL: Final = re.compile(rb"[\x00-\x08\x0e-\x1a]").search
+_ID_MAX: Final = 2**24
+"""Binary data that begins with a zero rarely looks like a lower id."""
+_PARSED_BYTES_MAX: Final = 2**20
+"""Larger HL7 is not parsed to find its character set."""
+_check_json: Final = json.Decoder(Raw).decode
+
+
+class Content(NamedTuple):
+    """A key, a value or the value of a header."""
+
+    format: Format
+    text: str
+    """Empty for binary data."""
+    data: bytes | None = None
+    """The stored bytes. None in a masked topic, except for binary data that no rule concerns."""
+    schema_id: int | str | None = None
+    problem: Text | None = None
+    """Why the data is not decoded."""
+
+    @property
+    def is_json(self) -> bool:
+        return self.format in ("JSON", "Avro", "Protobuf", "JSON Schema")
+
+    @property
+    def number(self) -> int | None:
+        """Binary data as Kafka's serializers for integers write it."""
+        is_number = self.format == "binary" and self.data is not None and len(self.data) in (4, 8)
+        return int.from_bytes(self.data or b"", signed=True) if is_number else None
+
+
+class Shown(NamedTuple):
+    """A record for people. None is a null key or value."""
+
+    partition: int
+    offset: int
+    timestamp_ms: int
+    key: Content | None
+    value: Content | None
+    headers: tuple[tuple[str, Content | None], ...]
+    size: int | None
+    """Of key and value. None in a masked topic."""
+
+
+_MASKED: Final = Content("masked", MASK)
+_UNMASKABLE: Final = _MASKED._replace(
+    problem=Text("It is hidden entirely, because the masking rules can't be applied to it.")
+)
+
+
+class Decoder:
+    """Decodes the records of one topic. Its calls can block while they wait for the registry."""
+
+    def __init__(self, schemas: Schemas, mask: Mask | None = None) -> None:
+        self._schemas, self.mask = schemas, mask
+        self._fields = mask if mask is not None and mask.has_fields else None
+
+    def show(self, record: RawRecord) -> Shown:
+        size = None if self.mask else len(record.key or b"") + len(record.value or b"")
+        key, value, headers = self.key(record), self.value(record), self.headers(record)
+        return Shown(record.partition, record.offset, record.timestamp, key, value, headers, size)
+
+    def key(self, record: RawRecord) -> Content | None:
+        if record.key is None:
+            return None
+        if self.mask and self.mask.hides_key:
+            return _MASKED
+        return self._decode(record.key, _id_in(record, KEY_HEADER), needs_fields=False)
+
+    def value(self, record: RawRecord) -> Content | None:
+        if record.value is None:
+            return None
+        if self.mask and self.mask.hides_value:
+            return _MASKED
+        return self._decode(record.value, _id_in(record, VALUE_HEADER), needs_fields=True)
+
+    def headers(self, record: RawRecord) -> tuple[tuple[str, Content | None], ...]:
+        return tuple((name, self._header(name, data)) for name, data in record.headers)
+
+    def schema_text(self, prefix: bytes) -> str | None:
+        """Return the texts that decoding can add to data with this id, or None if they are not known."""
+        if (id_ := _plausible(split_id(prefix)[0])) is None:
+            return ""
+        try:
+            schema = self._schemas.find(id_)
+        except NoSchema:
+            return None
+        text = " ".join([schema.text, *(each for _, each in schema.dependencies())])
+        has_base64 = schema.kind == "PROTOBUF" and re.search("(?i)bytes|protobuf.any", text)
+        return None if has_base64 else "" if schema.kind == "JSON" else text
+
+    def _header(self, name: str, data: bytes | None) -> Content | None:
+        if self.mask and self.mask.hides_header(name):
+            return _MASKED
+        return None if data is None else self._plain(data, needs_fields=False)
+
+    def _decode(self, data: bytes, id_: int | str | None, *, needs_fields: bool) -> Content:
+        """`needs_fields`: in a masked topic, plain text is hidden."""
+        start = 0
+        if id_ is None and data[:1] == b"\0":
+            id_, start = split_id(data)
+            id_ = _plausible(id_)
+        if id_ is None:
+            return self._plain(data, needs_fields=needs_fields)
+        try:
+            return self._registered(id_, data, start)
+        except Unmaskable:
+            return _UNMASKABLE
+        except NoSchema as error:
+            if self._fields and not error.is_about_id:
+                return _MASKED._replace(problem=error.text)
+            problem = error.text
+        except (ValueError, MsgspecError, RecursionError, RegistryError):
+            problem = Text("It does not match its schema.")
+        return _UNMASKABLE if self._fields else Content("binary", "", data, problem=problem)
+
+    def _registered(self, id_: int | str, data: bytes, start: int) -> Content:
+        schema, content, mask = self._schemas.find(id_), data[start:], self._fields
+        if schema.kind != "JSON":
+            tree = tree_of(schema, content)
+            text = mask.in_tree(tree) if mask else _to_json(tree)
+        elif mask:
+            text = mask.in_json(content)
+        else:
+            _check_json(content)
+            text = content.decode()
+        return Content(_FORMATS[schema.kind], text, None if self.mask else data, id_)
+
+    def _plain(self, data: bytes, *, needs_fields: bool) -> Content:
+        mask = self._fields
+        if mask is None:
+            format_, text = _recognize(data)
+            return Content(format_, text, data if format_ == "binary" or not self.mask else None)
+        try:
+            if needs_fields and _JSON_START(data):
+                return Content("JSON", mask.in_json(data))
+            format_, text = _recognize(data)
+            if format_ == "HL7":
+                return Content("HL7", mask.in_hl7(text))
+        except Unmaskable:
+            return _UNMASKABLE
+        if needs_fields or format_ == "binary":
+            return _UNMASKABLE
+        text = mask.in_text(text)
+        return _UNMASKABLE if text == MASK else Content(format_, text)
+
+
+def _recognize(data: bytes) -> tuple[Format, str]:
+    if _HL7_START(data):
+        try:
+            if not data.isascii() and len(data) < _PARSED_BYTES_MAX:
+                return "HL7", Message.parse(data).to_text()
+        except Hl7Error:
+            pass
+        return "HL7", data.decode(errors="replace")
+    try:
+        text = data.decode()
+    except UnicodeError:
+        return "binary", ""
+    if _JSON_START(data):
+        try:
+            _check_json(data)
+        except (MsgspecError, RecursionError):
+            pass
+        else:
+            return "JSON", text
+    return ("binary", "") if _CONTROL(data) else ("text", text)
+
+
+def _plausible(id_: int | str | None) -> int | str | None:
+    return None if isinstance(id_, int) and not 0 < id_ < _ID_MAX else id_
+
+
+def _id_in(record: RawRecord, header: str) -> int | str | None:
+    for name, data in record.headers:
+        if name == header:
+            return split_id(data or b"")[0]
+    return None
+
+
+_to_json: Any = standard_json.JSONEncoder(
+    separators=(",", ":"), ensure_ascii=False, default=lambda each: each.decode("latin-1")
+).encode
+"""Avro's JSON has bytes as Latin-1."""

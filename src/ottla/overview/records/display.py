@@ -1,0 +1,86 @@
+"""Lays out decoded content as text, for the terminal and for pages."""
+
+import re
+from collections.abc import Iterator
+from typing import Final, Literal
+
+from msgspec import MsgspecError, json
+
+from ottla.overview.records.decoding import Content
+
+Token = Literal["name", "string", "number", "word", ""]
+_TOKEN: Final = re.compile(
+    r'(?P<name>"(?:[^"\\]|\\.)*+"(?=\s*:))|(?P<string>"(?:[^"\\]|\\.)*+"?)'
+    r"|(?P<number>-?\d[\d.eE+-]*)|(?P<word>true|false|null)"
+)
+_ESCAPE: Final = re.compile(r"\\\\|(?:\\u(?!00[01]|0022|005[cC])[0-9a-fA-F]{4})++|\\/")
+_INVISIBLE: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+_INDENTED_MAX: Final = 2**18
+_BYTES_PER_LINE: Final = 16
+
+
+def unescaped(json_text: str) -> str:
+    r"""Return the same JSON with `ü` for `\u00fc`."""
+
+    def character(found: re.Match[str]) -> str:
+        try:
+            return found[0] if found[0] == "\\\\" else json.decode(f'"{found[0]}"', type=str)
+        except (MsgspecError, UnicodeError):  # half of a surrogate pair
+            return found[0]
+
+    return _ESCAPE.sub(character, json_text)
+
+
+def visible(text: str) -> str:
+    """Escape the characters that would control a terminal or reverse the text around them."""
+    return _INVISIBLE.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
+
+
+def one_line(content: Content, length_max: int) -> str:
+    """Return the beginning of the content."""
+    if content.format == "binary":
+        data = content.data or b""
+        text = data[:length_max].hex(" ") + ("" if content.number is None else f" ({content.number})")
+    else:
+        text = _formatted(content, indent=0)[: 6 * length_max] if content.is_json else content.text
+        text = re.sub(r"[\r\n\t]+", " " if content.is_json else " ⏎ ", text[: length_max + 1].rstrip("\r\n"))
+    return visible(text[:length_max]) + "…" * (len(text) > length_max)
+
+
+def in_full(content: Content, length_max: int) -> tuple[str, bool]:
+    """Return the content in lines, and whether it is cut."""
+    if content.format == "binary":
+        data, count = content.data or b"", length_max // 4
+        return "\n".join(_hex_lines(data[:count])), len(data) > count
+    text = _formatted(content, indent=2) if content.is_json else content.text
+    lines = text[:length_max].replace("\r\n", "\n")
+    lines = lines.replace("\r", "\n").strip("\n") if content.format == "HL7" else lines
+    return visible(lines), len(text) > length_max
+
+
+def tokens(json_text: str) -> Iterator[tuple[Token, str]]:
+    """Split JSON for colours. The text may be cut."""
+    at = 0
+    for found in _TOKEN.finditer(json_text):
+        yield "", json_text[at : found.start()]
+        yield found.lastgroup, found[0]  # type: ignore[misc]
+        at = found.end()
+    yield "", json_text[at:]
+
+
+def _formatted(content: Content, indent: int) -> str:
+    """Large or deep JSON stays as it is, because indentation could multiply its size."""
+    text = content.text
+    if len(text) > _INDENTED_MAX or "[" * 50 in text:
+        return text
+    try:
+        return unescaped(json.format(text, indent=indent))
+    except (MsgspecError, RecursionError):  # Avro can have NaN
+        return text
+
+
+def _hex_lines(data: bytes) -> Iterator[str]:
+    for at in range(0, len(data), _BYTES_PER_LINE):
+        line = data[at : at + _BYTES_PER_LINE]
+        letters = "".join(chr(each) if 32 <= each < 127 else "." for each in line)
+        yield f"{at:08x}  {line.hex(' '):47}  {letters}"

@@ -1,0 +1,40 @@
+"""A record as one line of JSON."""
+
+from base64 import b64encode
+from typing import Any
+
+from msgspec import MsgspecError, Raw, json
+
+from ottla.overview.records.decoding import Content, Shown
+
+
+def json_line(topic: str, record: Shown) -> bytes:
+    """Return the line with its end. JSON stays JSON, and binary data is in Base64."""
+    line = {
+        "topic": topic,
+        "partition": record.partition,
+        "offset": record.offset,
+        "timestamp": record.timestamp_ms,
+        **_fields("key", record.key),
+        **_fields("value", record.value),
+        "headers": [{"name": name, **_fields("value", each)} for name, each in record.headers],
+    }
+    return json.encode(line) + b"\n"
+
+
+def _fields(name: str, content: Content | None) -> dict[str, Any]:
+    if content is None:
+        return {name: None}
+    more = {"Format": content.format, "SchemaId": content.schema_id, "Problem": content.problem}
+    return {name: _value(content)} | {
+        name + key: each if isinstance(each, int) else "".join(each) for key, each in more.items() if each
+    }
+
+
+def _value(content: Content) -> object:
+    if content.format == "binary":
+        return b64encode(content.data or b"").decode()
+    try:
+        return Raw(json.format(content.text, indent=-1)) if content.is_json else content.text
+    except (MsgspecError, RecursionError):  # Avro can have NaN
+        return content.text

@@ -1,0 +1,160 @@
+"""Requests to the leaders of one topic. A broker that is down or frozen costs only its own partitions."""
+
+import asyncio
+from collections.abc import Callable, Collection, Mapping
+from typing import Any, Final, Self
+
+from ottla.client.cluster import Cluster
+from ottla.client.core.admin.offsets import FoundOffset, list_offsets
+from ottla.client.core.call import Node, error_code, raise_error
+from ottla.client.core.cluster_view import NO_LEADER, TopicView
+from ottla.net.channel import Disconnected
+from ottla.overview.findings import NotFound
+from ottla.overview.text import Text
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.fetch_response import PartitionData
+
+_CONNECTION: Final = "records"
+"""Large responses must not delay other requests."""
+_BY_NAME_MAX: Final = 12
+"""The last version of Fetch and Produce with topic names instead of ids."""
+_OFFSETS_TIMEOUT_S, _RECORDS_TIMEOUT_S = 3, 5
+_ATTEMPTS: Final = 3
+_FETCH_BYTES: Final = 2**22
+_PARTITION_BYTES_MAX: Final = 2**20
+_NO_TOPIC: Final = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION)
+
+
+def bytes_per_partition(count: int) -> int:
+    """Return the limit for each of `count` partitions in one fetch."""
+    return min(_PARTITION_BYTES_MAX, _FETCH_BYTES // count)
+
+
+class Leaders:
+    """The leaders of a topic, for the time of one step. Results lack the partitions that are unavailable."""
+
+    def __init__(self, cluster: Cluster, topic: TopicView) -> None:
+        self._cluster, self.topic = cluster, topic
+        self._silent: set[int] = set()
+        """Brokers that have timed out. They are not asked again."""
+
+    @classmethod
+    async def of(cls, cluster: Cluster, name: str) -> Self:
+        """Never creates the topic. Raises NotFound, ApiError, CallTimedOut."""
+        return cls(cluster, await _described(cluster, name))
+
+    async def refresh(self, failures: int) -> None:
+        """Back off, and find the leaders again."""
+        await self._cluster.back_off(failures)
+        self.topic = await _described(self._cluster, self.topic.name)
+
+    def leader(self, partition: int) -> int:
+        """Return NO_LEADER also for a broker that has timed out."""
+        known = self.topic.partitions.get(partition)
+        return NO_LEADER if known is None or known.leader in self._silent else known.leader
+
+    async def offsets(
+        self, partitions: Collection[int], time: int, *, is_committed_only: bool = False
+    ) -> dict[int, FoundOffset]:
+        """Look up a timestamp, or one such as LATEST. Raises ApiError."""
+
+        async def ask(node: int, led: list[int]) -> dict[int, FoundOffset]:
+            wanted = {TopicPartition(self.topic.name, each): time for each in led}
+            call = list_offsets(
+                node, wanted, read_committed=is_committed_only, timeout_ms=_OFFSETS_TIMEOUT_S * 1000
+            )
+            response = await self.request(node, call.request, _OFFSETS_TIMEOUT_S)
+            results = {} if response is None else call.read(response)
+            return {at.partition: each for at, each in results.items() if _is_success(each.error)}
+
+        found: dict[int, FoundOffset] = {}
+        for attempt in range(_ATTEMPTS):
+            pending = [each for each in partitions if each not in found and self.leader(each) != NO_LEADER]
+            if pending and attempt:
+                await self.refresh(attempt)
+            found |= await self._ask_each(pending, ask)
+        return found
+
+    async def fetch(self, offsets: Mapping[int, int], *, is_committed_only: bool) -> dict[int, PartitionData]:
+        """Fetch once. The first partition gets a whole batch of any size. Raises ApiError.
+
+        A result can have the error OFFSET_OUT_OF_RANGE, and no other.
+        """
+        limit = bytes_per_partition(len(offsets))
+
+        async def ask(node: int, led: list[int]) -> dict[int, PartitionData]:
+            wanted = [
+                FetchPartition(partition=each, fetch_offset=offsets[each], partition_max_bytes=limit)
+                for each in led
+            ]
+            request = FetchRequest(
+                max_bytes=2 * _FETCH_BYTES,
+                isolation_level=int(is_committed_only),
+                topics=[FetchTopic(topic=self.topic.name, partitions=wanted)],
+            )
+            response = await self.request(node, request)
+            return {
+                each.partition_index: each
+                for topic in (response.responses if response else ())
+                for each in topic.partitions
+                if each.error_code == ErrorCode.OFFSET_OUT_OF_RANGE or _is_success(each.error_code)
+            }
+
+        return await self._ask_each(offsets, ask)
+
+    async def request(self, node: int, request: Message, timeout_s: float = _RECORDS_TIMEOUT_S) -> Any:
+        """Return the response, or None if the broker gives none."""
+        channel = None
+        try:
+            async with asyncio.timeout(timeout_s):
+                channel = await self._cluster.channel(Node(node), _CONNECTION)
+                version = min(_BY_NAME_MAX, channel.connection.version_of(request))
+                return await channel.request(request, version=version)
+        except TimeoutError:
+            self._silent.add(node)
+            if channel is not None:
+                channel.abort()  # later requests would wait behind this one
+        except Disconnected:
+            pass
+        return None
+
+    async def _ask_each(
+        self, partitions: Collection[int], ask: Callable[[int, list[int]], Any]
+    ) -> dict[int, Any]:
+        led: dict[int, list[int]] = {}
+        for each in partitions:
+            led.setdefault(self.leader(each), []).append(each)
+        led.pop(NO_LEADER, None)
+        found = await asyncio.gather(*(ask(*each) for each in led.items()))
+        return {partition: result for each in found for partition, result in each.items()}
+
+
+async def _described(cluster: Cluster, name: str) -> TopicView:
+    topic = (await cluster.refresh([name])).topics.get(name)
+    if topic is None or topic.error in _NO_TOPIC:
+        cluster.view.topics.pop(name, None)  # or each mistyped name would stay in memory
+        raise NotFound(Text("There is no topic {name}.", name=name))
+    _is_success(topic.error)
+    return topic
+
+
+def _is_success(code: int) -> bool:
+    """Return False for a temporary error. Raises ApiError for a final one."""
+    if code and not error_code(code).retriable:
+        raise_error(code)
+    return not code
+
+
+def unavailable_notices(partitions: Collection[int]) -> list[Text]:
+    """Return the sentence about partitions that were left out, if there are any."""
+    numbers = ", ".join(map(str, sorted(partitions)[:10])) + ", …" * (len(partitions) > 10)
+    text = Text(
+        "Partition {numbers} is unavailable, so its messages are missing here."
+        "|{n} partitions are unavailable, so their messages are missing here: {numbers}.",
+        n=len(partitions),
+        numbers=numbers,
+    )
+    return [text] if partitions else []

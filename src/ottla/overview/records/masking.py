@@ -1,0 +1,211 @@
+"""Hides fields of records. When in doubt, it hides more.
+
+| Rule | Hides |
+|---|---|
+| `name` | each field with this name, at any depth |
+| `patient.born` | each field `born` anywhere below a field `patient` |
+| `PID-5`, `PID-5.1`, `NK1` | a field, a component or a segment of HL7, also in its JSON |
+| `header:ssn`, `header:*` | the values of headers |
+| `key`, `value` | the whole key or value |
+"""
+
+import re
+from collections.abc import Iterable, Mapping
+from fnmatch import fnmatchcase
+from functools import lru_cache
+from typing import Any, Final
+
+from msgspec import MsgspecError, Raw, json
+
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.json_form import from_json, to_json
+from ottla.schemas.hl7.message import Message
+from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES, Names
+
+MASK: Final = "•••"
+_HL7_RULE: Final = re.compile(r"([A-Z][A-Z0-9]{2})(?:-([1-9]\d{0,3})(?:\.([1-9]\d{0,3}))?)?")
+_LIKE_HL7_RULE: Final = re.compile(r"[A-Za-z][A-Za-z0-9]{2}(\[\d*\])?[-.]\d")
+_FIELD_RULE: Final = re.compile(r"[\w@$-]+(\.[\w@$-]+)*")
+_TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
+_NESTED: Final = re.compile(r'\{\s*\\*["\']|MSH[^\w\s]{3}').search
+"""Finds JSON or HL7 in a text."""
+_SWALLOWED_SEGMENT: Final = re.compile(r"\n\s*[A-Z][A-Z0-9]{2}$|MSH$").search
+"""Finds the name of a segment at the end of a field. Its fields would have the wrong numbers."""
+_QUOTING_HEADERS: Final = ("__connect.errors.exception.message", "__connect.errors.exception.stacktrace")
+_PARTS_MAX: Final = 500_000
+"""Each part of a parsed value takes about 100 bytes."""
+_decode_json: Final = json.Decoder(float_hook=Raw).decode
+
+_Paths = frozenset[tuple[str, ...]]
+"""The rules for fields, and the rests of those whose beginning has matched."""
+
+
+class Unmaskable(Exception):
+    """The rules can't be applied to the data, so all of it must be hidden."""
+
+
+class Mask:
+    """The rules of one topic."""
+
+    def __init__(self, rules: Iterable[str]) -> None:
+        """Raises ValueError."""
+        self.rules = tuple(dict.fromkeys(rules))
+        self.hides_key, self.hides_value = "key" in self.rules, "value" in self.rules
+        self._headers = list(_QUOTING_HEADERS)
+        self._segments: dict[str, list[tuple[int, int]]] = {}
+        """Numbers of field and component. 0 is all."""
+        paths = []
+        for rule in self.rules:
+            if rule.startswith("header:") and (name := rule.removeprefix("header:").strip()):
+                self._headers.append(name.lower())
+            elif found := _HL7_RULE.fullmatch(rule):
+                self._segments.setdefault(found[1], []).append((int(found[2] or 0), int(found[3] or 0)))
+                paths += [] if found[2] else [_names(rule)]  # SSN can also be a field
+            elif _LIKE_HL7_RULE.match(rule) or not _FIELD_RULE.fullmatch(rule):
+                raise ValueError(
+                    f"'{rule}' is no rule. Rules look like name, patient.born, PID-5, PID-5.1, header:ssn, "
+                    "key or value"
+                )
+            elif rule not in ("key", "value"):
+                paths.append(_names(rule))
+        self._paths: _Paths = frozenset(paths)
+        self.has_fields = bool(self._paths or self._segments)
+
+    def hides_header(self, name: str) -> bool:
+        is_field = _below(self._paths, name) is None
+        return is_field or any(fnmatchcase(name.lower(), each) for each in self._headers)
+
+    def in_json(self, data: str | bytes) -> str:
+        """Return masked JSON. Raises Unmaskable."""
+        return self.in_tree(_parsed(data))
+
+    def in_tree(self, tree: Any) -> str:
+        """Return a parsed value as masked JSON. Raises Unmaskable."""
+        for each in tree if type(tree) is list else [tree]:
+            if type(each) is not dict or not (self._paths or _is_hl7(each)):
+                raise Unmaskable  # the rules were written for something else
+        try:
+            return json.encode(self._walk(tree, self._paths)).decode()
+        except (RecursionError, UnicodeError):
+            raise Unmaskable from None
+
+    def in_hl7(self, text: str) -> str:
+        """Return a masked message of HL7. Raises Unmaskable."""
+        if sum(map(text.count, "|^~&\r\n")) > _PARTS_MAX:
+            raise Unmaskable
+        try:
+            message = Message.from_text(text)
+            if any(_SWALLOWED_SEGMENT(field) for each in message.segments for field in each.fields[1:]):
+                raise Unmaskable
+            return from_json(self._walk(to_json(message), self._paths)).to_text()
+        except (Hl7Error, RecursionError):
+            raise Unmaskable from None
+
+    def in_text(self, text: str, paths: _Paths | None = None) -> str:
+        """Return a text in which JSON or HL7 is masked. If that fails, the whole text is."""
+        if not _NESTED(text):
+            return text
+        try:
+            if text.lstrip().startswith("MSH"):
+                return self.in_hl7(text)
+            return json.encode(self._walk(_parsed(text), paths or self._paths)).decode()
+        except (Unmaskable, RecursionError):
+            return MASK
+
+    def _walk(self, tree: Any, paths: _Paths) -> Any:
+        kind = type(tree)
+        if kind is dict:
+            if "segment" in tree and _is_segment(tree):
+                tree = self._in_segment(tree)
+            return {
+                name: MASK if (below := _below(paths, name)) is None else self._walk(value, below)
+                for name, value in tree.items()
+            }
+        if kind is list:
+            return [self._walk(each, paths) for each in tree]
+        if kind is bytes:
+            return self.in_text(tree.decode("latin-1"), paths)
+        return self.in_text(tree, paths) if kind is str else tree
+
+    def _in_segment(self, segment: dict[str, Any]) -> dict[str, Any]:
+        name = segment["segment"]
+        if not self._segments and name == "MSH":
+            raise Unmaskable
+        names, rules = SEGMENT_NAMES.get(name, NO_NAMES), self._segments.get(name, ())
+        masked = {key: value for key, value in segment.items() if key != "spelling"}  # it repeats fields
+        for key in masked.keys() - {"segment", "end"} if rules else ():
+            number = _number(key, names)
+            for field, component in rules:
+                if field in (0, number) or not number:
+                    known = names.by_number.get(number)
+                    parts = (known and known.parts) or NO_NAMES
+                    masked[key] = _without_component(masked[key], component if number else 0, parts)
+        return masked
+
+
+class Masks:
+    """The rules for all topics. A topic has the rules of all patterns that match its name."""
+
+    def __init__(self, rules: Mapping[str, str]) -> None:
+        """`rules` has lists with commas, by patterns such as `patients.*`. Raises ValueError."""
+        self._rules = {pattern: [each.strip() for each in text.split(",")] for pattern, text in rules.items()}
+        for pattern, listed in self._rules.items():
+            if not _TOPIC_PATTERN.fullmatch(pattern):
+                raise ValueError(f"'{pattern}' is no pattern of topics. Write a name, with * for any text")
+            Mask(listed)
+
+    def __bool__(self) -> bool:
+        return bool(self._rules)
+
+    def of(self, topic: str) -> Mask | None:
+        rules = [rule for each, listed in self._rules.items() if fnmatchcase(topic, each) for rule in listed]
+        return Mask(rules) if rules else None
+
+
+def _names(path: str) -> tuple[str, ...]:
+    """`birth_date`, `birthDate` and `BIRTH-DATE` are the same name."""
+    return tuple(re.sub(r"[\s_-]", "", path).casefold().split("."))
+
+
+def _below(paths: _Paths, field: str) -> _Paths | None:
+    """Return the rules for the content of a field, or None if the field is hidden."""
+    return _cached_below(paths, field) if len(field) < 200 else _cached_below.__wrapped__(paths, field)
+
+
+@lru_cache(10_000)
+def _cached_below(paths: _Paths, field: str) -> _Paths | None:
+    for name in _names(field):
+        paths |= {each[1:] for each in paths if each[:1] == (name,)}
+    return None if () in paths else paths
+
+
+def _parsed(data: str | bytes) -> Any:
+    encoded = data.encode(errors="replace") if isinstance(data, str) else data
+    if len(encoded) > _PARTS_MAX and sum(map(encoded.count, b",[{")) > _PARTS_MAX:
+        raise Unmaskable
+    try:
+        return _decode_json(encoded)
+    except (MsgspecError, ValueError, RecursionError):
+        raise Unmaskable from None
+
+
+def _is_hl7(tree: dict[str, Any]) -> bool:
+    segments = tree.get("segments")
+    return type(segments) is list and all(type(each) is dict and _is_segment(each) for each in segments)
+
+
+def _is_segment(tree: dict[str, Any]) -> bool:
+    return type(name := tree.get("segment")) is str and len(name) == 3 and name.isupper()
+
+
+def _number(key: str, names: Names) -> int:
+    """Return 0 for an unknown name."""
+    return names.numbers.get(key) or (int(key) if key.isdecimal() and len(key) < 9 else 0)
+
+
+def _without_component(value: Any, component: int, names: Names) -> Any:
+    if component and type(value) is list:
+        return [_without_component(each, component, names) for each in value]
+    if component and type(value) is dict:
+        return {key: MASK if _number(key, names) in (0, component) else each for key, each in value.items()}
+    return value if component > 1 else MASK

@@ -1,0 +1,122 @@
+"""Finds the offsets that a reader starts with, and those that a live reader goes on with."""
+
+import asyncio
+from typing import NamedTuple
+
+from ottla.client.core.admin.offsets import EARLIEST, LATEST, MAX_TIMESTAMP
+from ottla.client.ports import wall_ms
+from ottla.overview.records.cursor import Cursor, Range, Refused
+from ottla.overview.records.leaders import Leaders, unavailable_notices
+from ottla.overview.text import Text
+
+
+class Selection(NamedTuple):
+    """Which records to read, and in which order."""
+
+    is_backwards: bool = True
+    partition: int | None = None
+    offset: int | None = None
+    """The first offset to read in each partition. Backwards, that is the highest."""
+    since_ms: int | None = None
+    is_committed_only: bool = True
+    """Leave out aborted and open transactions, like a consumer with `read_committed`."""
+
+
+async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, list[Text]]:
+    """Return a cursor over the records that exist now, and notices about those that it lacks.
+
+    Raises Refused, ApiError.
+    """
+    partitions, opened_ms = _partitions(leaders, selection), wall_ms()
+    is_committed_only, since_ms = selection.is_committed_only, selection.since_ms
+    ends = await leaders.offsets(partitions, LATEST, is_committed_only=is_committed_only)
+    starts = await leaders.offsets(ends, EARLIEST if since_ms is None else max(since_ms, 0))
+    ranges = {}
+    for partition, start in starts.items():
+        end = ends[partition].offset
+        ranges[partition] = Range(end if start.offset < 0 else min(start.offset, end), end)
+    notices = unavailable_notices([each for each in partitions if each not in ranges])
+    if selection.offset is not None:
+        notices += _start_at(ranges, selection.offset, is_backwards=selection.is_backwards)
+    cursor = Cursor(leaders.topic.id, selection.is_backwards, is_committed_only, ranges, opened_ms)
+    cursor.total = cursor.remaining
+    held, _ = await asyncio.gather(_held_back(leaders, cursor), _estimate_times(leaders, cursor, selection))
+    return cursor, notices + held
+
+
+def at_end(cursor: Cursor) -> Cursor:
+    """Return a cursor for the records after those of a new `cursor`."""
+    ranges = {partition: Range(each.high, each.high) for partition, each in cursor.ranges.items()}
+    return Cursor(cursor.topic_id, False, cursor.is_committed_only, ranges, cursor.opened_ms)
+
+
+async def extend(
+    leaders: Leaders, cursor: Cursor, selection: Selection, backlog_max: int | None = None
+) -> list[Text]:
+    """Add the records that have arrived to a forward cursor, and return notices.
+
+    Args:
+        backlog_max: Skip all but this number of unread offsets in each partition.
+    """
+    if cursor.topic_id != leaders.topic.id:  # the topic was deleted and created again
+        cursor.topic_id, cursor.ranges, cursor.opened_ms = leaders.topic.id, {}, 0
+    partitions, skipped = _partitions(leaders, selection), 0
+    ends = await leaders.offsets(partitions, LATEST, is_committed_only=cursor.is_committed_only)
+    for partition, start in (await leaders.offsets(ends.keys() - cursor.ranges, cursor.opened_ms)).items():
+        cursor.ranges[partition] = Range(ends[partition].offset if start.offset < 0 else start.offset, 0)
+    for partition in ends.keys() & cursor.ranges:
+        unread, end = cursor.ranges[partition], ends[partition].offset
+        unread.low, unread.high = min(unread.low, end), end
+        if backlog_max is not None and unread.size > backlog_max:
+            skipped, unread.low = skipped + 1, end - backlog_max
+    notices = unavailable_notices([each for each in partitions if each not in ends])
+    return notices + [Text("Messages arrive faster than they can be shown, so some are left out.")] * (
+        skipped > 0
+    )
+
+
+def _partitions(leaders: Leaders, selection: Selection) -> list[int]:
+    if selection.partition is None:
+        return list(leaders.topic.partitions)
+    check_partition(leaders, selection.partition)
+    return [selection.partition]
+
+
+def check_partition(leaders: Leaders, partition: int) -> None:
+    """Raise Refused if the topic has no such partition."""
+    if partition not in leaders.topic.partitions:
+        last = len(leaders.topic.partitions) - 1
+        raise Refused(
+            Text("There is no partition {partition}. The last is {last}.", partition=partition, last=last)
+        )
+
+
+def _start_at(ranges: dict[int, Range], offset: int, *, is_backwards: bool) -> list[Text]:
+    first = min((each.low for each in ranges.values()), default=0)
+    for each in ranges.values():
+        if is_backwards:
+            each.high = max(each.low, min(each.high, offset + 1))
+        else:
+            each.low = min(each.high, max(each.low, offset))
+    return [Text("The first available offset is {offset}.", offset=first)] * (offset < first)
+
+
+async def _estimate_times(leaders: Leaders, cursor: Cursor, selection: Selection) -> None:
+    """Without the estimates, the first step would fetch from each of thousands of partitions."""
+    filled = [partition for partition, each in cursor.ranges.items() if each.size]
+    if len(filled) > 1:
+        time = MAX_TIMESTAMP if cursor.is_backwards else max(selection.since_ms or 0, 0)
+        for partition, found in (await leaders.offsets(filled, time)).items():
+            cursor.ranges[partition].next_ms = found.timestamp if found.offset >= 0 else None
+
+
+async def _held_back(leaders: Leaders, cursor: Cursor) -> list[Text]:
+    """Return a notice if an open transaction hides records that existed when the cursor was opened."""
+    if not cursor.is_committed_only:
+        return []
+    ends = await leaders.offsets(cursor.ranges, LATEST)
+    ahead = [partition for partition, end in ends.items() if end.offset > cursor.ranges[partition].high]
+    stable = await leaders.offsets(ahead, LATEST, is_committed_only=True)
+    if any(each.offset < ends[partition].offset for partition, each in stable.items()):
+        return [Text("Newer messages wait for an open transaction. Include uncommitted ones to see them.")]
+    return []

@@ -1,0 +1,182 @@
+"""Reads a topic in short steps, without a group.
+
+A step merges the partitions by time. It fetches from those whose next record is due first, and keeps only
+the records that match. A record is returned when no other partition can have one that is due before it.
+"""
+
+import asyncio
+import heapq
+from collections import Counter, deque
+from typing import Final, NamedTuple
+
+from ottla.client.core.admin.offsets import EARLIEST, LATEST
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.record import RawRecord
+from ottla.overview.records.chunks import (
+    Chunk,
+    Sieve,
+    backwards_offset,
+    sift_backwards,
+    sift_forwards,
+    weight,
+)
+from ottla.overview.records.cursor import Cursor, Range, Refused
+from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.leaders import Leaders, bytes_per_partition, unavailable_notices
+from ottla.overview.records.search import Matcher, Search
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.protocol.wire.messages.fetch_response import PartitionData
+
+_STEP_S: Final = 0.3
+_HELD_BYTES_MAX: Final = 2**24
+"""A step ends when its matching records take this memory."""
+_PARTITIONS_PER_FETCH: Final = 64
+_FAILURES_MAX: Final = 3
+_EVERYTHING: Final = Search()
+
+
+class Step(NamedTuple):
+    """The result of one step."""
+
+    records: list[Shown]
+    notices: list[Text]
+    """Why records may be missing."""
+
+
+async def read_step(
+    leaders: Leaders, cursor: Cursor, decoder: Decoder, search: Search = _EVERYTHING, *, limit: int
+) -> Step:
+    """Return up to `limit` matching records, and advance the cursor. There are more if it has `remaining`.
+
+    Raises Refused, ApiError, NotFound, CallTimedOut.
+    """
+    if cursor.topic_id != leaders.topic.id:
+        raise Refused(Text("The topic was deleted and created again. Start again."))
+    matcher = Matcher(search, decoder)
+    merge = _Merge(leaders, cursor, Sieve(matcher.matching, limit, cursor.is_committed_only))
+    found = await merge.run()
+    shown = await asyncio.to_thread(lambda: [decoder.show(each) for each in found]) if found else []
+    return Step(shown, [*unavailable_notices(merge.unavailable), *merge.notices, *matcher.notices])
+
+
+class _Merge:
+    """One step. The cursor is right at any time, and chunks that are not used up are fetched again later."""
+
+    def __init__(self, leaders: Leaders, cursor: Cursor, sieve: Sieve) -> None:
+        self._leaders, self._cursor, self._sieve = leaders, cursor, sieve
+        self._chunks: dict[int, Chunk] = {}
+        """Those with hits."""
+        self._failures = Counter[int]()
+        self._held_bytes = 0
+        self._clock = asyncio.get_running_loop().time
+        self._deadline_s = self._clock() + _STEP_S
+        self.unavailable: list[int] = []
+        self.notices: list[Text] = []
+
+    async def run(self) -> list[RawRecord]:
+        found: list[RawRecord] = []
+        while True:
+            queue = [self._rank(each) for each, unread in self._cursor.ranges.items() if unread.size]
+            heapq.heapify(queue)
+            while queue and queue[0][1] in self._chunks and len(found) < self._sieve.limit:
+                _, partition = heapq.heappop(queue)
+                found.append(self._pop(partition))
+                if self._cursor.ranges[partition].size:
+                    heapq.heappush(queue, self._rank(partition))
+            if not queue or len(found) >= self._sieve.limit or self._is_spent():
+                return found
+            due = heapq.nsmallest(_PARTITIONS_PER_FETCH, (at for at in queue if at[1] not in self._chunks))
+            await self._load([partition for _, partition in due])
+
+    def _is_spent(self) -> bool:
+        """A step does not end between the attempts for a partition, or each step would begin them anew."""
+        is_late = self._clock() > self._deadline_s and not self._failures
+        return is_late or self._held_bytes > _HELD_BYTES_MAX
+
+    def _rank(self, partition: int) -> tuple[float, int]:
+        """The lowest is due first."""
+        time_ms = self._cursor.ranges[partition].next_ms
+        if time_ms is None:
+            return float("-inf"), partition
+        return -time_ms if self._cursor.is_backwards else time_ms, partition
+
+    def _pop(self, partition: int) -> RawRecord:
+        chunk = self._chunks[partition]
+        record = chunk.hits.popleft()
+        self._advance(partition, chunk)
+        return record
+
+    def _advance(self, partition: int, chunk: Chunk) -> None:
+        """Move the cursor to the next hit of a chunk, or past the chunk."""
+        if not chunk.hits:
+            self._chunks.pop(partition, None)
+            self._cursor.ranges[partition] = chunk.rest
+            return
+        self._chunks[partition] = chunk
+        unread, hit = self._cursor.ranges[partition], chunk.hits[0]
+        unread.next_ms = hit.timestamp
+        if self._cursor.is_backwards:
+            unread.high = hit.offset + 1
+        else:
+            unread.low = hit.offset
+
+    async def _load(self, partitions: list[int]) -> None:
+        cursor, ranges = self._cursor, self._cursor.ranges
+        offsets = {
+            each: backwards_offset(ranges[each]) if cursor.is_backwards else ranges[each].low
+            for each in partitions
+        }
+        fetched = await self._leaders.fetch(offsets, is_committed_only=cursor.is_committed_only)
+        failed = [each for each in partitions if each not in fetched or fetched[each].error_code]
+        first = partitions[0]
+        before = ranges[first].size, ranges[first].span
+        await asyncio.to_thread(
+            self._sift, {each: fetched[each] for each in partitions if each not in failed}
+        )
+        is_stuck = first not in self._chunks and (ranges[first].size, ranges[first].span) == before
+        if is_stuck and first not in failed:
+            failed.append(first)
+        self._failures = Counter({each: self._failures[each] + 1 for each in failed})
+        if failed:
+            await self._recover(failed, [each for each in failed if each in fetched])
+
+    def _sift(self, fetched: dict[int, PartitionData]) -> None:
+        """Runs in a thread, because a search can wait for the schema registry."""
+        bytes_max = bytes_per_partition(len(fetched) or 1)
+        for partition, data in fetched.items():
+            name, unread = TopicPartition(self._leaders.topic.name, partition), self._cursor.ranges[partition]
+            try:
+                if self._cursor.is_backwards:
+                    chunk = sift_backwards(name, data, unread, self._sieve, bytes_max)
+                else:
+                    chunk = sift_forwards(name, data, unread, self._sieve)
+            except (CorruptBatch, InvalidRecord, UnsupportedCompression):
+                text = Text(
+                    "Partition {partition} has damaged data. Its rest is left out.", partition=partition
+                )
+                self.notices.append(text)
+                chunk = Chunk(deque(), Range(unread.high, unread.high))
+            self._held_bytes += weight(chunk.hits)
+            self._advance(partition, chunk)
+            if self._held_bytes > _HELD_BYTES_MAX or self._clock() > self._deadline_s + _STEP_S:
+                return
+
+    async def _recover(self, failed: list[int], out_of_range: list[int]) -> None:
+        """Follow deleted records and moved leaders. Give up partitions that fail again and again."""
+        starts = await self._leaders.offsets(out_of_range, EARLIEST)
+        ends = await self._leaders.offsets(starts, LATEST, is_committed_only=self._cursor.is_committed_only)
+        for partition, end in ends.items():
+            unread = self._cursor.ranges[partition]
+            unread.low, unread.high = max(unread.low, starts[partition].offset), min(unread.high, end.offset)
+        if len(ends) < len(failed):
+            await self._leaders.refresh(max(self._failures.values()))
+        for partition, unread in self._cursor.ranges.items():
+            is_lost = (
+                self._failures[partition] >= _FAILURES_MAX or self._leaders.leader(partition) == NO_LEADER
+            )
+            if is_lost and unread.size and partition not in self._chunks:
+                self.unavailable.append(partition)
+                self._failures.pop(partition, None)
+                unread.high = unread.low  # a live reader extends it again

@@ -1,0 +1,97 @@
+"""Converts between JSON and data with a registered schema. All calls can block."""
+
+import time
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, Final
+
+from ottla.client.serde import RegistryError
+from ottla.overview.text import Text
+
+if TYPE_CHECKING:
+    from ottla.client.schemas import SchemaRegistry
+    from ottla.client.schemas.avro_plain import PlainAvro
+    from ottla.client.schemas.schema import Schema
+
+_RETRY_S: Final = 5
+_FAILURES_MAX: Final = 10_000
+_UNKNOWN: Final = Text("The registry does not have its schema.")
+
+
+class NoSchema(Exception):
+    """The schema of some data is not available."""
+
+    def __init__(self, text: Text) -> None:
+        super().__init__(text)
+        self.text = text
+
+    @property
+    def is_about_id(self) -> bool:
+        """Whether the text would reveal something about masked data that only looks like an id."""
+        return self.text is _UNKNOWN
+
+
+class Schemas:
+    """A registry whose failures are remembered for some seconds, so that not each record waits for it."""
+
+    def __init__(self, registry: "SchemaRegistry | None") -> None:
+        self.registry = registry
+        self._failures: dict[int | str | None, tuple[float, Text]] = {}
+        """Expiry and reason by id. None stands for all ids."""
+
+    def find(self, id_: int | str) -> "Schema":
+        """Raises NoSchema. Its text never has the id, which could be a part of a masked value."""
+        if self.registry is None:
+            raise NoSchema(Text("It seems to have a schema, but no schema registry is configured."))
+        if id_ in self.registry:
+            return self.registry.find_blocking(id_)
+        for key in (None, id_):
+            if (failure := self._failures.get(key)) and failure[0] > _now_s():
+                raise NoSchema(failure[1])
+        try:
+            return self.registry.find_blocking(id_)
+        except ValueError:
+            key, error = id_, NoSchema(_UNKNOWN)
+        except RegistryError as refusal:
+            if refusal.error_code is None or refusal.is_temporary:
+                key, error = None, NoSchema(Text("The schema registry does not answer."))
+            else:
+                key, error = id_, NoSchema(Text("The schema registry refuses to give its schema."))
+        if len(self._failures) >= _FAILURES_MAX:
+            self._failures.clear()
+        self._failures[key] = _now_s() + _RETRY_S, error.text
+        raise error
+
+
+def _now_s() -> float:
+    return time.monotonic()  # noqa: TID251  # blocking code is not simulated
+
+
+def tree_of(schema: "Schema", content: bytes) -> Any:
+    """Return Avro or Protobuf with the names of its schema, and without labels of unions.
+
+    Raises ValueError, RegistryError.
+    """
+    if schema.kind == "AVRO":
+        return _avro(schema).decode(content)
+    from google.protobuf import json_format
+
+    from ottla.client.schemas.as_json import read_message
+
+    message = read_message(schema, content)
+    try:
+        return json_format.MessageToDict(
+            message,
+            always_print_fields_with_no_presence=True,  # or a masked field would show whether it is 0
+            preserving_proto_field_name=True,
+            descriptor_pool=message.DESCRIPTOR.file.pool,
+        )
+    except (json_format.Error, TypeError, RecursionError):
+        raise ValueError("it can't be written as JSON") from None
+
+
+@lru_cache(1_000)
+def _avro(schema: "Schema") -> "PlainAvro":
+    from ottla.client.schemas.avro_plain import PlainAvro
+    from ottla.client.schemas.schema import parsed
+
+    return PlainAvro(parsed(schema).model, is_labelled=lambda union: False)

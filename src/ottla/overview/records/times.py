@@ -1,0 +1,31 @@
+"""Reads the times that people type."""
+
+import re
+from datetime import datetime, tzinfo
+from typing import Final
+
+from ottla.overview.records.cursor import Refused
+from ottla.overview.text import Text
+
+_AGO: Final = re.compile(r"(\d{1,6}) ?(s|m|min|h|d)")
+_UNITS_S: Final = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
+
+
+def parse_time(text: str, now_ms: int, zone: tzinfo | None) -> int:
+    """Return the milliseconds since 1970 for `15m`, a date with a time, or such a number. Raises Refused.
+
+    Args:
+        zone: For a time without one. None is the zone of this machine.
+    """
+    text = text.strip()
+    if ago := _AGO.fullmatch(text):
+        return max(0, now_ms - int(ago[1]) * _UNITS_S[ago[2]] * 1000)
+    if re.fullmatch(r"[0-9]{12,15}", text):
+        return int(text)
+    try:
+        time = datetime.fromisoformat(text)
+        return max(0, round(time.replace(tzinfo=time.tzinfo or zone).timestamp() * 1000))
+    except (ValueError, OverflowError, OSError):
+        raise Refused(
+            Text("“{text}” is no time. Write it like 2026-03-01 14:30, or like 15m, 2h or 7d.", text=text)
+        ) from None

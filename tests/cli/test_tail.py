@@ -1,0 +1,79 @@
+"""`ottla tail`."""
+
+import json
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.client.groups import all_groups
+from ottla.testing import Kafka, broker
+from tests.overview.records.topics import with_cluster, write
+
+Output = pytest.CaptureFixture[str]
+
+
+@pytest.fixture(scope="module")
+def kafka() -> Iterator[Kafka]:
+    with broker() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def topic(kafka: Kafka) -> str:
+    name = kafka.topic(3)
+    write(kafka.bootstrap, name, [(number % 3, b'{"n": %d}' % number) for number in range(30)])
+    return name
+
+
+@pytest.mark.parametrize(
+    ("options", "numbers"),
+    [
+        ([], range(20, 30)),
+        (["-n", "2", "--grep", "7"], [17, 27]),
+        (["--from-beginning"], range(30)),
+        (["--partition", "1", "--offset", "8"], [25, 28]),
+        (["--since", "2h", "--value", "9"], [9, 19, 29]),
+        (["--since", "1m"], []),
+    ],
+)
+def test_the_chosen_records_are_printed_oldest_first(
+    kafka: Kafka, topic: str, capsys: Output, options: list[str], numbers: list[int]
+) -> None:
+    assert run(["tail", topic, kafka.bootstrap, "--json", "--no-follow", *options]) == 0
+    assert [json.loads(each)["value"]["n"] for each in capsys.readouterr().out.splitlines()] == list(numbers)
+
+
+def test_a_record_can_not_control_the_terminal(kafka: Kafka, capsys: Output) -> None:
+    kafka.produce(kafka_topic := kafka.topic(), b"a\x1b[2J\nb", key=b"\x1b]0;k")
+    run(["tail", kafka_topic, kafka.bootstrap, "--no-follow"])
+    assert capsys.readouterr().out.endswith("offset 0  key \\u001b]0;k\n  a\\u001b[2J\n  b\n")
+
+
+def test_a_mistyped_topic_gets_a_suggestion(kafka: Kafka, topic: str, capsys: Output) -> None:
+    assert run(["tail", f"{topic}x", kafka.bootstrap]) == 1
+    assert f"Did you mean {topic}?" in capsys.readouterr().err
+
+
+def test_a_wrong_time_is_explained(capsys: Output) -> None:
+    assert run(["tail", "t", "--since", "noon"]) == 2
+    assert "is no time" in capsys.readouterr().err
+
+
+@pytest.mark.integration
+def test_it_follows_until_ctrl_c_and_leaves_no_group(kafka: Kafka) -> None:
+    kafka.produce(kafka_topic := kafka.topic(), b"old")
+    command = [sys.executable, "-m", "ottla", "tail", kafka_topic, kafka.bootstrap, "--json"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as tail:
+        try:
+            assert tail.stdout is not None
+            assert json.loads(tail.stdout.readline())["value"] == "old"
+            kafka.produce(kafka_topic, b"new")
+            assert json.loads(tail.stdout.readline())["value"] == "new"
+        finally:
+            tail.send_signal(signal.SIGINT)
+    assert tail.returncode == 0
+    assert not with_cluster(kafka.bootstrap, all_groups)

@@ -1,0 +1,198 @@
+"""Formats, search and masking."""
+
+import json
+import socket
+from typing import Any
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.schema_ids import VALUE_HEADER, id_prefix
+from ottla.client.schemas import SchemaRegistry
+from ottla.client.schemas.as_json import from_json
+from ottla.client.schemas.schema import Schema
+from ottla.overview.records.decoding import Decoder
+from ottla.overview.records.display import in_full, one_line
+from ottla.overview.records.export import json_line
+from ottla.overview.records.masking import MASK, Masks
+from ottla.overview.records.registered import Schemas
+from ottla.overview.records.search import Matcher, Search
+from ottla.schemas.hl7.json_form import to_json
+from ottla.schemas.hl7.message import Message
+from tests.overview.records.topics import PLAIN, stored
+from tests.schemas.hl7_samples import ANY_BYTES, admission
+
+REGISTRY = SchemaRegistry("mock://overview-records")
+PATIENT = {"type": "record", "name": "P", "fields": [{"name": "birth_date", "type": ["null", "string"]}]}
+AVRO = Schema(
+    "AVRO",
+    json.dumps({"type": "record", "name": "V", "fields": [{"name": "patient", "type": ["null", PATIENT]}]}),
+)
+PROTOBUF = Schema(
+    "PROTOBUF",
+    'syntax = "proto3"; message V { P patient = 1; } message P { string birth_date = 1 [json_name = "b"]; }',
+)
+JSON_SCHEMA = Schema("JSON", '{"type": "object"}')
+RULES = "name, patient.birth_date, PID-5, PID-11.1, NK1, header:ssn"
+
+
+def registered(schema: Schema, secret: str) -> bytes:
+    id_ = REGISTRY.register_blocking(schema.kind, schema).number
+    return id_prefix(id_) + from_json(schema, json.dumps({"patient": {"birth_date": secret}}).encode())
+
+
+def masking(rules: str = RULES) -> Decoder:
+    return Decoder(Schemas(REGISTRY), Masks({"t*": rules}).of("t"))
+
+
+def finds(decoder: Decoder, record: RawRecord, **search: Any) -> bool:
+    return bool(Matcher(Search(**search), decoder).matching([record]))
+
+
+def hl7_json(name: str) -> bytes:
+    return json.dumps(to_json(Message.parse(admission(name=name)))).encode()
+
+
+@pytest.mark.parametrize(
+    ("data", "format_"),
+    [(b' {"a": 1}', "JSON"), (b"{a", "text"), (b"", "text"), (admission(), "HL7"), (b"\xff\0", "binary")],
+)
+def test_the_format_is_recognized(data: bytes, format_: str) -> None:
+    assert json.loads(json_line("t", PLAIN.show(stored(data))))["valueFormat"] == format_
+
+
+@pytest.mark.parametrize("schema", [AVRO, PROTOBUF, JSON_SCHEMA], ids=lambda each: each.kind)
+def test_data_with_a_schema_is_shown_and_searched_as_json(schema: Schema) -> None:
+    decoder, data = Decoder(Schemas(REGISTRY)), registered(schema, "May 1980")
+    for record in (stored(data), stored(data[5:], **{VALUE_HEADER: data[:5]})):
+        assert json.loads(json_line("t", decoder.show(record)))["value"] == {
+            "patient": {"birth_date": "May 1980"}
+        }
+        for text in ('"birth_date": "may 1980"', "1980", "MAY", "patient"):
+            assert finds(decoder, record, value=text)
+
+
+def test_a_registry_that_is_away_is_named_as_the_reason() -> None:
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        decoder = Decoder(Schemas(SchemaRegistry(f"http://127.0.0.1:{unused.getsockname()[1]}")))
+        matcher = Matcher(Search("x"), decoder)
+        matcher.matching([stored(id_prefix(number) + b"abcd") for number in range(1, 500)])
+    assert matcher.notices == ["Some messages could not be searched. The schema registry does not answer."]
+
+
+@pytest.mark.parametrize(
+    ("record", "search", "is_found"),
+    [
+        (stored(b'{"n":"M\\u00fcller"}'), {"text": "MÜLLER"}, True),
+        (stored(admission(name="Müller").decode().encode("latin-1")), {"text": "müller"}, True),
+        (stored(b'{"bed":7}'), {"value": '"bed": 7'}, True),
+        (stored(b"a", key=b"Ana"), {"text": "ana"}, True),
+        (stored(b"a", key=b"Ana"), {"value": "ana"}, False),
+        (stored(None, key=(4711).to_bytes(8)), {"key": "4711"}, True),
+        (stored(b"a", trace=b"x1"), {"text": "x1"}, True),
+        (stored(b"a", trace=b"x1"), {"header": "trace"}, True),
+        (stored(b"a", trace=b"x1", other=b"x2"), {"header": "trace=x2"}, False),
+        (stored(b"a", key=b"b"), {"key": "b", "value": "c"}, False),
+    ],
+)
+def test_a_search_finds_what_people_see(record: RawRecord, search: dict[str, str], is_found: bool) -> None:
+    assert finds(PLAIN, record, **search) == is_found
+
+
+def with_secret(secret: str) -> list[RawRecord]:
+    """Return records that have the secret in each place that the rules cover, or can't reach."""
+    nested = json.dumps({"name": secret})
+    values = [
+        nested,
+        json.dumps([{"a": [{"NAME": {"first": secret}}]}]),
+        json.dumps({"patient": {"details": [{"birthDate": secret}]}}),
+        json.dumps({"patient.birth_date": secret}),
+        json.dumps({"after": nested, "log": f"got {nested}", "twice": json.dumps(nested)}),
+        json.dumps({"raw": admission(name=secret).decode()}),
+        f'{{"\\u006eame": "{secret}"}}',
+        f'{{"a": {nested}, "a": 1}}',
+        nested[:-1],
+        json.dumps(secret),
+        json.dumps([secret]),
+        "[" * 5000 + nested + "]" * 5000,
+        secret,
+    ]
+    return [
+        *(stored(each.encode()) for each in values),
+        *(stored(registered(each, secret)) for each in (AVRO, PROTOBUF, JSON_SCHEMA)),
+        stored(registered(AVRO, secret)[:-1]),
+        stored(b"\0\0" + secret.encode()),
+        stored(nested.encode("utf-16")),
+        stored(admission(name=secret)),
+        stored(admission(name=secret) * 2),
+        stored(admission()[:-1] + admission(name=secret).replace(b"\r", b"")),
+        stored(admission().replace(b"1 Main St", secret.encode())),
+        stored(admission() + f"NK1|1|{secret}\r".encode()),
+        stored(hl7_json(secret)),
+        stored(hl7_json(f"\\H\\{secret}")),
+        stored(None, key=nested.encode()),
+        stored(None, key=registered(AVRO, secret)),
+        stored(None, SSN=secret.encode(), name=secret.encode(), context=nested.encode()),
+        stored(None, **{"__connect.errors.exception.message": secret.encode()}),
+    ]
+
+
+def test_records_that_differ_only_in_masked_values_look_the_same() -> None:
+    decoder = masking()
+    for one, other in zip(with_secret("Quixote"), with_secret("Zu"), strict=True):
+        assert decoder.show(one) == decoder.show(other)
+
+
+def test_a_masked_value_is_not_found() -> None:
+    for record in with_secret("Quixote"):
+        for search in ({"text": "quix"}, {"key": "quix"}, {"value": "quix"}, {"header": "=quix"}):
+            assert not finds(masking(), record, **search)
+
+
+def test_the_other_fields_stay_visible_and_can_be_found() -> None:
+    record = stored(b'{"name": "Ana", "pulse": 72.50}', key=b"bed-7", ward=b"icu")
+    assert '"value":{"name":"•••","pulse":72.50}' in json_line("t", masking().show(record)).decode()
+    assert finds(masking(), record, value="72.5", key="bed-7", header="ward=icu")
+
+
+def test_hl7_keeps_its_other_fields_and_components() -> None:
+    expected = admission(name=MASK).decode().replace("1 Main St", MASK)
+    assert json.loads(json_line("t", masking().show(stored(admission()))))["value"] == expected
+
+
+@pytest.mark.parametrize(
+    ("rules", "data"),
+    [("name", admission()), ("name", hl7_json("Doe")), ("PID-5", b'{"name": "Doe"}'), ("value", b"{}")],
+)
+def test_a_value_in_a_format_that_has_no_rule_is_hidden(rules: str, data: bytes) -> None:
+    value = masking(rules).value(stored(data))
+    assert value is not None
+    assert (value.text, value.data) == (MASK, None)
+
+
+def test_a_masked_key_is_not_found_and_has_no_size() -> None:
+    record, decoder = stored(b"text", key=b"4711"), masking("key")
+    assert decoder.show(record) == decoder.show(record._replace(key=b"1"))
+    assert not finds(decoder, record, text="4711")
+
+
+@pytest.mark.parametrize(
+    "rules", ["", "a,,b", "pid-5", "PID-5[2]", "PID.5", "PID-5.1.1", "a b", "$.a[0]", "header:"]
+)
+def test_a_rule_that_would_hide_nothing_is_refused(rules: str) -> None:
+    with pytest.raises(ValueError, match="is no rule"):
+        Masks({"t": rules})
+
+
+@given(st.binary(max_size=30) | ANY_BYTES, st.sampled_from([b"", b"\0\0\0\0\1", b"\0\0\0\0\2", b'{"a":"']))
+@settings(max_examples=100)
+def test_any_bytes_are_shown_without_control_characters(data: bytes, prefix: bytes) -> None:
+    for decoder in (Decoder(Schemas(REGISTRY)), masking()):
+        shown = decoder.show(record := stored(prefix + data, key=data, header=data))
+        assert shown.value is not None
+        assert not {"\x1b", "\r", "\0"} & set(one_line(shown.value, 50) + in_full(shown.value, 50)[0])
+        json.loads(json_line("t", shown))
+        finds(decoder, record, text="a")
