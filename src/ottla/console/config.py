@@ -10,6 +10,7 @@ from ottla.client import Admin
 from ottla.client.properties import client_properties
 from ottla.net.client_settings import ClientSettings
 from ottla.net.config_providers import resolve_variables
+from ottla.overview.records.masking import Masks
 from ottla.protocol.config_exception import ConfigException, invalid
 from ottla.web.config_values import flag, listeners, names
 from ottla.web.listeners import Listener
@@ -55,6 +56,7 @@ class ConsoleConfig:
     allowed_origins: list[str]
     password_file: Path | None
     is_behind_proxy: bool
+    masks: Masks
 
     @classmethod
     def of(cls, given: Mapping[str, str]) -> Self:
@@ -85,6 +87,7 @@ class ConsoleConfig:
             allowed_origins=names(keys["access.control.allow.origin"]),
             password_file=Path(text) if (text := keys["rest.password.file"]) else None,
             is_behind_proxy=flag(keys, "rest.behind.proxy"),
+            masks=_masks(keys),
         )
 
     def client_settings(self) -> ClientSettings:
@@ -93,3 +96,10 @@ class ConsoleConfig:
             return Admin(**self.client).cluster.settings
         except (ValueError, TypeError) as error:
             raise ConfigException(str(error)) from None
+
+
+def _masks(keys: Mapping[str, str]) -> Masks:
+    try:
+        return Masks({key.removeprefix("mask."): keys[key] for key in keys if key.startswith("mask.")})
+    except ValueError as error:
+        raise ConfigException(f"Invalid masking: {error}.") from None

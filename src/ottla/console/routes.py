@@ -11,6 +11,7 @@ from typing import Final
 from ottla.console import pages
 from ottla.console.visit import Console, Page, Visit
 from ottla.overview.findings import NotFound
+from ottla.overview.records.cursor import Refused
 from ottla.overview.text import Text
 from ottla.protocol.errors import (
     ApiError,
@@ -30,7 +31,7 @@ _STATUSES: Final = (
     (AuthorizationFailed, HTTPStatus.FORBIDDEN),
     (NotFound | UnknownTopicOrPartition | GroupNotFound, HTTPStatus.NOT_FOUND),
     (TimeoutError, HTTPStatus.GATEWAY_TIMEOUT),
-    (ApiError, HTTPStatus.BAD_REQUEST),
+    (ApiError | Refused, HTTPStatus.BAD_REQUEST),
     (KafkaError, HTTPStatus.BAD_GATEWAY),
 )
 
@@ -62,12 +63,15 @@ def error_page(console: Console, error: HttpError, headers: Mapping[str, str], a
 
 
 async def _respond(console: Console, page: Page, request: Request) -> Response:
-    visit, is_change = Visit(console, request), page.method == "POST" and not page.is_public
+    visit, is_change = (
+        Visit(console, request),
+        page.method == "POST" and not (page.is_public or page.only_reads),
+    )
     try:
         if is_change and console.config.is_read_only:
             raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))
         response = await page.handler(visit)
-    except (HttpError, KafkaError, NotFound) as error:
+    except (HttpError, KafkaError, NotFound, Refused) as error:
         refusal = error if isinstance(error, HttpError) else _refusal(error)
         if visit.audited is not None:
             action, details = visit.audited

@@ -142,3 +142,5 @@ class Page(NamedTuple):
     """Raises HttpError, KafkaError or NotFound to refuse the request."""
     is_public: bool = False
     """Whether it needs no login, and has nothing to do with the cluster."""
+    only_reads: bool = False
+    """Whether it is a POST only because its parameters can be too long for an address."""

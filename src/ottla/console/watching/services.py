@@ -9,6 +9,7 @@ from urllib.parse import quote, urlsplit
 import msgspec
 
 from ottla.console.config import ConsoleConfig
+from ottla.overview.records.registered import Schemas
 from ottla.overview.text import Text
 from ottla.web.config_values import names
 from ottla.web.errors import HttpError
@@ -116,6 +117,10 @@ class Services:
             "bearer.auth.token": token,
         }
         return SchemaRegistry.from_properties(self.schemas.keys | login)
+
+    @cached_property
+    def record_schemas(self) -> Schemas:
+        return Schemas(self.registry)
 
     async def aclose(self) -> None:
         await self.connect.aclose()

@@ -154,9 +154,6 @@ class Masks:
                 raise ValueError(f"'{pattern}' is no pattern of topics. Write a name, with * for any text")
             Mask(listed)
 
-    def __bool__(self) -> bool:
-        return bool(self._rules)
-
     def of(self, topic: str) -> Mask | None:
         rules = [rule for each, listed in self._rules.items() if fnmatchcase(topic, each) for rule in listed]
         return Mask(rules) if rules else None

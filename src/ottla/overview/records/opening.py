@@ -16,7 +16,7 @@ class Selection(NamedTuple):
     is_backwards: bool = True
     partition: int | None = None
     offset: int | None = None
-    """The first offset to read in each partition. Backwards, that is the highest."""
+    """The lowest offset to read in each partition."""
     since_ms: int | None = None
     is_committed_only: bool = True
     """Leave out aborted and open transactions, like a consumer with `read_committed`."""
@@ -37,7 +37,7 @@ async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, l
         ranges[partition] = Range(end if start.offset < 0 else min(start.offset, end), end)
     notices = unavailable_notices([each for each in partitions if each not in ranges])
     if selection.offset is not None:
-        notices += _start_at(ranges, selection.offset, is_backwards=selection.is_backwards)
+        notices += _start_at(ranges, selection.offset)
     cursor = Cursor(leaders.topic.id, selection.is_backwards, is_committed_only, ranges, opened_ms)
     cursor.total = cursor.remaining
     held, _ = await asyncio.gather(_held_back(leaders, cursor), _estimate_times(leaders, cursor, selection))
@@ -91,14 +91,11 @@ def check_partition(leaders: Leaders, partition: int) -> None:
         )
 
 
-def _start_at(ranges: dict[int, Range], offset: int, *, is_backwards: bool) -> list[Text]:
+def _start_at(ranges: dict[int, Range], offset: int) -> list[Text]:
     first = min((each.low for each in ranges.values()), default=0)
     for each in ranges.values():
-        if is_backwards:
-            each.high = max(each.low, min(each.high, offset + 1))
-        else:
-            each.low = min(each.high, max(each.low, offset))
-    return [Text("The first available offset is {offset}.", offset=first)] * (offset < first)
+        each.low = min(each.high, max(each.low, offset))
+    return [Text("The first available offset is {offset}.", offset=first)] * (0 < offset < first)
 
 
 async def _estimate_times(leaders: Leaders, cursor: Cursor, selection: Selection) -> None:

@@ -1,0 +1,185 @@
+"""The messages of a topic: the list with its search, the page of one message, and their export.
+
+Each request reads one step and returns a cursor. `messages.js` asks for the next step.
+"""
+
+import asyncio
+from collections.abc import Sequence
+from datetime import UTC
+from http import HTTPStatus
+from typing import Final, NamedTuple
+
+from msgspec import json
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.ports import wall_ms
+from ottla.console.rendering import contents
+from ottla.console.visit import Page, Visit
+from ottla.overview.records.cursor import Cursor
+from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.export import json_line
+from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
+from ottla.overview.records.reading import read_step
+from ottla.overview.records.search import Search
+from ottla.overview.records.single import Found, read_record
+from ottla.overview.records.times import parse_time
+from ottla.overview.text import Text
+from ottla.web.errors import HttpError
+from ottla.web.messages import Response
+
+_ROWS, _EXPORTED_PER_STEP = 50, 5_000
+_FILTERS: Final = ("q", "key", "value", "header", "since", "until", "partition", "offset", "uncommitted")
+_SEARCHES: Final = _FILTERS[:4]
+_JSON_LINES: Final = "application/x-ndjson"
+
+
+class Reading(NamedTuple):
+    """One step, and what the next one needs."""
+
+    records: list[Shown]
+    notices: list[Text]
+    cursor: Cursor
+    search: Search
+
+
+async def list_messages(visit: Visit) -> Response:
+    """Return the page with the first rows, or further rows for the script."""
+    is_live, topic = visit.query.get("order") == "live", visit.parts["topic"]
+    is_search = any(visit.query.get(name) for name in _SEARCHES)
+    limit = max(1, min(_ROWS, visit.whole_number("limit", _ROWS)))
+    reading = await _read(visit, "messages.search" if is_search else "messages.read", limit, is_live=is_live)
+    return visit.render(
+        "message_rows.html" if visit.request.method == "POST" else "messages.html",
+        topic=topic,
+        reading=reading,
+        is_live=is_live,
+        is_search=is_search,
+        filters=[name for name in _FILTERS if visit.query.get(name)],
+        mask=visit.config.masks.of(topic),
+        contents=contents,
+        rows=_ROWS,
+    )
+
+
+async def export_messages(visit: Visit) -> Response:
+    """Return a line with the state of the export, and the lines of one step."""
+    records, notices, cursor, _ = await _read(visit, "messages.export", _EXPORTED_PER_STEP, is_live=False)
+    language = visit.templates.language
+    state = {
+        "cursor": cursor.to_text() if cursor.remaining else "",
+        "progress": cursor.progress,
+        "count": len(records),
+        "notices": [language.translated(each) for each in notices],
+    }
+    lines = await asyncio.to_thread(lambda: [json_line(visit.parts["topic"], each) for each in records])
+    return Response(HTTPStatus.OK, b"".join([json.encode(state), b"\n", *lines]), _JSON_LINES)
+
+
+async def show_message(visit: Visit) -> Response:
+    found, topic = await audited_record(visit, "messages.read"), visit.parts["topic"]
+    return visit.render(
+        "message.html",
+        topic=topic,
+        record=await shown(visit, found.record),
+        transaction=found.transaction,
+        mask=visit.config.masks.of(topic),
+        contents=contents,
+    )
+
+
+async def download_message(visit: Visit) -> Response:
+    """Return the record as JSON, or with `bytes` the stored value."""
+    record = await shown(visit, (await audited_record(visit, "messages.export")).record)
+    name, topic = f"{visit.parts['topic']}-{record.partition}-{record.offset}", visit.parts["topic"]
+    if "bytes" not in visit.query:
+        return _file(f"{name}.json", json_line(topic, record))
+    check_not_masked(visit)
+    return _file(f"{name}.bin", (record.value and record.value.data) or b"")
+
+
+async def audited_record(visit: Visit, action: str, **details: object) -> Found:
+    """Read the record that the path names."""
+    topic, numbers = visit.parts["topic"], [visit.parts["partition"], visit.parts["offset"]]
+    if not all(each.isascii() and each.isdecimal() and len(each) < 19 for each in numbers):
+        raise HttpError(HTTPStatus.NOT_FOUND)
+    partition, offset = map(int, numbers)
+    await visit.audit(action, topic=topic, offsets={partition: [offset, offset]}, **details)
+    return await read_record(await Leaders.of(visit.cluster, topic), partition, offset)
+
+
+async def shown(visit: Visit, record: RawRecord) -> Shown:
+    return await asyncio.to_thread(_decoder(visit).show, record)
+
+
+def check_not_masked(visit: Visit) -> None:
+    """Stored bytes never leave a masked topic. Even a copy within it would reveal their size."""
+    if visit.config.masks.of(visit.parts["topic"]):
+        text = Text("This topic has masked fields, so its stored bytes can't be copied or downloaded.")
+        raise HttpError(HTTPStatus.FORBIDDEN, text)
+
+
+def _decoder(visit: Visit) -> Decoder:
+    return Decoder(visit.watcher.services.record_schemas, visit.config.masks.of(visit.parts["topic"]))
+
+
+async def _read(visit: Visit, action: str, limit: int, *, is_live: bool) -> Reading:
+    """Read one step. Its entry in the audit trail names the records, and is stored before they are sent."""
+    topic, (selection, search) = visit.parts["topic"], _wanted(visit)
+    details = {"topic": topic, "filters": [name for name in _FILTERS if visit.query.get(name)]}
+    visit.audited = action, details  # a refusal gets an entry too
+    given = (visit.form if visit.request.method == "POST" else visit.query).get("cursor")
+    leaders = await Leaders.of(visit.cluster, topic)
+    if given:
+        cursor, backlog_max = Cursor.from_text(given), _ROWS if search == Search() else None
+        notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
+        if not cursor.remaining:
+            return Reading([], notices, cursor, search)
+    else:
+        cursor, notices = await open_cursor(leaders, selection)
+        cursor = at_end(cursor) if is_live else cursor
+    step = await read_step(leaders, cursor, _decoder(visit), search, limit=limit)
+    await visit.audit(action, **details, count=len(step.records), offsets=_offsets(step.records))
+    return Reading(step.records, notices + step.notices, cursor, search)
+
+
+def _wanted(visit: Visit) -> tuple[Selection, Search]:
+    query = {name: visit.query.get(name, "").strip() for name in _FILTERS}
+    since_ms, until_ms = (
+        parse_time(query[name], wall_ms(), UTC) if query[name] else None for name in ("since", "until")
+    )
+    for name in ("partition", "offset"):
+        if query[name] and not (query[name].isdecimal() and len(query[name]) < 19):
+            raise HttpError(HTTPStatus.BAD_REQUEST, Text("{name} must be a whole number.", name=name))
+    selection = Selection(
+        is_backwards=visit.query.get("order") not in ("oldest", "live"),
+        partition=int(query["partition"]) if query["partition"] else None,
+        offset=int(query["offset"]) if query["offset"] else None,
+        since_ms=since_ms,
+        is_committed_only=not query["uncommitted"],
+    )
+    texts = {"text": query["q"], "key": query["key"], "value": query["value"], "header": query["header"]}
+    return selection, Search(**texts, since_ms=since_ms, until_ms=until_ms)
+
+
+def _offsets(records: Sequence[Shown]) -> dict[int, list[int]]:
+    """Return the lowest and the highest offset of each partition."""
+    found: dict[int, list[int]] = {}
+    for each in records:
+        low, high = found.get(each.partition, (each.offset, each.offset))
+        found[each.partition] = [min(low, each.offset), max(high, each.offset)]
+    return found
+
+
+def _file(name: str, data: bytes) -> Response:
+    headers = {"Content-Disposition": f'attachment; filename="{name}"'}
+    return Response(HTTPStatus.OK, data, "application/octet-stream", headers)
+
+
+PAGES: Final = [
+    Page("GET", "/topics/{topic}/messages", list_messages),
+    Page("POST", "/topics/{topic}/messages", list_messages, only_reads=True),
+    Page("POST", "/topics/{topic}/export", export_messages, only_reads=True),
+    Page("GET", "/topics/{topic}/messages/{partition}/{offset}", show_message),
+    Page("GET", "/topics/{topic}/messages/{partition}/{offset}/download", download_message),
+]

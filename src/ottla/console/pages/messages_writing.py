@@ -1,0 +1,107 @@
+"""Produces a new message, an edited one, or an exact copy."""
+
+import asyncio
+from contextlib import suppress
+from http import HTTPStatus
+from typing import Final
+
+from ottla.console.pages.messages import audited_record, check_not_masked, shown
+from ottla.console.visit import Page, Visit
+from ottla.overview.records.drafts import Draft, draft_of, encode, header_lines, parse_headers
+from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.masking import MASK
+from ottla.overview.records.single import write_record
+from ottla.overview.text import Text
+from ottla.web.errors import HttpError
+from ottla.web.messages import Response
+
+_REGISTRY_WAIT_S: Final = 0.7
+
+
+async def new_message(visit: Visit) -> Response:
+    await Leaders.of(visit.cluster, visit.parts["topic"])
+    key, value = await asyncio.gather(_first_draft(visit, "key"), _first_draft(visit, "value"))
+    return _form(visit, key, value, headers="")
+
+
+async def edit_message(visit: Visit) -> Response:
+    """The form has only what the page of the message shows."""
+    record = await shown(visit, (await audited_record(visit, "messages.read")).record)
+    return _form(visit, draft_of(record.key), draft_of(record.value), header_lines(record))
+
+
+async def produce(visit: Visit) -> Response:
+    topic, form, schemas = visit.parts["topic"], visit.form, visit.watcher.services.record_schemas
+    if visit.config.masks.of(topic) and any(MASK in each for each in form.values()):
+        text = Text("Replace each {mask}. Masked values are never copied.", mask=MASK)
+        raise HttpError(HTTPStatus.BAD_REQUEST, text)
+    drafts = [
+        Draft(form[f"{part}_format"], form.get(part, ""), form.get(f"{part}_schema", ""))
+        for part in ("key", "value")
+    ]
+    key, value = [await asyncio.to_thread(encode, each, schemas) for each in drafts]
+    headers, number = parse_headers(form.get("headers", "")), visit.whole_number("partition", -1)
+    await visit.audit("messages.produce", topic=topic, tombstone=value is None)
+    place = await write_record(
+        await Leaders.of(visit.cluster, topic),
+        key=key or None,
+        value=value,
+        headers=headers,
+        partition=None if number < 0 else number,
+    )
+    return _written(visit, topic, *place)
+
+
+async def copy_message(visit: Visit) -> Response:
+    """Write the same key, value and headers. In its own topic, the copy has the same partition."""
+    target = visit.form["to"].strip()
+    record = (await audited_record(visit, "messages.copy", to=target)).record
+    check_not_masked(visit)
+    place = await write_record(
+        await Leaders.of(visit.cluster, target),
+        key=record.key,
+        value=record.value,
+        headers=record.headers,
+        partition=record.partition if target == record.topic else None,
+    )
+    return _written(visit, target, *place)
+
+
+def _written(visit: Visit, topic: str, partition: int, offset: int) -> Response:
+    text = Text(
+        "The message is written to partition {partition} at offset {offset}.",
+        partition=partition,
+        offset=offset,
+    )
+    return visit.redirect(visit.url("topics", topic, "messages", partition, offset), text)
+
+
+async def _first_draft(visit: Visit, part: str) -> Draft:
+    """Propose the topic's schema if the registry names one soon. The user can choose it in any case."""
+    subject, service = f"{visit.parts['topic']}-{part}", visit.watcher.services.schemas
+    with suppress(HttpError, TimeoutError):
+        async with asyncio.timeout(_REGISTRY_WAIT_S):
+            if service.urls and await service.call("GET", "subjects", subject, "versions"):
+                return Draft("schema")
+    return Draft()
+
+
+def _form(visit: Visit, key: Draft, value: Draft, headers: str) -> Response:
+    topic = visit.parts["topic"]
+    return visit.render(
+        "message_form.html",
+        topic=topic,
+        key=key,
+        value=value,
+        headers=headers,
+        has_registry=bool(visit.watcher.services.schemas.urls),
+        is_masked=MASK in key.text + value.text + headers and visit.config.masks.of(topic) is not None,
+    )
+
+
+PAGES: Final = [
+    Page("GET", "/topics/{topic}/messages/new", new_message),
+    Page("POST", "/topics/{topic}/messages/new", produce),
+    Page("GET", "/topics/{topic}/messages/{partition}/{offset}/edit", edit_message),
+    Page("POST", "/topics/{topic}/messages/{partition}/{offset}/copy", copy_message),
+]

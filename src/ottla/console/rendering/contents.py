@@ -1,0 +1,77 @@
+"""Lays out keys and values for templates."""
+
+import re
+from typing import Final, NamedTuple
+
+from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.display import in_full, one_line, tokens, visible
+from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES
+
+_LINE_MAX, _FULL_MAX, _COLOURED_MAX = 240, 200_000, 50_000
+_SEARCHED_MAX: Final = 20_000
+"""How far into a value a row looks for the match to show."""
+_BEFORE_MATCH: Final = 30
+_HEADERS_MAX: Final = 200
+
+Pieces = list[tuple[str, str]]
+"""Texts with their CSS classes. The class `match` stands for a `<mark>`."""
+
+
+class Field(NamedTuple):
+    """A field of HL7, such as `PID-5`, `names` and `Doe^Jane`."""
+
+    place: str
+    name: str
+    text: str
+
+
+def line(content: Content, *needles: str) -> Pieces:
+    """Return one line, which has the first match of a search."""
+    pattern = "|".join(re.escape(each) for each in needles if each)
+    text = one_line(content, _SEARCHED_MAX if pattern else _LINE_MAX)
+    if not pattern or (found := re.search(pattern, text, re.IGNORECASE)) is None:
+        return _coloured(content, text[: _LINE_MAX + 1])
+    start = max(0, found.start() - _BEFORE_MATCH)
+    return [
+        ("", "…" * (start > 0) + text[start : found.start()]),
+        ("match", found[0]),
+        ("", text[found.end() : found.end() + _LINE_MAX]),
+    ]
+
+
+def headers(record: Shown) -> list[tuple[str, str | None]]:
+    """Return the names and texts of the first headers."""
+    first = record.headers[:_HEADERS_MAX]
+    return [(visible(name[:_LINE_MAX]), each and one_line(each, 2_000)) for name, each in first]
+
+
+def block(content: Content) -> tuple[Pieces, bool]:
+    """Return the content in lines, and whether it is cut."""
+    text, is_cut = in_full(content, _FULL_MAX)
+    return _coloured(content, text), is_cut
+
+
+def hl7_fields(content: Content) -> list[Field]:
+    """Return the fields that have a value, or nothing for a large message."""
+    text, is_cut = in_full(content, _COLOURED_MAX // 2)
+    lines = text.lstrip("\ufeff \t\n").split("\n")
+    separator, fields = lines[0][3:4] or "|", []
+    for segment, *texts in (each.split(separator) for each in ([] if is_cut else lines)):
+        names = SEGMENT_NAMES.get(segment, NO_NAMES).by_number
+        fields += [
+            Field(f"{segment}-{number}", names[number].key.replace("_", " ") if number in names else "", each)
+            for number, each in enumerate(texts, 2 if segment == "MSH" else 1)
+            if each
+        ]
+    return fields
+
+
+def _coloured(content: Content, text: str) -> Pieces:
+    if len(text) > _COLOURED_MAX:
+        return [("", text)]
+    if content.is_json:
+        return [(kind and f"json-{kind}", part) for kind, part in tokens(text) if part]
+    if content.format == "HL7":
+        parts = re.split(r"(?m)((?:^|(?<=⏎ ))[A-Z][A-Z0-9]{2}\b)", text)
+        return [("json-name" * (at % 2), part) for at, part in enumerate(parts) if part]
+    return [("", text)]

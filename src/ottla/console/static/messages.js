@@ -1,0 +1,160 @@
+// Reads further steps of a list, a search, the live view and an export. The server keeps no state: each step has a cursor.
+
+// The same address as in the page, or the browser would run that script twice.
+const { load, note } = await import(`./console.js${new URL(import.meta.url).search}`);
+
+const POLL_MS = 1000;
+const LIVE_ROWS_MAX = 300;
+const byId = (id) => document.getElementById(id);
+const offline = () => ({ error: document.body.dataset.offline });
+const isLive = Boolean(document.querySelector("[data-follows]"));
+let reading;
+let count = 0;
+
+function counted(number) {
+  const [one, many] = byId("count").dataset.texts.split("|");
+  return number === 1 ? one : many.replace("#", number.toLocaleString(document.documentElement.lang));
+}
+
+function addNotices(box, notices) {
+  const known = [...box.children].map((each) => each.textContent);
+  box.append(...notices.filter((each) => !known.includes(each.textContent)));
+}
+
+/** Read until a page of rows has been added, the range has ended, or the user stops. */
+async function read(wanted) {
+  const { signal } = (reading = new AbortController());
+  const hadFocus = document.activeElement === byId("more");
+  showRunning(true);
+  if (hadFocus) byId("stop").focus({ preventScroll: true });
+  while (!signal.aborted && (isLive || (wanted > 0 && remaining()))) {
+    if (isLive && !remaining()) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    if (isLive && document.hidden && !remaining()) continue;
+    const body = new URLSearchParams({ cursor: byId("state").dataset.cursor, limit: isLive ? "" : wanted });
+    const { page, error } = await load(location.href, { method: "POST", body, signal }).catch(offline);
+    if (signal.aborted) return;
+    byId("failure")?.remove();
+    if (!error) wanted -= addStep(page);
+    else byId("notices").append(Object.assign(note(error), { id: "failure" }));
+    if (error && !isLive) break;
+    if (error) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+  if (!signal.aborted) showRunning(false);
+}
+
+function remaining() {
+  return Number(byId("state").dataset.remaining);
+}
+
+function addStep(page) {
+  const rows = [...page.getElementById("rows").children];
+  if (isLive) {
+    byId("rows").prepend(...rows);
+    while (byId("rows").children.length > LIVE_ROWS_MAX) byId("rows").lastElementChild.remove();
+    if (page.getElementById("notices").textContent !== byId("notices").textContent) byId("notices").replaceChildren();
+  } else byId("rows").append(...rows);
+  addNotices(byId("notices"), [...page.getElementById("notices").children]);
+  byId("state").replaceWith(page.getElementById("state"));
+  byId("progress").value = byId("state").dataset.progress;
+  if (rows.length) byId("count").textContent = counted((count += rows.length));
+  byId("list").hidden = !count;
+  byId("nothing").hidden = count > 0 || (!isLive && remaining() > 0);
+  return rows.length;
+}
+
+function showRunning(isRunning) {
+  const hadFocus = document.activeElement === byId("stop");
+  byId("stop").hidden = !isRunning;
+  byId("progress").hidden = !isRunning || isLive;
+  byId("more").hidden = isRunning || !(isLive || remaining());
+  if (hadFocus && !isRunning) byId("more").focus({ preventScroll: true });
+}
+
+function stop() {
+  reading?.abort();
+  showRunning(false);
+}
+
+/** Show or hide the whole message below its row. */
+async function toggle(row) {
+  const button = row.querySelector(".toggle");
+  const isOpen = button.ariaExpanded === "true";
+  button.ariaExpanded = String(!isOpen);
+  if (isOpen) return row.nextElementSibling.remove();
+  if (isLive) stop(); // or the message would move away
+  const opened = Object.assign(document.createElement("tr"), { className: "opened" });
+  const cell = Object.assign(opened.insertCell(), { colSpan: row.cells.length, textContent: "…" });
+  row.after(opened);
+  const { page, error } = await load(row.querySelector("a").href).catch(offline);
+  const message = error ? note(error) : page.getElementById("message");
+  message.removeAttribute("id");
+  cell.replaceChildren(message);
+}
+
+/** Collect the steps in blobs, which the browser can keep on disk. */
+async function exportAll({ url, name }) {
+  const [dialog, save, parts, exporting] = [byId("exporting"), byId("save"), [], new AbortController()];
+  let [cursor, total] = ["", 0];
+  save.textContent = save.dataset.running;
+  save.onclick = () => (exporting.abort(), (save.textContent = save.dataset.done), download(parts, name));
+  dialog.onclose = () => exporting.abort();
+  dialog.querySelector("progress").value = 0;
+  byId("export-notices").replaceChildren();
+  byId("exported").textContent = counted(0);
+  dialog.showModal();
+  try {
+    do {
+      const body = new URLSearchParams({ cursor });
+      const response = await fetch(url + location.search, { method: "POST", body, signal: exporting.signal });
+      if (!response.ok) return byId("export-notices").append(note((await response.json()).message));
+      const bytes = new Uint8Array(await response.arrayBuffer());
+      const start = bytes.indexOf(10) + 1;
+      const state = JSON.parse(new TextDecoder().decode(bytes.subarray(0, start)));
+      parts.push(new Blob([bytes.subarray(start)]));
+      cursor = state.cursor;
+      dialog.querySelector("progress").value = state.progress;
+      byId("exported").textContent = counted((total += state.count));
+      addNotices(byId("export-notices"), state.notices.map(note));
+    } while (cursor);
+    save.click();
+  } catch {
+    if (!exporting.signal.aborted) byId("export-notices").append(note(offline().error));
+  }
+}
+
+function download(parts, name) {
+  const href = URL.createObjectURL(new Blob(parts));
+  Object.assign(document.createElement("a"), { href, download: name }).click();
+  setTimeout(URL.revokeObjectURL, 60_000, href);
+}
+
+/** The user types local times, and the address has milliseconds since 1970. */
+function prepareSearch(form) {
+  for (const input of form.querySelectorAll("[data-ms]")) {
+    input.value = new Date(Number(input.dataset.ms)).toLocaleString("sv").replace(" ", "T");
+  }
+  form.addEventListener("formdata", ({ formData }) => {
+    for (const [name, value] of [...formData]) {
+      if (!value) formData.delete(name);
+      else if (name === "since" || name === "until") formData.set(name, new Date(value).toISOString());
+    }
+  });
+  form.addEventListener("input", ({ target }) => {
+    if (target.name === "order") form.requestSubmit();
+    else if (target.value && (target.name === "since" || target.name === "offset")) form.elements.order.value = "oldest";
+  });
+}
+
+if (byId("messages")) {
+  const pageRows = Number(byId("messages").dataset.rows);
+  count = byId("rows").children.length;
+  prepareSearch(byId("search"));
+  byId("stop").onclick = stop;
+  byId("more").onclick = (event) => (event.preventDefault(), read(pageRows));
+  byId("export")?.addEventListener("click", ({ target }) => exportAll(target.dataset));
+  byId("rows").addEventListener("click", ({ target }) => {
+    const row = target.closest(".row");
+    if (row && !target.closest("a") && (target.matches(".toggle") || getSelection().isCollapsed)) toggle(row);
+  });
+  read(pageRows - count);
+}

@@ -1,0 +1,136 @@
+"""A record as texts that a person can edit, and the bytes for such texts."""
+
+from base64 import b64decode, b64encode
+from typing import Final, NamedTuple
+
+from msgspec import MsgspecError, Raw, json
+
+from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, id_prefix
+from ottla.client.serde import RegistryError
+from ottla.overview.records.cursor import Refused
+from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.display import in_full, visible
+from ottla.overview.records.registered import Schemas
+from ottla.overview.text import Text
+from ottla.protocol.records.records import Header
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.message import Message
+
+_EDITED_MAX: Final = 2**20
+_BASE64: Final = ":base64"
+
+
+class Draft(NamedTuple):
+    """A key or a value."""
+
+    format: str = "text"
+    """`text`, `json`, `schema`, `hl7`, `base64` or `null`."""
+    text: str = ""
+    schema: str = ""
+    """The id of a schema, or a subject, whose newest version applies."""
+
+
+def draft_of(content: Content | None) -> Draft:
+    """Raises Refused."""
+    if content is None:
+        return Draft("null")
+    if max(len(content.text), len(content.data or b"")) > _EDITED_MAX:
+        raise Refused(Text("The message is too large to edit here."))
+    if content.is_json or content.format == "HL7":
+        format_ = "schema" if content.schema_id else "json" if content.is_json else "hl7"
+        return Draft(
+            format_,
+            in_full(content, 2**30)[0],
+            str(content.schema_id) if isinstance(content.schema_id, int) else "",
+        )
+    if content.data is not None and not _is_typable(content):
+        return Draft("base64", b64encode(content.data).decode())
+    return Draft("text", content.text)
+
+
+def header_lines(record: Shown) -> str:
+    """Return the text for `parse_headers`. The id of a schema is left out: `encode` writes its own."""
+    lines = []
+    for name, content in record.headers:
+        if name in (KEY_HEADER, VALUE_HEADER):
+            continue
+        if content is None:
+            lines.append(name)
+        elif _is_typable(content) and "\n" not in content.text:
+            lines.append(f"{name}={content.text}")
+        else:
+            lines.append(f"{name}{_BASE64}={b64encode(content.data or content.text.encode()).decode()}")
+    return "\n".join(lines)
+
+
+def parse_headers(text: str) -> list[Header]:
+    """Read lines such as `name=text`, `name:base64=AAE=`, or `name` for null. Raises Refused."""
+    headers: list[Header] = []
+    for line in filter(str.strip, text.replace("\r\n", "\n").split("\n")):
+        name, equals, value = line.partition("=")
+        data = _from_base64(value) if name.endswith(_BASE64) else value.encode()
+        headers.append((name.removesuffix(_BASE64).strip(), data if equals else None))
+    return headers
+
+
+def encode(draft: Draft, schemas: Schemas) -> bytes | None:
+    """Can block while it waits for the registry. Raises Refused."""
+    text = draft.text.replace("\r\n", "\n")
+    try:
+        match draft.format:
+            case "null":
+                return None
+            case "text":
+                return text.encode()
+            case "base64":
+                return _from_base64(text)
+            case "hl7":
+                return Message.from_text(text.strip().replace("\n", "\r") + "\r").to_bytes()
+            case "json":
+                return _compact(text)
+            case "schema":
+                return _with_schema(_compact(text), draft.schema.strip(), schemas)
+    except Hl7Error as error:
+        raise Refused(Text("This is not HL7: {reason}", reason=str(error))) from None
+    raise Refused(Text("Choose a format."))
+
+
+def _is_typable(content: Content) -> bool:
+    return content.format != "binary" and "\r" not in content.text and visible(content.text) == content.text
+
+
+def _compact(text: str) -> bytes:
+    try:
+        json.decode(text, type=Raw)
+        return json.format(text, indent=-1).encode()
+    except (MsgspecError, RecursionError) as error:
+        raise Refused(Text("This is not JSON: {reason}", reason=str(error))) from None
+
+
+def _from_base64(text: str) -> bytes:
+    try:
+        return b64decode("".join(text.split()), validate=True)
+    except ValueError:
+        raise Refused(Text("This is not Base64.")) from None
+
+
+def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
+    if (registry := schemas.registry) is None or not name:
+        raise Refused(Text("This needs a schema registry, and the subject or the id of a schema."))
+    from ottla.client.schemas.as_json import from_json  # its packages are an extra
+
+    try:
+        if (id_ := _as_id(name)) is not None:
+            schema = registry.find_blocking(id_)
+        else:
+            (id_, _), schema = registry.latest_blocking(name)
+    except (RegistryError, ValueError) as error:
+        raise Refused(Text("The schema is not available: {reason}", reason=str(error))) from None
+    try:
+        return id_prefix(id_) + from_json(schema, text)
+    except (RegistryError, ValueError) as error:
+        raise Refused(Text("This does not match the schema: {reason}", reason=str(error))) from None
+
+
+def _as_id(name: str) -> int | None:
+    return int(name) if name.isdecimal() and len(name) < 10 else None

@@ -1,0 +1,117 @@
+"""The rules of the pages of messages: audit trail, masking and read-only mode."""
+
+import json
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.console.config import ConsoleConfig
+from ottla.protocol.config_exception import ConfigException
+from ottla.testing import Kafka
+from tests.console.conftest import Audit
+from tests.schemas.hl7_samples import admission
+from tests.support.console import Visitor, console
+
+SECRET = b'{"name": "Quixote", "pulse": 72}'
+
+
+@pytest.fixture(scope="module")
+def masked(kafka: Kafka) -> Iterator[tuple[Visitor, str]]:
+    """A console, and the path of the messages of its masked topic."""
+    kafka.produce(topic := kafka.topic(), SECRET, b"Quixote")
+    with console(kafka.bootstrap, {f"mask.{topic[:-1]}*": "name"}) as visitor:
+        yield visitor, f"/topics/{topic}/messages"
+
+
+def test_each_use_of_records_is_audited_without_content(visitor: Visitor, kafka: Kafka, audit: Audit) -> None:
+    topic = kafka.topic()
+    path = f"/topics/{topic}/messages"
+    visitor.post(f"{path}/new", key_format="text", key="Quixote", value_format="text", value="Quixote")
+    visitor.post(f"{path}/0/0/copy", to=topic)
+    visitor.get(path)
+    visitor.get(path, q="Quixote")
+    visitor.get(f"{path}/0/1")
+    visitor.get(f"{path}/0/1/download")
+    visitor.post(f"/topics/{topic}/export")
+    visitor.get("/topics/missing/messages")
+    assert [(each["action"].removeprefix("messages."), each.get("offsets")) for each in audit()] == [
+        ("produce", None),
+        ("copy", {"0": [0, 0]}),
+        ("read", {"0": [0, 1]}),
+        ("search", {"0": [0, 1]}),
+        ("read", {"0": [1, 1]}),
+        ("export", {"0": [1, 1]}),
+        ("export", {"0": [0, 1]}),
+        ("read", None),
+    ]
+    assert "Quixote" not in json.dumps(audit())
+
+
+def test_no_page_has_a_masked_value(masked: tuple[Visitor, str]) -> None:
+    visitor, path = masked
+    pages = [visitor.get(path), visitor.post(path.replace("messages", "export"))]
+    pages += [visitor.get(f"{path}/0/{at}{end}") for at in (0, 1) for end in ("", "/edit", "/download")]
+    assert all("•••" in each.html and "Quixote" not in each.html for each in pages)
+
+
+def test_a_search_for_a_masked_value_looks_like_any_that_fails(masked: tuple[Visitor, str]) -> None:
+    visitor, path = masked
+    assert visitor.get(path, q="Quixote").text == visitor.get(path, q="Sancho").text
+    assert "1 message" in visitor.get(path, q="72").text
+
+
+def test_the_stored_bytes_of_a_masked_topic_stay_there(masked: tuple[Visitor, str], kafka: Kafka) -> None:
+    (visitor, path), other = masked, kafka.topic()
+    assert visitor.post(f"{path}/0/0/copy", to=other).status == 403
+    assert visitor.get(f"{path}/0/0/download", bytes="").status == 403
+    assert kafka.read(other) == []
+
+
+def test_the_mask_is_not_produced_by_mistake(masked: tuple[Visitor, str]) -> None:
+    visitor, path = masked
+    refused = visitor.post(f"{path}/new", key_format="null", value_format="json", value='{"name": "•••"}')
+    assert "Replace each •••" in refused.text
+
+
+def test_a_wrong_rule_stops_the_start() -> None:
+    with pytest.raises(ConfigException, match="'pid-5' is no rule"):
+        ConsoleConfig.of({"mask.patients": "pid-5"})
+
+
+def test_a_read_only_console_reads_further_steps_and_writes_nothing(kafka: Kafka) -> None:
+    kafka.produce(topic := kafka.topic(), b"older", b"newer")
+    with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
+        path = f"/topics/{topic}/messages"
+        [cursor] = re.findall('data-cursor="(.*?)"', visitor.get(path, limit=1).html)
+        assert "older" in visitor.post(path, cursor=cursor).text
+        assert visitor.post(f"{path}/0/0/copy", to=topic).status == 403
+
+
+def test_each_format_of_the_form_gives_its_bytes(visitor: Visitor, kafka: Kafka) -> None:
+    topic, hl7 = kafka.topic(), admission().decode().replace("\r", "\r\n")
+    texts = {"text": "a\r\nb", "json": '{"a": 1.50}', "hl7": hl7, "base64": "AP8=", "null": "ignored"}
+    for name, text in texts.items():
+        form = {
+            "key_format": "text",
+            "value_format": name,
+            "value": text,
+            "headers": "a=b=c\r\nd\r\ne:base64=AA==",
+        }
+        assert visitor.post(f"/topics/{topic}/messages/new", **form).status == 303
+    records = kafka.read(topic)
+    assert [each.value for each in records] == [b"a\nb", b'{"a":1.50}', admission(), b"\0\xff", None]
+    assert (records[0].key, records[0].headers) == (None, (("a", b"b=c"), ("d", None), ("e", b"\0")))
+
+
+@pytest.mark.parametrize(
+    ("query", "text"),
+    [
+        ({"since": "noon"}, "is no time"),
+        ({"partition": 9}, "The last is 0"),
+        ({"cursor": "x"}, "Start again"),
+    ],
+)
+def test_a_wrong_address_is_explained(masked: tuple[Visitor, str], query: dict[str, str], text: str) -> None:
+    visitor, path = masked
+    assert text in visitor.get(path, **query).text

@@ -1,0 +1,147 @@
+"""The pages of messages, in a browser."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from ottla.client.schemas import SchemaRegistry
+from ottla.client.schemas.schema import Schema
+from ottla.testing import Kafka
+from tests.schemas.hl7_samples import admission
+from tests.support.console import console
+from tests.system.console.browser import check_page
+
+pytestmark = pytest.mark.needs("chromium")
+SCRIPT = "<script>alert(1)</script><img src=x onerror=alert(2)>"
+NAMES = ["Ana Ruiz", "Jane Doe", "Zoë Müller", "Li Wei"]
+
+
+def vitals(number: int) -> bytes:
+    patient = {"id": f"p{number:04}", "name": NAMES[number % 4]}
+    value = {"patient": patient, "pulse": 60 + number % 37, "spo2": 97.5, "ward": "ICU", "alarm": False}
+    return json.dumps(value).encode()
+
+
+@pytest.fixture(scope="module")
+def topic(kafka: Kafka) -> str:
+    name = kafka.topic(3)
+    kafka.produce(name, *map(vitals, range(115)), key=b"bed-12", partition=0)
+    kafka.produce(name, admission(), b"monitor restarted", bytes(range(40)), None, key=b"bed-7", partition=1)
+    return name
+
+
+@pytest.fixture
+def masked(kafka: Kafka) -> Iterator[str]:
+    with console(kafka.bootstrap, {"mask.*": "name, PID-5, PID-7"}) as visitor:
+        yield visitor.url
+
+
+def test_a_message_is_found_by_typing_a_word_and_opens_in_its_row(page: Page, url: str, topic: str) -> None:
+    page.goto(f"{url}/topics/{topic}/messages")
+    rows = page.locator(".row")
+    expect(rows).to_have_count(50)
+    check_page(page, "messages")
+    page.get_by_role("link", name="Show more").click()
+    expect(rows).to_have_count(100)
+    page.get_by_role("searchbox").fill("P0002")
+    page.keyboard.press("Enter")
+    expect(page.locator("mark")).to_have_text(["p0002"])
+    page.get_by_role("button", name="Show offset 2 of partition 0").press("Enter")
+    expect(page.get_by_role("group", name="Value")).to_contain_text('"name": "Zoë Müller"')
+    check_page(page, "messages-search")
+
+
+def test_reading_starts_at_an_offset_or_a_local_time(page: Page, url: str, topic: str) -> None:
+    page.goto(f"{url}/topics/{topic}/messages")
+    page.get_by_text("Filter by time").click()
+    page.get_by_label("From offset").fill("113")
+    page.get_by_label("From", exact=True).fill("2020-01-02T03:04")
+    page.get_by_role("button", name="Apply").click()
+    expect(page.locator(".row > td:last-child")).to_have_text(["113", "114"])
+    expect(page.get_by_label("From", exact=True)).to_have_value("2020-01-02T03:04")
+    page.get_by_label("Until").fill("2021-01-01T00:00")
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("No message matches.")).to_be_visible()
+    check_page(page, "messages-filters")
+
+
+def test_a_long_search_shows_its_progress_and_can_be_stopped(page: Page, url: str, topic: str) -> None:
+    """The first step is short, and the second one gets no response."""
+    page.route("**/messages?*", lambda route: None if route.request.method == "POST" else route.fallback())
+    page.goto(f"{url}/topics/{topic}/messages?q=pulse&limit=3")
+    expect(page.get_by_role("progressbar")).to_be_visible()
+    check_page(page, "messages-searching")
+    page.get_by_role("button", name="Stop").click()
+    expect(page.get_by_role("progressbar")).to_be_hidden()
+    page.unroute_all()
+    page.get_by_role("link", name="Search further").click()
+    expect(page.locator(".row")).to_have_count(53)
+
+
+def test_the_live_view_shows_what_arrives_also_after_a_pause(page: Page, url: str, kafka: Kafka) -> None:
+    page.goto(f"{url}/topics/{(topic := kafka.topic())}/messages")
+    expect(page.get_by_text("There are no messages to show.")).to_be_visible()
+    check_page(page, "messages-empty")
+    page.get_by_role("radio", name="Live").click()
+    page.get_by_role("button", name="Pause").click()
+    kafka.produce(topic, b"first", b"second")
+    page.get_by_role("button", name="Resume").click()
+    expect(page.locator(".row > .value")).to_have_text(["second", "first"])
+    check_page(page, "messages-live")
+
+
+def test_an_export_is_a_file_with_all_matches(page: Page, url: str, topic: str) -> None:
+    page.goto(f"{url}/topics/{topic}/messages?q=pulse&order=oldest")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Export").click()
+    lines = Path(download.value.path()).read_text().splitlines()
+    assert [json.loads(each)["value"] for each in lines] == [json.loads(vitals(each)) for each in range(115)]
+    check_page(page, "messages-export")
+
+
+def test_a_message_is_produced_with_a_schema_and_again(
+    page: Page, url: str, kafka: Kafka, registry: str
+) -> None:
+    schema = {"type": "record", "name": "V", "fields": [{"name": "pulse", "type": ["null", "int"]}]}
+    topic = kafka.topic()
+    SchemaRegistry(registry).register_blocking(f"{topic}-value", Schema("AVRO", json.dumps(schema)))
+    page.goto(f"{url}/topics/{topic}/messages")
+    page.get_by_role("link", name="Produce a message").click()
+    page.get_by_label("Format of the value").select_option("schema")
+    page.locator("[name=key]").fill(SCRIPT)
+    page.locator("[name=headers]").fill(f"ward=ICU\n<b>={SCRIPT}")
+    page.locator("[name=value]").fill('{"pulse": "fast"}')
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_role("alert")).to_contain_text("does not match the schema")
+    check_page(page, "message-form")
+    page.locator("[name=value]").fill('{"pulse": 72}')
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_role("heading", name="Value Avro")).to_be_visible()
+    expect(page.get_by_text(SCRIPT)).to_have_count(2)
+    check_page(page, "message")
+    page.get_by_role("button", name="Produce again").click()
+    check_page(page, "message-again")
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("at offset 1.")).to_be_visible()
+    page.get_by_role("link", name="Edit and produce").click()
+    page.get_by_role("button", name="Produce").click()
+    expect(page.get_by_text("at offset 2.")).to_be_visible()
+    assert len({(each.key, each.value, each.headers) for each in kafka.read(topic, 3)}) == 1
+    page.get_by_role("link", name="Messages").click()
+    expect(page.get_by_text(SCRIPT)).to_have_count(3)
+
+
+def test_masked_hl7_shows_its_other_fields_by_name_also_in_spanish(
+    page: Page, masked: str, topic: str
+) -> None:
+    page.goto(f"{masked}/topics/{topic}/messages/1/0")
+    expect(page.get_by_role("row", name="PID-5")).to_have_text("PID-5names•••")
+    expect(page.get_by_role("row", name="PV1-3")).to_have_text("PV1-3locationICU^2^7")
+    check_page(page, "message-hl7")
+    page.get_by_role("link", name="Messages").click()
+    page.get_by_title("Español").click()
+    expect(page.get_by_role("button", name="Buscar")).to_be_visible()
+    check_page(page, "messages-masked-spanish")
